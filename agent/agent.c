@@ -19,7 +19,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <syslog.h>
 
 #include "agent/boot/boot.h"
 #include "agent/core/state.h"
@@ -66,18 +65,17 @@ static bool is_first_sight(const AgentUnit *unit) {
 
 /* Replaces the unit's assignment, and resets what depended on the old one, which the caller frees. */
 static void unit_take_assignment(AgentUnit *unit, ScheduleRecord assignment) {
-        /* At startup, an earlier run's report says which restarts were done. Without one, count
-         * the unit as restarted: otherwise a healthy unit would be restarted just because a lease
-         * ended. */
-        if (is_first_sight(unit))
-                unit->restarted = unit->origin == AGENT_ORIGIN_EARLIER_RUN &&
-                                                  unit->done_generation > 0
-                                          ? unit->done_generation
-                                          : assignment.restart;
-        /* An earlier run may have ended between the load and the restart. */
-        if (is_first_sight(unit))
+        if (is_first_sight(unit)) {
+                const bool was_reported = unit->origin == AGENT_ORIGIN_EARLIER_RUN &&
+                                          unit->done_generation > 0;
+
+                /* An earlier run's report says which restarts were done. Without one, count the unit as
+                 * restarted: otherwise a healthy unit would be restarted just because a lease ended. */
+                unit->restarted = was_reported ? unit->done_generation : assignment.restart;
+                /* An earlier run may have ended between the load and the restart. */
                 unit->may_run_old = assignment.starts_once &&
                                     unit->done_generation != assignment.generation;
+        }
         unit->was_stopped &= assignment.generation == unit->assignment.generation;
         unit_keep_start(unit, &assignment);
         unit->assignment = assignment;
@@ -120,34 +118,34 @@ static bool assignment_undoes_reload(const AgentUnit *unit, const ScheduleRecord
 
 static void agent_set_assignment(AgentUnit *unit, const Record *record) {
         _cleanup_(schedule_record_done) ScheduleRecord former = { 0 };
-        ScheduleRecord assignment;
+        ScheduleRecord assignment = { 0 };
 
-        if (!record->is_deleted && !record->is_bad &&
-            schedule_record_copy(&record->schedule, &assignment) < 0) {
-                agent_out_of_memory(unit->agent);
+        if (record->is_bad) {
+                unit->assignment_state = AGENT_ASSIGNMENT_BAD;
                 return;
         }
-        if (!record->is_deleted && !record->is_bad &&
-            (assignment_undoes_nothing(unit, &assignment) ||
-             assignment_undoes_reload(unit, &assignment)))
-                unit->restarted = assignment.restart;
-        unit->assignment_state = record->is_bad       ? AGENT_ASSIGNMENT_BAD
-                                 : record->is_deleted ? AGENT_ASSIGNMENT_NONE
-                                                      : AGENT_ASSIGNMENT_KNOWN;
-        if (record->is_bad)
-                return;
+        if (!record->is_deleted) {
+                if (schedule_record_copy(&record->schedule, &assignment) < 0) {
+                        agent_out_of_memory(unit->agent);
+                        return;
+                }
+                if (assignment_undoes_nothing(unit, &assignment) ||
+                    assignment_undoes_reload(unit, &assignment))
+                        unit->restarted = assignment.restart;
+                unit->put_revision = record->mod_revision;
+        }
+        unit->assignment_state = record->is_deleted ? AGENT_ASSIGNMENT_NONE
+                                                    : AGENT_ASSIGNMENT_KNOWN;
 
         if (unit->assignment.generation > 0 && unit->assignment.generation != assignment.generation)
                 host_reset_pull(unit->agent->host, unit->name);
         unit->is_prepared &= !record->is_deleted &&
-                             record->schedule.generation == unit->assignment.generation;
+                             assignment.generation == unit->assignment.generation;
         if (record->is_deleted || !streq(unit->assignment.file, assignment.file))
                 unit->reloaded_from = 0;
         unit->assignment_revision = record->mod_revision;
-        if (!record->is_deleted)
-                unit->put_revision = record->mod_revision;
         former = unit->assignment;
-        unit_take_assignment(unit, record->is_deleted ? (ScheduleRecord){ 0 } : assignment);
+        unit_take_assignment(unit, assignment);
         unit->n_retries = 0;
         unit->last_step = AGENT_STEP_NONE;
         unit->must_restart = unit->is_stuck = false;
@@ -165,7 +163,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         AgentUnit *unit;
 
         agent_boot_end(agent);
-        if (record->is_deleted && !hash_map_get(&agent->units, record->key.unit))
+        if (record->is_deleted && !agent_find(agent, record->key.unit))
                 return;
 
         unit = agent_unit(agent, record->key.unit);
@@ -174,18 +172,13 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 return;
         }
 
-        if (record->key.kind == RECORD_STATE) {
-                if (agent_adopt_state(unit, record))
-                        agent_provisional_adopt(unit, &record->state);
-                return;
-        }
-        if (record->key.kind == RECORD_OWN_LOCK) {
+        if (record->key.kind == RECORD_SCHEDULE) {
+                unit->is_listed = true;
+                agent_set_assignment(unit, record);
+        } else if (record->key.kind == RECORD_OWN_LOCK)
                 agent_adopt_lock(unit, record);
-                return;
-        }
-
-        unit->is_listed = true;
-        agent_set_assignment(unit, record);
+        else if (agent_adopt_state(unit, record))
+                agent_provisional_adopt(unit, &record->state);
 }
 
 /* Lists the schedule again if both the known list and the one in progress are older than the
@@ -352,24 +345,6 @@ void agent_close(Agent *agent, void (*closed)(Agent *agent, void *userdata), voi
         agent_flush_states(agent, on_flushed);
 }
 
-static int take_options(Agent *agent, const AgentOptions *options) {
-        agent->earlier_lease = options->earlier_lease;
-        agent->on_refused = options->on_refused;
-        agent->on_units_changed = options->on_units_changed;
-        agent->userdata = options->userdata;
-        agent->report_interval_us = options->report_interval_us ? options->report_interval_us
-                                                                : AGENT_REPORT_INTERVAL_US;
-        agent->machine = strdup(options->machine);
-        agent->boot_id = options->boot_id ? strdup(options->boot_id) : NULL;
-        agent->job_path = options->job_path ? strdup(options->job_path) : NULL;
-        agent->requests_path = options->requests_path ? strdup(options->requests_path) : NULL;
-        return agent->machine && (!options->requests_path || agent->requests_path) &&
-                               (!options->boot_id || agent->boot_id) &&
-                               (!options->job_path || agent->job_path)
-                       ? 0
-                       : -ENOMEM;
-}
-
 int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOptions *options) {
         const AgentLayout layout = agent_layout(agent_features, false);
         _cleanup_(agent_freep) Agent *agent = calloc(1, layout.n_bytes);
@@ -390,9 +365,17 @@ int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOpti
                 .features = agent_features,
                 .unit_layout = agent_layout(agent_features, true),
                 .layout = layout,
+                .earlier_lease = options->earlier_lease,
+                .on_refused = options->on_refused,
+                .on_units_changed = options->on_units_changed,
+                .userdata = options->userdata,
+                .report_interval_us = options->report_interval_us ?: AGENT_REPORT_INTERVAL_US,
+                .machine = strdup(options->machine),
         };
         store_scope_bind(&agent->scope, &agent->write.request);
-        if (take_options(agent, options) < 0 ||
+        if (!agent->machine || text_copy(options->boot_id, &agent->boot_id) < 0 ||
+            text_copy(options->job_path, &agent->job_path) < 0 ||
+            text_copy(options->requests_path, &agent->requests_path) < 0 ||
             agent_boot_new(agent, options, agent_set_assignment) < 0)
                 return -ENOMEM;
 
@@ -426,9 +409,9 @@ Agent *agent_free(Agent *agent) {
         registry_write_clear(&agent->write);
         refusals_done(&agent->refused);
         free(agent->machine);
-        free(agent->boot_id);
-        free(agent->job_path);
-        free(agent->requests_path);
+        free_text(agent->boot_id);
+        free_text(agent->job_path);
+        free_text(agent->requests_path);
         free(agent);
         return NULL;
 }

@@ -20,23 +20,21 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "agent/boot/choose.h"
 #include "agent/boot/writer.h"
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/unit/unit-name.h"
 
 enum {
         BOOT_RETRY_US = US_PER_S,
         BOOT_LEADER_US = 2 * US_PER_S, /* the longest delay of a shutdown */
-        NOTE_BYTES = 96,
 };
+
+static const char start_prefix[] = "+"; /* of the links */
 
 typedef enum BootPhase {
         BOOT_WAITING,
@@ -65,7 +63,7 @@ static Boot *boot_of(const Agent *agent) {
         return *boot_slot(agent);
 }
 
-static void tell(const Boot *boot, AgentCopyEvent event, const char *extra) {
+static void notify(const Boot *boot, AgentCopyEvent event, const char *extra) {
         if (boot->on_copy)
                 boot->on_copy(event, extra, boot->writer.agent->userdata);
 }
@@ -87,31 +85,16 @@ static void wait_for_store(Boot *boot, uint64_t us) {
 
 /* RUNNING */
 
-static bool note_format(const AgentUnit *unit, char ret_path[PATH_MAX], char ret_text[NOTE_BYTES]) {
-        const Agent *agent = unit->agent;
-
-        (void)snprintf(ret_text, NOTE_BYTES, "%" PRIu64 " %s", unit->assignment.generation,
-                       agent->boot_id ?: "");
-        return agent->requests_path &&
-               snprintf(ret_path, PATH_MAX, "%s/+%s", agent->requests_path, unit->name) < PATH_MAX;
-}
-
-static void note_start(const AgentUnit *unit) {
-        char path[PATH_MAX], text[NOTE_BYTES];
-
-        if (!note_format(unit, path, text))
-                return;
-        (void)mkdir(unit->agent->requests_path, 0700);
-        (void)unlink(path);
-        if (symlink(text, path) < 0)
-                log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
+static const char *start_note(const AgentUnit *unit, char room[NOTE_LINK_BYTES]) {
+        (void)snprintf(room, NOTE_LINK_BYTES, "%" PRIu64 " %s", unit->assignment.generation,
+                       unit->agent->boot_id ?: "");
+        return room;
 }
 
 static bool was_started(const AgentUnit *unit) {
-        char path[PATH_MAX], text[NOTE_BYTES], noted[NOTE_BYTES] = "";
+        char room[NOTE_LINK_BYTES], noted[NOTE_LINK_BYTES];
 
-        return note_format(unit, path, text) && readlink(path, noted, sizeof(noted) - 1) > 0 &&
-               streq(noted, text);
+        return agent_link_read(unit, start_prefix, noted) && streq(noted, start_note(unit, room));
 }
 
 static int recall(const Agent *agent, RecordKind kind, const char *key, Record *ret_record) {
@@ -206,7 +189,7 @@ static int take_units(Boot *boot, const BootChoice *choice, uint64_t age_s) {
         boot->phase = BOOT_RUNNING;
         agent->recall = recall;
         agent_mark_all(agent);
-        tell(boot, AGENT_COPY_USED, extra ? extra->value : "");
+        notify(boot, AGENT_COPY_USED, extra ? extra->value : "");
         return 0;
 }
 
@@ -272,7 +255,7 @@ static void task_done(AgentDiskTask *task, int status, const char *answer, size_
                         "The store cannot be reached, and no unit starts from the schedule on disk: %s",
                         why_ignored(r));
                 set_phase(boot, BOOT_OVER);
-                tell(boot, AGENT_COPY_IGNORED, "");
+                notify(boot, AGENT_COPY_IGNORED, "");
         }
 }
 
@@ -291,11 +274,6 @@ static void check_store(Boot *boot) {
                 wait_for_store(boot, BOOT_RETRY_US);
         else
                 boot->phase = BOOT_READING;
-}
-
-static void on_timer(LoopTimer *timer) {
-        /* It only wakes the loop, for boot_turn(). */
-        (void)timer;
 }
 
 /* For agent.c and the daemon */
@@ -328,7 +306,7 @@ int agent_boot_new(Agent *agent, const AgentOptions *options,
                         .assign = assign,
                         .on_copy = options->on_copy,
                         .phase = BOOT_OVER,
-                        .timer.fn = on_timer };
+                        .timer.fn = agent_wake };
         return agent_set_boot_rules(agent, &options->boot);
 }
 
@@ -365,7 +343,7 @@ void agent_delete_copy(Agent *agent) {
                                             : "leaves the cluster");
         set_phase(boot, BOOT_OVER);
         writer_delete(&boot->writer);
-        tell(boot, AGENT_COPY_DELETED, "");
+        notify(boot, AGENT_COPY_DELETED, "");
 }
 
 /* systemd stops the units at the same time, so they may be gone before the leader has answered. It either
@@ -437,10 +415,12 @@ static int boot_begin(AgentOp *op) {
 }
 
 static bool boot_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
+        char room[NOTE_LINK_BYTES];
+
         if (step == AGENT_STEP_FORGET)
                 agent_copy_outdated(unit->agent);
         if (unit->agent->recall && agent_step_starts(step) && outcome != AGENT_UNSETTLED)
-                note_start(unit);
+                agent_link_write(unit, start_prefix, start_note(unit, room));
         return false;
 }
 

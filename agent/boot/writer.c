@@ -27,6 +27,8 @@ enum {
 };
 
 static void merge_begin(Writer *writer);
+static void round_begin(Writer *writer);
+static void fetch_next(Writer *writer);
 
 CopyOwner writer_owner(const Writer *writer) {
         return (CopyOwner){ writer->agent->machine, registry_prefix(writer->agent->registry),
@@ -86,12 +88,8 @@ static int append_text(Buf *out, const char *word, const char *name, const char 
 }
 
 static bool has_started(const AgentUnit *unit) {
-        const HostUnit *host_unit = agent_host_unit(unit);
-
-        return host_unit && streq(host_unit->hash, unit->assignment.file) &&
-               agent_assignment_starts(&unit->assignment) &&
-               (unit->done_generation == unit->assignment.generation ||
-                agent_is_running(host_unit->active));
+        return agent_unit_has_content(unit) && agent_assignment_starts(&unit->assignment) &&
+               (agent_unit_is_done(unit) || agent_unit_is_running(unit));
 }
 
 /* Without an assignment, a unit stays in the copy until it has been handed over. */
@@ -169,8 +167,6 @@ static void log_outcome(Writer *writer, int status) {
         writer->error = status;
 }
 
-static void round_begin(Writer *writer);
-
 static void round_end(Writer *writer, int status) {
         Loop *loop = writer->agent->loop;
         const uint64_t delay_us = (loop_now_us(loop) - writer->begun_us) * DELAY_FACTOR;
@@ -217,8 +213,6 @@ static int append_record(Buf *out, const char *key, const Record *record) {
         r = buf_printf(&text, "%s%c%s", record->secret.key, '\0', record->secret.data);
         return r ?: copy_append(out, key, "", 0, text.data, text.n_bytes);
 }
-
-static void fetch_next(Writer *writer);
 
 static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
         Writer *writer = container_of(read, Writer, read);
@@ -353,7 +347,7 @@ static bool note_contact(Writer *writer) {
         const uint64_t interval_s = writer->max_age_us > 0 && part_s < CONTACT_S ? part_s
                                                                                  : CONTACT_S;
 
-        if (!agent->was_synced || agent->lease == 0 || !agent_view_is_current(agent) ||
+        if (!agent->was_synced || !agent_view_is_current(agent) ||
             !store_is_connected(registry_store(agent->registry)))
                 return false;
         writer->contact_s = env_wall_us(loop_env(agent->loop)) / US_PER_S ?: 1;

@@ -45,6 +45,8 @@ enum {
 struct AgentFeature {
         uint16_t unit_bytes;  /* size of agent_unit_state() */
         uint16_t agent_bytes; /* size of agent_state() */
+        /* With DEFINE_UNIT_OBJECT(): the AGENT_USES_* flags that apply while a unit has the object. */
+        uint8_t object_uses;
 
         /* The unit's assignment was written or deleted; it was `former` until now. */
         void (*on_assignment)(AgentUnit *unit, const ScheduleRecord *former);

@@ -24,9 +24,8 @@ const char *agent_step_to_string(AgentStep step) {
 }
 
 bool agent_step_brings_up(AgentStep step) {
-        return step == AGENT_STEP_REPAIR || step == AGENT_STEP_LOAD || step == AGENT_STEP_REPLACE ||
-               step == AGENT_STEP_WAIT || step == AGENT_STEP_START || step == AGENT_STEP_RESTART ||
-               step == AGENT_STEP_PREPARE || step == AGENT_STEP_INSTALL;
+        return agent_step_loads(step) || agent_step_starts(step) || step == AGENT_STEP_REPAIR ||
+               step == AGENT_STEP_WAIT || step == AGENT_STEP_PREPARE;
 }
 
 bool agent_step_starts(AgentStep step) {

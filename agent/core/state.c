@@ -25,7 +25,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <syslog.h>
 
 #include "agent/core/feature.h"
 #include "agent/core/step.h"
@@ -90,6 +89,9 @@ static unsigned unit_uses(const AgentUnit *unit) {
 
         FOREACH_FEATURE (feature, unit->agent, uses)
                 uses |= (*feature)->uses(unit);
+        FOREACH_FEATURE (feature, unit->agent, object_uses)
+                if (*(void **)agent_unit_state(unit, *feature))
+                        uses |= (*feature)->object_uses;
         return uses;
 }
 
@@ -129,7 +131,7 @@ static const char *unit_fell(const AgentUnit *unit, const HostUnit *host_unit) {
                                                                 : NULL;
 }
 
-/* The reverse: has the unit been restarted since its last request? */
+/* Does a stored state say that the unit was restarted since its last request? */
 static bool state_has_restarts(const StateRecord *state) {
         return state->fell && (!streq(state->active, "failed") || state->facts.n_restarts > 0 ||
                                state->facts.result == UNIT_RESULT_NONE);
@@ -138,33 +140,32 @@ static bool state_has_restarts(const StateRecord *state) {
 /* The current state; its strings are borrowed. */
 static StateRecord unit_state(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
-        bool is_there = host_unit && agent_unit_is_present(unit);
         AgentEndpoint endpoint;
         StateRecord state = {
-                .endpoint = unit_endpoint(unit, &endpoint)
-                                    ? endpoint_record_digest(&endpoint.record)
-                                    : 0,
-                .load = is_there && *host_unit->load ? host_unit->load
-                        : is_there                   ? "loaded"
-                                                     : "not-found",
-                .active = is_there && *host_unit->active ? host_unit->active : "inactive",
-                .sub = is_there && *host_unit->sub ? host_unit->sub : "dead",
+                .load = "not-found",
+                .active = "inactive",
+                .sub = "dead",
                 .state = unit->reached,
                 .generation = unit->done_generation,
                 .why = unit_why(unit),
                 .is_stuck = unit->is_stuck,
-                .fell = is_there ? unit_fell(unit, host_unit) : NULL,
-                .facts = is_there ? host_unit_facts(host_unit) : (UnitFacts){ 0 },
         };
 
-        state.facts.pull_ms = host_pull_ms(unit->agent->host, unit->name);
-        if (is_there)
+        if (unit_endpoint(unit, &endpoint))
+                state.endpoint = endpoint_record_digest(&endpoint.record);
+        if (agent_unit_is_present(unit)) {
+                state.load = *host_unit->load ? host_unit->load : "loaded";
+                state.active = *host_unit->active ? host_unit->active : state.active;
+                state.sub = *host_unit->sub ? host_unit->sub : state.sub;
+                state.fell = unit_fell(unit, host_unit);
+                state.facts = host_unit_facts(host_unit);
                 memcpy(state.hash, host_unit->hash, sizeof(state.hash));
-
-        /* After a restart of the daemon, a unit that is on the host was at least loaded. */
-        if (is_there && state.state == JOB_STATE_INACTIVE)
-                state.state = agent_is_running(state.active) ? JOB_STATE_LAUNCHED
-                                                             : JOB_STATE_LOADED;
+                /* After a restart of the daemon, a unit that is on the host was at least loaded. */
+                if (state.state == JOB_STATE_INACTIVE)
+                        state.state = agent_is_running(state.active) ? JOB_STATE_LAUNCHED
+                                                                     : JOB_STATE_LOADED;
+        }
+        state.facts.pull_ms = host_pull_ms(unit->agent->host, unit->name);
 
         FOREACH_FEATURE (feature, unit->agent, report)
                 (*feature)->report(unit, &state);
@@ -216,26 +217,23 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
 
         /* Requests that an earlier run completed are not repeated. A run before the machine's last
          * boot had another lease: the units it started are gone, whatever its states say. */
-        if (!record->is_bad && !unit->agent->was_synced && record->lease != 0 &&
-            record->lease == unit->agent->earlier_lease) {
-                unit->origin = AGENT_ORIGIN_EARLIER_RUN;
-                unit->done_generation = state->generation;
-                unit->reached = state->state;
-                /* This run's host counts from 0. */
-                unit->n_auto_restarts = state_has_restarts(state) ? UINT32_MAX : 0;
-                host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
-                free(TAKE(unit->why));
-                unit->why = state->why && !begins_with(state->why, HEALTH_CHECK_REASON) &&
-                                            !begins_with(state->why, ENDPOINT_REASON) &&
-                                            !begins_with(state->why, NAMES_REASON)
-                                    ? strdup(state->why)
-                                    : NULL;
-                unit->failure = streq_optional(state->waits, lack_text(unit))
-                                        ? AGENT_FAILURE_LACK
-                                        : AGENT_FAILURE_REQUEST;
-                return true;
-        }
-        return false;
+        if (record->is_bad || unit->agent->was_synced || record->lease == 0 ||
+            record->lease != unit->agent->earlier_lease)
+                return false;
+
+        unit->origin = AGENT_ORIGIN_EARLIER_RUN;
+        unit->done_generation = state->generation;
+        unit->reached = state->state;
+        /* This run's host counts from 0. */
+        unit->n_auto_restarts = state_has_restarts(state) ? UINT32_MAX : 0;
+        host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
+        free(TAKE(unit->why));
+        if (state->why && !begins_with(state->why, HEALTH_CHECK_REASON) &&
+            !begins_with(state->why, ENDPOINT_REASON) && !begins_with(state->why, NAMES_REASON))
+                unit->why = strdup(state->why);
+        unit->failure = streq_optional(state->waits, lack_text(unit)) ? AGENT_FAILURE_LACK
+                                                                      : AGENT_FAILURE_REQUEST;
+        return true;
 }
 
 static void on_repair(LoopTimer *timer) {
@@ -267,6 +265,12 @@ static void endpoint_add(AgentUnit *unit, bool has_state) {
                 registry_write_delete(&agent->write, key);
 }
 
+/* Does the store have the state with this digest, on the present lease? */
+static bool is_stored(const AgentUnit *unit, uint64_t digest) {
+        return unit->state_revision > 0 && unit->state_lease == unit->agent->lease &&
+               unit->digest == digest;
+}
+
 /* Adds one unit to the report. Returns whether that took an operation. */
 static bool state_add(Agent *agent, AgentUnit *unit) {
         RecordKey key = { .kind = RECORD_STATE, .machine = agent->machine, .unit = unit->name };
@@ -285,20 +289,16 @@ static bool state_add(Agent *agent, AgentUnit *unit) {
         state = unit_state(unit);
         unit->sent_digest = state_digest(&state);
         unit->sent_generation = state.generation;
-        if (unit->state_revision > 0 && unit->state_lease == agent->lease &&
-            unit->digest == unit->sent_digest)
+        if (is_stored(unit, unit->sent_digest))
                 return false;
         registry_write_if_modified_at(&agent->write, key, unit->state_revision);
         /* A delayed copy of a first report has no revision to conflict with. Once the unit is no
          * longer scheduled here, nobody would delete the state it writes, so the assignment must
          * exist. */
         if (unit->state_revision == 0 && unit->assignment_state != AGENT_ASSIGNMENT_NONE)
-                registry_write_if_present(&agent->write, (RecordKey){ .kind = RECORD_SCHEDULE,
-                                                                      .machine = agent->machine,
-                                                                      .unit = unit->name });
-        registry_write_put(&agent->write, &(Record){ { RECORD_STATE, agent->machine, unit->name },
-                                                     .lease = agent->lease,
-                                                     .state = state });
+                registry_write_if_present(
+                        &agent->write, (RecordKey){ RECORD_SCHEDULE, agent->machine, unit->name });
+        registry_write_put(&agent->write, &(Record){ key, .lease = agent->lease, .state = state });
         endpoint_add(unit, true);
         return true;
 }
@@ -363,7 +363,7 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
          * it is announced again. */
         if (unit->is_announced && !unit->op && unit_state(unit).endpoint == 0)
                 return 0;
-        /* The store is slow, and there is nothing to tell it yet. */
+        /* The store is slow, and there is nothing to report yet. */
         if (agent_awaits_first_content(unit))
                 return loop_now_us(unit->agent->loop) + STATE_TIMEOUT_US;
         /* A rollout waits for a pod, then for its containers: their old answers must be gone by
@@ -384,7 +384,6 @@ static uint64_t states_fill(Agent *agent) {
         while (registry_write_size(&agent->write) < STATE_OPS_MAX &&
                (node = list_pop(&agent->states_due))) {
                 AgentUnit *unit = container_of(node, AgentUnit, state_node);
-
                 uint64_t due_us = unit_due_us(unit);
 
                 if (due_us > now_us) {
@@ -452,12 +451,10 @@ static void states_rest(Agent *agent, uint64_t took_us) {
 
 /* Files that arrive one by one would cause a report each. */
 static uint64_t states_rest_until_us(const Agent *agent) {
-        ListNode *first = list_first(&agent->states_due);
-        const uint64_t files_us =
-                first && agent_reads_content_in_turns(agent)
-                        ? container_of(first, AgentUnit, state_node)->state_since_us +
-                                  STATE_FILES_US
-                        : 0;
+        const AgentUnit *first = FOREACH_FIRST(list, AgentUnit, &agent->states_due, state_node);
+        const uint64_t files_us = first && agent_reads_content_in_turns(agent)
+                                          ? first->state_since_us + STATE_FILES_US
+                                          : 0;
 
         return files_us > agent->rest_until_us ? files_us : agent->rest_until_us;
 }
@@ -512,11 +509,6 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
         }
 }
 
-static void on_state_timer(LoopTimer *timer) {
-        /* Does nothing: the timer only wakes the loop, whose turn hook writes the reports. */
-        (void)timer;
-}
-
 /* Returns when the next of the remaining units is due. */
 static uint64_t states_send(Agent *agent) {
         uint64_t next_us;
@@ -555,7 +547,7 @@ void agent_write_states(Agent *agent) {
         due_us = states_due_us(agent);
         if (next_us < due_us || next_us == UINT64_MAX)
                 next_us = due_us;
-        agent->state_timer.fn = on_state_timer;
+        agent->state_timer.fn = agent_wake;
         if (list_is_empty(&agent->states_due) || agent->is_closing)
                 timer_clear(&agent->state_timer);
         else
@@ -598,9 +590,7 @@ static DumpUnit unit_dump(const AgentUnit *unit) {
 
         if (dump.has_state)
                 dump.state = unit_state(unit);
-        dump.is_to_publish = dump.has_state ? !dump.is_published ||
-                                                      unit->state_lease != unit->agent->lease ||
-                                                      unit->digest != state_digest(&dump.state)
+        dump.is_to_publish = dump.has_state ? !is_stored(unit, state_digest(&dump.state))
                                             : dump.is_published;
         return dump;
 }

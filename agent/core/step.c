@@ -14,7 +14,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "agent/core/feature.h"
 #include "lib/base/log.h"
@@ -89,13 +88,8 @@ static void op_fail_to_stop_service(AgentOp *op, const char *reason) {
         agent_set_done(op->unit, op->generation, why);
 }
 
-static void op_fail(AgentOp *op, const char *why) {
+static void op_note_failure(AgentOp *op, const char *why) {
         AgentUnit *unit = op->unit;
-
-        if (agent_features_ended(unit, op->step, AGENT_FAILED)) {
-                op_end(op);
-                return;
-        }
 
         unit->agent->stats.n_failures++;
         if (op->step == AGENT_STEP_LOAD)
@@ -103,10 +97,8 @@ static void op_fail(AgentOp *op, const char *why) {
         op_note_start(op, false);
         /* An Exclusive unit whose time ran out meanwhile: the guard refused it, and the request is
          * carried out once it may run here again. */
-        if ((agent_step_starts(op->step) || op->reloads) && unit->bar != AGENT_BAR_NONE) {
-                op_end(op);
+        if ((agent_step_starts(op->step) || op->reloads) && unit->bar != AGENT_BAR_NONE)
                 return;
-        }
         op_set_restarted(op);
         if (agent_step_starts(op->step))
                 agent_set_done(unit, op->generation, why);
@@ -123,6 +115,11 @@ static void op_fail(AgentOp *op, const char *why) {
                          agent_step_to_string(op->step), unit->name, why);
                 agent_retry_later(unit);
         }
+}
+
+static void op_fail(AgentOp *op, const char *why) {
+        if (!agent_features_ended(op->unit, op->step, AGENT_FAILED))
+                op_note_failure(op, why);
         op_end(op);
 }
 
@@ -178,12 +175,6 @@ static void op_lack(AgentOp *op, const char *reason) {
         op_abandon(op);
 }
 
-static void unit_has_stopped(AgentUnit *unit) {
-        if (unit->is_stuck)
-                free(TAKE(unit->why));
-        unit->is_stuck = false;
-}
-
 /* The resource is available again, so the failure no longer applies. */
 static void unit_end_lack(AgentUnit *unit) {
         if (unit->failure != AGENT_FAILURE_LACK)
@@ -194,27 +185,29 @@ static void unit_end_lack(AgentUnit *unit) {
 }
 
 static void op_succeed(AgentOp *op) {
-        static const JobState reached[_AGENT_STEP_MAX] = {
-                [AGENT_STEP_LOAD] = JOB_STATE_LOADED,
-                [AGENT_STEP_STOP] = JOB_STATE_LOADED,
-                [AGENT_STEP_REPLACE] = JOB_STATE_LAUNCHED,
-        };
         AgentUnit *unit = op->unit;
+        const bool is_current = op->generation == unit->assignment.generation;
 
         if (op->step == AGENT_STEP_PREPARE)
-                unit->is_prepared = op->generation == unit->assignment.generation;
-        else if (op->step == AGENT_STEP_UNLOAD || reached[op->step] != JOB_STATE_INACTIVE)
-                unit->reached = reached[op->step];
-        if (op->step == AGENT_STEP_STOP) {
-                unit->was_stopped = op->generation == unit->assignment.generation;
-                unit_has_stopped(unit);
+                unit->is_prepared = is_current;
+        else if (op->step == AGENT_STEP_LOAD) {
+                unit->reached = JOB_STATE_LOADED;
+                unit->knows_runs = true;
+        } else if (op->step == AGENT_STEP_REPLACE)
+                unit->reached = JOB_STATE_LAUNCHED;
+        else if (op->step == AGENT_STEP_UNLOAD)
+                unit->reached = JOB_STATE_INACTIVE;
+        else if (op->step == AGENT_STEP_STOP) {
+                unit->reached = JOB_STATE_LOADED;
+                unit->was_stopped = is_current;
+                if (unit->is_stuck)
+                        free(TAKE(unit->why));
+                unit->is_stuck = false;
         }
         op_set_restarted(op);
         op_note_start(op, false);
         if (agent_step_loads(op->step))
                 unit_end_lack(unit);
-        if (op->step == AGENT_STEP_LOAD)
-                unit->knows_runs = true;
         /* A service that ends just after its reload has failed, and is not simply started again. */
         if (!agent_features_ended(unit, op->step, AGENT_SUCCEEDED) &&
             (agent_step_starts(op->step) || (op->reloads && op->step == AGENT_STEP_REPLACE)))
@@ -475,7 +468,6 @@ void agent_give_up_start(AgentUnit *unit) {
 
 void agent_reconsider_op(AgentUnit *unit) {
         AgentOp *op = unit->op;
-        const HostUnit *host_unit;
 
         /* A pull or a reload may take long, and nothing else happens to the unit meanwhile. */
         if (op && (op->step == AGENT_STEP_PREPARE || op->reloads) && !op_is_current(op))
@@ -497,9 +489,8 @@ void agent_reconsider_op(AgentUnit *unit) {
                         host_cancel(&op->request);
                 return;
         }
-        host_unit = agent_host_unit(unit);
-        if (!agent_assignment(unit) || unit->assignment.desired != op->desired || !host_unit ||
-            !streq(host_unit->hash, unit->assignment.file) ||
+        if (!agent_assignment(unit) || unit->assignment.desired != op->desired ||
+            !agent_unit_has_content(unit) ||
             (op->step == AGENT_STEP_START && unit->assignment.restart > op->restart))
                 host_cancel(&op->request);
 }

@@ -3,7 +3,6 @@
 #include "agent/core/unit.h"
 
 #include <assert.h>
-#include <syslog.h>
 
 #include "agent/core/feature.h"
 #include "lib/base/backoff.h"
@@ -16,10 +15,15 @@ enum {
         STEP_BACKOFF_MIN_US = 100 * US_PER_MS,
         STEP_BACKOFF_MAX_US = 30 * US_PER_S,
         STEP_CALM_US = 60 * US_PER_S, /* this long without a retry resets the back-off */
+        REQUEST_RETRY_US = 500 * US_PER_MS,
 };
 
-static AgentUnit *unit_of(HashNode *node) {
-        return node ? container_of(node, AgentUnit, node) : NULL;
+AgentUnit *agent_find(const Agent *agent, const char *name) {
+        return foreach_item(hash_map_get(&agent->units, name), offsetof(AgentUnit, node));
+}
+
+AgentUnit *agent_find_meant(const Agent *agent, const char *name) {
+        return foreach_item(unit_find_meant(&agent->units, name), offsetof(AgentUnit, node));
 }
 
 static void on_retry(LoopTimer *timer) {
@@ -27,7 +31,7 @@ static void on_retry(LoopTimer *timer) {
 }
 
 AgentUnit *agent_unit(Agent *agent, const char *name) {
-        AgentUnit *unit = unit_of(hash_map_get(&agent->units, name));
+        AgentUnit *unit = agent_find(agent, name);
 
         if (unit)
                 return unit;
@@ -59,10 +63,6 @@ void agent_unit_free(AgentUnit *unit) {
         schedule_record_done(&unit->assignment);
         free(unit->why);
         pool_release(unit);
-}
-
-AgentUnit *agent_find_meant(const Agent *agent, const char *name) {
-        return unit_of(unit_find_meant(&agent->units, name));
 }
 
 void agent_mark_work(AgentUnit *unit) {
@@ -104,6 +104,14 @@ void agent_retry_later(AgentUnit *unit) {
         timer_set_in(agent->loop, &unit->retry, delay_ms * US_PER_MS);
 }
 
+void agent_retry_request(const Agent *agent, LoopTimer *timer) {
+        timer_set_in(agent->loop, timer, registry_retry_us(agent->registry, REQUEST_RETRY_US));
+}
+
+void agent_wake(LoopTimer *timer) {
+        (void)timer;
+}
+
 void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why) {
         _cleanup_(freep) char *former = TAKE(unit->why);
 
@@ -137,6 +145,16 @@ const ScheduleRecord *agent_assignment(const AgentUnit *unit) {
 
 bool agent_unit_is_to_run(const AgentUnit *unit) {
         return agent_assignment(unit) && unit->assignment.desired == JOB_STATE_LAUNCHED;
+}
+
+bool agent_unit_is_done(const AgentUnit *unit) {
+        return unit->done_generation == unit->assignment.generation;
+}
+
+bool agent_unit_has_content(const AgentUnit *unit) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        return host_unit && streq(host_unit->hash, unit->assignment.file);
 }
 
 bool agent_unit_has_type(const AgentUnit *unit, const char *type) {

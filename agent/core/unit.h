@@ -165,9 +165,9 @@ struct Agent {
         Host *host;                          /* borrowed */
         Loop *loop;                          /* borrowed */
         char *machine;                       /* owned */
-        char *boot_id;                       /* owned; or NULL */
-        char *requests_path;                 /* owned; or NULL */
-        char *job_path;                      /* owned; or NULL */
+        const char *boot_id;                 /* owned; or NULL */
+        const char *requests_path;           /* owned; or NULL */
+        const char *job_path;                /* owned; or NULL */
         const AgentFeature *const *features; /* static; ends with NULL */
         AgentLayout unit_layout;
         AgentLayout layout;
@@ -194,9 +194,9 @@ struct Agent {
         uint64_t member_since_us; /* since when we are a member on this lease */
         bool was_synced;          /* the schedule was complete at least once */
         bool was_member;          /* there was a lease at least once, so the machine ID is ours */
-        /* Set while the copy of the schedule on disk stands in for the store: looks up a FILE, BLOB,
+        /* Set while the schedule on disk stands in for the store: looks up a FILE, BLOB,
          * UNIT or SECRET ("NAME/VERSION"). The record borrows, until the loop turns. Returns 0, or
-         * -ENOENT if the copy does not say. */
+         * -ENOENT if it does not have that. */
         int (*recall)(const Agent *agent, RecordKind kind, const char *key, Record *ret_record);
 
         /* Reports (state.c) */
@@ -231,7 +231,8 @@ AgentUnit *agent_unit(Agent *agent, const char *name);
 /* Free a unit that has no step and no report in progress. */
 void agent_unit_free(AgentUnit *unit);
 
-/* Returns the unit that systemd knows by this name (unit_find_meant()), or NULL. */
+/* Return the unit of this name, or the one that systemd knows by it (unit_find_meant()); or NULL. */
+AgentUnit *agent_find(const Agent *agent, const char *name);
 AgentUnit *agent_find_meant(const Agent *agent, const char *name);
 
 /* Queue the unit for a decision, which is made before the loop next waits. */
@@ -247,12 +248,18 @@ void agent_mark_all(Agent *agent);
 /* Decide on the unit again after a delay, which grows each time. */
 void agent_retry_later(AgentUnit *unit);
 
+/* Set the timer for the next try of a read or write that has failed. */
+void agent_retry_request(const Agent *agent, LoopTimer *timer);
+
+/* For a timer that only makes the loop turn, so that the hooks run. */
+void agent_wake(LoopTimer *timer);
+
 /* The request of this generation has ended. `why` says why it failed (it may be unit->why), or is
  * NULL. */
 void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why);
 
 /* May decisions be made? Only once the schedule and the host's units are known, and the machine has
- * been a member or runs from the copy on disk. */
+ * been a member or runs from the schedule on disk. */
 bool agent_can_decide(const Agent *agent);
 
 /* Is the machine a member, and is its schedule known at the revision at which it became one, or
@@ -264,6 +271,12 @@ const ScheduleRecord *agent_assignment(const AgentUnit *unit);
 
 /* Does it have an assignment whose desired state is `launched`? */
 bool agent_unit_is_to_run(const AgentUnit *unit);
+
+/* Has the request of its last known assignment ended, successfully or not? */
+bool agent_unit_is_done(const AgentUnit *unit);
+
+/* Does the host have the unit file that this assignment names? */
+bool agent_unit_has_content(const AgentUnit *unit);
 
 /* Does its name end with this type, such as ".socket"? */
 bool agent_unit_has_type(const AgentUnit *unit, const char *type);

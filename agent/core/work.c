@@ -39,14 +39,14 @@ static void unit_forget(AgentUnit *unit) {
         unit->done_generation = 0;
         free(TAKE(unit->why));
         agent_mark_state(unit);
+        (void)agent_features_ended(unit, AGENT_STEP_FORGET, AGENT_SUCCEEDED);
 }
 
 /* Is the unit up, although its start has failed? */
-static bool is_up_after_all(const AgentUnit *unit, const HostUnit *host_unit) {
-        return unit->why && host_unit && unit->assignment_state == AGENT_ASSIGNMENT_KNOWN &&
-               unit->done_generation == unit->assignment.generation &&
-               unit->assignment.desired == JOB_STATE_LAUNCHED &&
-               streq(host_unit->hash, unit->assignment.file) && streq(host_unit->active, "active");
+static bool is_up_after_all(const AgentUnit *unit) {
+        return unit->why && unit->assignment_state == AGENT_ASSIGNMENT_KNOWN &&
+               agent_unit_is_done(unit) && unit->assignment.desired == JOB_STATE_LAUNCHED &&
+               agent_unit_has_content(unit) && streq(agent_unit_active(unit), "active");
 }
 
 /* A unit whose start failed may come up later, by itself (Restart=) or because an operator starts it.
@@ -55,7 +55,7 @@ static bool is_up_after_all(const AgentUnit *unit, const HostUnit *host_unit) {
 static void unit_recover(AgentUnit *unit, const HostUnit *host_unit) {
         const bool was_up = unit->seems_healthy;
 
-        unit->seems_healthy = is_up_after_all(unit, host_unit);
+        unit->seems_healthy = is_up_after_all(unit);
         if (!unit->seems_healthy)
                 return;
         if (was_up && unit->falls_before == host_unit->n_auto_restarts) {
@@ -130,19 +130,18 @@ static void unit_finish(AgentUnit *unit) {
         unit->reached = unit->assignment.desired;
         unit->last_step = AGENT_STEP_NONE;
         agent_set_done(unit, unit->assignment.generation, stays_failed ? unit->why : NULL);
+        (void)agent_features_ended(unit, AGENT_STEP_DONE, AGENT_SUCCEEDED);
 }
 
 static void unit_take_step(AgentUnit *unit, const HostUnit *host_unit, AgentStep step) {
         /* Restoring the file is no request. */
         if (step != AGENT_STEP_REPAIR)
                 unit->n_auto_restarts = host_unit ? host_unit->n_auto_restarts : 0;
-        if (step == AGENT_STEP_FORGET) {
+        if (step == AGENT_STEP_FORGET)
                 unit_forget(unit);
-                (void)agent_features_ended(unit, step, AGENT_SUCCEEDED);
-        } else if (step == AGENT_STEP_DONE) {
+        else if (step == AGENT_STEP_DONE)
                 unit_finish(unit);
-                (void)agent_features_ended(unit, step, AGENT_SUCCEEDED);
-        } else if (unit_repeats_itself(unit, step)) {
+        else if (unit_repeats_itself(unit, step)) {
                 unit->last_step = AGENT_STEP_NONE;
                 agent_retry_later(unit);
         } else

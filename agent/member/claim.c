@@ -15,8 +15,6 @@
 
 #include "agent/member/claim.h"
 
-#include <syslog.h>
-
 #include "lib/base/log.h"
 
 enum {

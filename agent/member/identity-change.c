@@ -16,8 +16,6 @@
 
 #include "agent/member/identity-change.h"
 
-#include <syslog.h>
-
 #include "lib/base/log.h"
 
 enum {

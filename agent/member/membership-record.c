@@ -3,8 +3,6 @@
 /* The membership: what the store says about this machine (its record) and about itself (`closed`,
  * `origin`), and whether it is still the same store. */
 
-#include <syslog.h>
-
 #include "agent/member/membership-private.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"

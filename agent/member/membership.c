@@ -36,7 +36,6 @@
  */
 
 #include <errno.h>
-#include <syslog.h>
 #include <unistd.h>
 
 #include "agent/member/lease-file.h"

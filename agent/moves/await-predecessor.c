@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"

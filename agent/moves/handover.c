@@ -38,7 +38,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "agent/moves/wait.h"
 #include "agent/units/units.h"
@@ -46,9 +45,7 @@
 #include "lib/model/health.h"
 #include "lib/unit/quadlet.h"
 
-enum {
-        COMEBACK_US = 30 * US_PER_S /* for a leader, or the next one, to notice us */
-};
+enum { COMEBACK_US = 30 * US_PER_S /* for a leader, or the next one, to notice us */ };
 
 /* Where the leader has placed the unit. */
 typedef enum HandoverPlace {
@@ -275,7 +272,7 @@ static void on_placement(Handover *handover, const Record *record) {
         if (machine)
                 (void)snprintf(handover->hostname, sizeof(handover->hostname), "%s",
                                record->placement.hostname ?: "");
-        if (!machine || (handover->base.machine && streq(handover->base.machine, machine)))
+        if (!machine || streq_optional(handover->base.machine, machine))
                 return;
 
         copy = strdup(machine);

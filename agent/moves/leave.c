@@ -16,7 +16,6 @@
  */
 
 #include <assert.h>
-#include <syslog.h>
 
 #include "agent/boot/boot.h"
 #include "agent/core/step.h"
@@ -89,16 +88,12 @@ static size_t agent_count_leaving(Agent *agent) {
 
         agent->stats.n_leaving = 0;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
-                const HostUnit *host_unit = host_find(agent->host, unit->name);
-                bool runs = host_unit && agent_is_running(host_unit->active);
-
                 /* A template goes with the units that need it, and those may outlast us. */
                 if (agent_is_needed_template(unit) ||
                     (unit_is_let_go(unit) && unit_outlasts_us(unit)))
                         continue;
-                agent->stats.n_leaving += runs || unit->op ||
-                                          (host_unit && host_unit->hash[0] != '\0');
-                n_open += runs && !unit_has_no_successor(unit);
+                agent->stats.n_leaving += unit->op || agent_unit_is_present(unit);
+                n_open += agent_unit_is_running(unit) && !unit_has_no_successor(unit);
         }
         return n_open;
 }

@@ -49,12 +49,6 @@ struct Takeover {
         void *userdata;
 };
 
-static TakeoverUnit *unit_find(const Takeover *takeover, const char *name) {
-        HashNode *node = hash_map_get(&takeover->units, name);
-
-        return node ? container_of(node, TakeoverUnit, node) : NULL;
-}
-
 static TakeoverUnit *unit_add(Takeover *takeover, const char *name) {
         TakeoverUnit *unit = calloc(1, sizeof(*unit) + strlen(name) + 1);
 
@@ -105,7 +99,8 @@ static void note_change(Takeover *takeover) {
 
 static void on_record(RegistryFollow *follow, const Record *record) {
         Takeover *takeover = container_of(follow, Takeover, follow);
-        TakeoverUnit *unit = unit_find(takeover, record->key.unit);
+        TakeoverUnit *unit = foreach_item(hash_map_get(&takeover->units, record->key.unit),
+                                          offsetof(TakeoverUnit, node));
         const bool is_own = streq(record->key.machine, takeover->machine);
 
         if (record->key.kind == RECORD_SCHEDULE && is_own)

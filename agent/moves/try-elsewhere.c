@@ -22,7 +22,6 @@
 
 enum {
         TRIES_FAILED_US = US_PER_S, /* a unit is also "failed" for a moment before each restart */
-        TRIES_RETRY_US = 500 * US_PER_MS,
         FAILURES_MAX_BYTES = 2 * HOST_WHY_MAX_BYTES,
 };
 
@@ -55,7 +54,7 @@ static bool has_failed(const AgentUnit *unit) {
         return host_unit &&
                (streq(host_unit->active, "failed") ||
                 (host_unit->is_hopeless && agent_unit_is_running(unit))) &&
-               agent_unit_is_to_run(unit) && unit->done_generation == unit->assignment.generation &&
+               agent_unit_is_to_run(unit) && agent_unit_is_done(unit) &&
                unit->failure != AGENT_FAILURE_LACK;
 }
 
@@ -130,14 +129,6 @@ static bool request_ended(AgentTries *tries) {
         return true;
 }
 
-static void read_in(AgentTries *tries, uint64_t us) {
-        timer_set_in(tries->unit->agent->loop, &tries->timer, us);
-}
-
-static void read_again_later(AgentTries *tries) {
-        read_in(tries, registry_retry_us(tries->unit->agent->registry, TRIES_RETRY_US));
-}
-
 static void on_written(RegistryWrite *write, int status, int64_t revision) {
         AgentTries *tries = container_of(write, AgentTries, write);
 
@@ -145,9 +136,9 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
         if (!request_ended(tries))
                 return;
         if (status == 0)
-                read_in(tries, 0);
+                timer_set_in(tries->unit->agent->loop, &tries->timer, 0);
         else
-                read_again_later(tries);
+                agent_retry_request(tries->unit->agent, &tries->timer);
 }
 
 static int tries_add(AgentTries *tries, const TriesRecord *former, int64_t revision) {
@@ -194,7 +185,7 @@ static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
                 return;
         if (status != 0 || !is_current(tries) ||
             tries_decide(tries, page->n_records > 0 ? page->records : NULL) < 0)
-                read_again_later(tries);
+                agent_retry_request(tries->unit->agent, &tries->timer);
 }
 
 static void on_timer(LoopTimer *timer) {
@@ -205,7 +196,7 @@ static void on_timer(LoopTimer *timer) {
         if (!is_current(tries))
                 tries_free(tries->unit);
         else if (registry_read(agent->registry, &tries->read, &range, on_read) < 0)
-                read_again_later(tries);
+                agent_retry_request(tries->unit->agent, &tries->timer);
 }
 
 static bool tries_update(AgentUnit *unit) {
@@ -231,12 +222,8 @@ static bool tries_update(AgentUnit *unit) {
                                .assignment_revision = unit->assignment_revision };
         store_scope_bind(&unit->agent->scope, &tries->read.request);
         *tries_slot(unit) = tries;
-        read_in(tries, TRIES_FAILED_US);
+        timer_set_in(unit->agent->loop, &tries->timer, TRIES_FAILED_US);
         return true;
-}
-
-static unsigned tries_uses(const AgentUnit *unit) {
-        return tries_of(unit) ? AGENT_USES_OBJECT : 0;
 }
 
 static void tries_close(AgentUnit *unit) {
@@ -246,8 +233,8 @@ static void tries_close(AgentUnit *unit) {
 
 const AgentFeature tries_feature = {
         .unit_bytes = sizeof(AgentTries *),
+        .object_uses = AGENT_USES_OBJECT,
         .update = tries_update,
-        .uses = tries_uses,
         .close = tries_close,
         .free = tries_free,
 };

@@ -117,17 +117,13 @@ static void wait_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = agent_wait(unit)->text;
 }
 
-static unsigned wait_uses(const AgentUnit *unit) {
-        return agent_wait(unit) ? AGENT_USES_TIME : 0;
-}
-
 const AgentFeature wait_feature = {
         .unit_bytes = sizeof(AgentWait *),
+        .object_uses = AGENT_USES_TIME,
         .on_assignment = wait_on_assignment,
         .adopt = wait_adopt,
         .filter = wait_filter,
         .report = wait_report,
-        .uses = wait_uses,
         .close = agent_wait_end,
         .free = agent_wait_end,
 };

@@ -29,7 +29,7 @@ DEFINE_UNIT_OBJECT(after, After, after_feature)
 
 /* Without the store, only the units of the schedule on disk will start. */
 static bool is_yet_to_start(const AgentUnit *unit) {
-        return agent_unit_is_to_run(unit) && unit->done_generation != unit->assignment.generation &&
+        return agent_unit_is_to_run(unit) && !agent_unit_is_done(unit) &&
                agent_progress(agent_unit_active(unit)) == 0 &&
                (!unit->agent->recall || unit->origin == AGENT_ORIGIN_DISK);
 }
@@ -145,7 +145,7 @@ static void after_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
 }
 
 static void after_request_done(AgentUnit *unit) {
-        if (unit->done_generation == unit->assignment.generation)
+        if (agent_unit_is_done(unit))
                 after_clear(unit);
         after_on_change(unit);
 }

@@ -22,7 +22,6 @@
 #include "lib/unit/options/wait-for.h"
 
 #include <errno.h>
-#include <syslog.h>
 
 #include "agent/feature-table.h"
 #include "agent/order/awaited.h"
@@ -294,12 +293,6 @@ static int read_names(const AgentUnit *unit, bool and_running, StrList *ret_name
         return r;
 }
 
-static bool has_its_content(const AgentUnit *unit) {
-        const HostUnit *host_unit = agent_host_unit(unit);
-
-        return host_unit && streq(host_unit->hash, unit->assignment.file);
-}
-
 /* READING */
 
 static void gate_try_again(Gate *gate) {
@@ -357,7 +350,7 @@ static int gate_begin(AgentUnit *unit) {
                 { .key = { RECORD_STARTED, .unit = unit->name }, .is_list_only = true },
                 { .key = { RECORD_FILE, .unit = unit->assignment.file }, .is_list_only = true },
         };
-        const bool is_installed = has_its_content(unit);
+        const bool is_installed = agent_unit_has_content(unit);
         _cleanup_(strlist_done) StrList names = { 0 };
         int r = is_installed ? read_names(unit, false, &names) : 0;
         Gate *gate;
@@ -605,7 +598,7 @@ static void note_start(AgentUnit *unit) {
 
         if (gates_of(unit->agent)->n_used == 0 || unit->agent->is_closing ||
             !agent_assignment(unit) || !agent_assignment_starts(&unit->assignment) ||
-            unit->done_generation != unit->assignment.generation || !has_its_content(unit))
+            !agent_unit_is_done(unit) || !agent_unit_has_content(unit))
                 return;
         if ((unit->assignment.has_wait_for ||
              (read_names(unit, true, &names) == 0 && names.n_items > 0)) &&

@@ -14,7 +14,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <syslog.h>
 
 #include "lib/base/log.h"
 #include "lib/registry/follow.h"

@@ -13,7 +13,6 @@
 #include "agent/requests/reboot.h"
 
 #include <errno.h>
-#include <syslog.h>
 #include <unistd.h>
 
 #include "lib/base/log.h"

@@ -11,7 +11,6 @@
 #include "agent/restore/followers.h"
 
 #include <stdio.h>
-#include <syslog.h>
 
 #include "agent/units/units.h"
 #include "lib/base/log.h"
@@ -142,10 +141,6 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 on_synced(follow, 0);
 }
 
-static void on_retry(LoopTimer *timer) {
-        (void)timer; /* the turn that follows tries again */
-}
-
 static void followers_begin(Agent *agent) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
@@ -156,7 +151,7 @@ static void followers_begin(Agent *agent) {
         if (!followers)
                 return;
         followers->agent = agent;
-        followers->retry.fn = on_retry;
+        followers->retry.fn = agent_wake;
         if (registry_follow_start(agent->registry, &followers->follow, &all, 1, &fns) < 0)
                 free(followers);
         else

@@ -16,8 +16,6 @@
 
 #include "agent/restore/found.h"
 
-#include <syslog.h>
-
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
@@ -191,10 +189,6 @@ static void found_report(const AgentUnit *unit, StateRecord *state) {
                                            : "runs on: whether it stays here is not decided yet";
 }
 
-static unsigned found_uses(const AgentUnit *unit) {
-        return found_of(unit) ? AGENT_USES_OBJECT : 0;
-}
-
 /* ---- the list */
 
 /* If the list is full or memory runs out, the other units are added once a unit has left the list. */
@@ -222,11 +216,11 @@ static void found_turn(Agent *agent) {
 const AgentFeature found_feature = {
         .unit_bytes = sizeof(Found *),
         .agent_bytes = sizeof(FoundList),
+        .object_uses = AGENT_USES_OBJECT,
         .turn = found_turn,
         .update = found_update,
         .describe = found_describe,
         .report = found_report,
-        .uses = found_uses,
         .close = found_close,
         .free = found_close,
 };

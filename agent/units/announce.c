@@ -20,7 +20,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "agent/core/state.h"
 #include "agent/units/units.h"
@@ -35,9 +34,9 @@ enum {
         WITHDRAW_STORE_US = 5 * US_PER_S, /* longest wait for the store before that */
         WITHDRAW_POLL_US = 100 * US_PER_MS,
         ANNOUNCE_REREAD_US = US_PER_S, /* after a file could not be read */
-        LOOK_MIN_US = 25 * US_PER_MS,  /* between looks at ports that are not open to others yet */
-        LOOK_MAX_US = 10 * US_PER_S,
-        ADDRESS_LOOKS = 7, /* for a container's address, before the log says that it has none */
+        POLL_MIN_US = 25 * US_PER_MS,  /* between polls of ports that are not open to others yet */
+        POLL_MAX_US = 10 * US_PER_S,
+        ADDRESS_POLLS = 7, /* for a container's address, before the log says that it has none */
 };
 
 typedef enum Withdrawal {
@@ -70,7 +69,7 @@ typedef struct Announcement {
         EndpointPorts ports;        /* `address` is also that of a container */
         const char *own_network;    /* static; see sandbox_own_network() */
         Reach reach;
-        unsigned n_looks; /* since the unit last changed */
+        unsigned n_polls; /* since the unit last changed */
         char *reason;     /* owned; of `reach`, or NULL */
 } Announcement;
 
@@ -126,17 +125,13 @@ static bool is_serving(const HostUnit *host_unit) {
                host_unit->check != HOST_CHECK_FAILING;
 }
 
-static bool is_healthy(const AgentUnit *unit) {
-        return is_serving(agent_host_unit(unit));
-}
-
 bool agent_knows_down(const Agent *agent, const char *name) {
         return host_is_ready(agent->host) && !is_serving(host_find(agent->host, name));
 }
 
 static bool can_announce(const Announcement *announcement) {
         return announcement && announcement->ports.n_items > 0 && *address_of(announcement) &&
-               announcement->reach != REACH_NONE && is_healthy(announcement->unit);
+               announcement->reach != REACH_NONE && is_serving(agent_host_unit(announcement->unit));
 }
 
 static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint) {
@@ -159,21 +154,6 @@ static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint
                 ret_endpoint->ports[i] = (PortRecord){ port->name, port->number, port->is_udp };
         }
         return true;
-}
-
-static void on_timer(LoopTimer *timer);
-static void on_reread(LoopTimer *timer);
-
-static Announcement *announcement_new(AgentUnit *unit) {
-        Announcement *announcement = malloc(sizeof(*announcement));
-
-        if (!announcement)
-                return NULL;
-        *announcement =
-                (Announcement){ .unit = unit, .timer.fn = on_timer, .reread.fn = on_reread };
-        store_scope_bind(&unit->agent->scope, &announcement->read.request);
-        announcer_of(unit->agent)->n_units++;
-        return *announcement_slot(unit) = announcement;
 }
 
 static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports,
@@ -206,7 +186,7 @@ static void read_address(Announcement *announcement) {
                 (void)host_unit_address(unit->agent->host, unit->name, ports->address);
         /* The machine's address is known once it has joined. */
         if (ports->n_items > 0 && !*address_of(announcement) && unit->agent->was_member &&
-            announcement->n_looks == (awaits_address(announcement) ? ADDRESS_LOOKS : 0))
+            announcement->n_polls == (awaits_address(announcement) ? ADDRESS_POLLS : 0))
                 log_unit(LOG_WARNING, unit->name, "%s is not announced: %s", unit->name,
                          ports->place == ENDPOINT_IN_CONTAINER
                                  ? "it has no address of its own; publish its ports"
@@ -270,7 +250,7 @@ static bool has_failed(const Announcement *announcement) {
 }
 
 /* A program may open its ports at any time after its start. */
-static void look_at_ports(Announcement *announcement) {
+static void poll_ports(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
         Diag reason = { 0 };
 
@@ -287,7 +267,20 @@ static void look_at_ports(Announcement *announcement) {
         announcement->reason = *reason.message ? strdup(reason.message) : NULL;
         if (announcement->reach != REACH_ALL || awaits_address(announcement))
                 timer_set_in(unit->agent->loop, &announcement->reread,
-                             backoff_us(++announcement->n_looks, LOOK_MIN_US, LOOK_MAX_US));
+                             backoff_us(++announcement->n_polls, POLL_MIN_US, POLL_MAX_US));
+}
+
+static void on_reread(LoopTimer *timer);
+
+static Announcement *announcement_new(AgentUnit *unit) {
+        Announcement *announcement = malloc(sizeof(*announcement));
+
+        if (!announcement)
+                return NULL;
+        *announcement = (Announcement){ .unit = unit, .reread.fn = on_reread };
+        store_scope_bind(&unit->agent->scope, &announcement->read.request);
+        announcer_of(unit->agent)->n_units++;
+        return *announcement_slot(unit) = announcement;
 }
 
 /* A unit whose file was removed by hand keeps its ports. */
@@ -300,9 +293,9 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         if (!active_state_is_up(host_unit->active) || !*host_unit->hash)
                 return;
         if (announcement && streq(announcement->hash, host_unit->hash)) {
-                if (announcement->n_looks == 0 || awaits_address(announcement))
+                if (announcement->n_polls == 0 || awaits_address(announcement))
                         read_address(announcement);
-                look_at_ports(announcement);
+                poll_ports(announcement);
                 return;
         }
 
@@ -320,13 +313,13 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
                 memcpy(announcement->hash, host_unit->hash, sizeof(announcement->hash));
                 announcement->own_network = own_network;
                 read_address(announcement);
-                look_at_ports(announcement);
+                poll_ports(announcement);
         }
 }
 
 static void announce_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         if (announcement_of(unit))
-                announcement_of(unit)->n_looks = 0;
+                announcement_of(unit)->n_polls = 0;
         read_announcement(unit, host_unit);
 }
 
@@ -420,6 +413,7 @@ static bool withdraw(AgentUnit *unit, AgentUnit *stopper) {
         if (announcement->withdrawal == WITHDRAWAL_NONE) {
                 announcement->stopper = stopper;
                 list_append(&announcer_of(agent)->withdrawing, &announcement->node);
+                announcement->timer.fn = on_timer;
                 timer_set_in(agent->loop, &announcement->timer, WITHDRAW_STORE_US);
                 withdrawal_set(announcement, count_endpoints(announcement) ? WITHDRAWAL_COUNTING
                                                                            : WITHDRAWAL_WRITING);
@@ -433,15 +427,10 @@ static bool withdraw(AgentUnit *unit, AgentUnit *stopper) {
 }
 
 static void take_back(const AgentUnit *stopper) {
-        List *withdrawing = &announcer_of(stopper->agent)->withdrawing;
-
-        for (ListNode *node = list_first(withdrawing), *next; node; node = next) {
-                Announcement *announcement = container_of(node, Announcement, node);
-
-                next = list_next(withdrawing, node);
+        FOREACH_IN_LIST_SAFE (Announcement, announcement,
+                              &announcer_of(stopper->agent)->withdrawing, node)
                 if (announcement->stopper == stopper)
                         withdrawal_set(announcement, WITHDRAWAL_NONE);
-        }
 }
 
 static bool step_stops(AgentStep step) {
@@ -483,7 +472,7 @@ static void announce_report(const AgentUnit *unit, StateRecord *state) {
         if (!state->waits && announcement && announcement->withdrawal >= WITHDRAWAL_WRITING &&
             is_waiting(announcement->withdrawal))
                 state->waits = "waits for its clients to turn to other endpoints before it stops";
-        if (!announcement || !announcement->reason || !is_healthy(unit))
+        if (!announcement || !announcement->reason || !is_serving(agent_host_unit(unit)))
                 return;
         if (has_failed(announcement))
                 state->why = state->why ?: announcement->reason;

@@ -132,7 +132,7 @@ static bool has_file(const AgentUnit *unit) {
  * loaded. */
 static bool is_on_its_way(const AgentUnit *unit) {
         bool has_failed = unit->why && unit->failure != AGENT_FAILURE_LACK &&
-                          unit->done_generation == unit->assignment.generation;
+                          agent_unit_is_done(unit);
 
         return agent_assignment(unit) && (!has_file(unit) || agent_templates_awaited(unit)) &&
                !has_failed;
@@ -140,11 +140,10 @@ static bool is_on_its_way(const AgentUnit *unit) {
 
 /* Units that wait for another machine, or for another try, do not count. */
 static bool is_any_loading(const Agent *agent) {
-        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (unit->op && !unit->why &&
                     (unit->op->step == AGENT_STEP_LOAD || unit->op->step == AGENT_STEP_PREPARE))
                         return true;
-        }
         return false;
 }
 
@@ -327,7 +326,7 @@ static void dependencies_request_done(AgentUnit *other) {
 
 static void return_to_pod(AgentUnit *unit, const AgentUnit *pod) {
         if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !agent_unit_is_to_run(unit) ||
-            is_up(unit) || unit->op || unit->done_generation != unit->assignment.generation)
+            is_up(unit) || unit->op || !agent_unit_is_done(unit))
                 return;
         if (!needs_of(unit))
                 (void)agent_needs_read(unit);

@@ -14,8 +14,6 @@
  * unit.
  */
 
-#include <syslog.h>
-
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
@@ -61,19 +59,16 @@ static bool assignment_is_restored(AgentUnit *unit, uint64_t request, uint64_t w
 
 /* Does the unit run differently from what the restored store says: with other content, or because it
  * was started after the backup? */
-static bool runs_otherwise(AgentUnit *unit, const HostUnit *host_unit) {
-        if (!agent_is_running(host_unit->active) || unit->bar != AGENT_BAR_NONE ||
-            agent_lacks_lock(unit))
+static bool runs_otherwise(AgentUnit *unit) {
+        if (!agent_unit_is_running(unit) || unit->bar != AGENT_BAR_NONE || agent_lacks_lock(unit))
                 return false;
-        return !streq(host_unit->hash, unit->assignment.file) ||
-               (registry_epoch(unit->agent->registry) > 0 &&
-                !agent_assignment_starts(&unit->assignment) &&
-                agent_note(unit).mark != NOTE_LOADED);
+        return !agent_unit_has_content(unit) || (registry_epoch(unit->agent->registry) > 0 &&
+                                                 !agent_assignment_starts(&unit->assignment) &&
+                                                 agent_note(unit).mark != NOTE_LOADED);
 }
 
 static void update_note(AgentUnit *unit) {
         const ScheduleRecord *assignment = agent_assignment(unit);
-        const HostUnit *host_unit = agent_host_unit(unit);
         const RequestNote note = agent_note(unit),
                           plain = { note.request, note.written, NOTE_PLAIN };
         const bool predates = agent_note_predates_restore(unit);
@@ -81,7 +76,7 @@ static void update_note(AgentUnit *unit) {
         uint64_t request, written;
         bool is_restored;
 
-        if (!host_unit || !agent_unit_is_present(unit)) {
+        if (!agent_unit_is_present(unit)) {
                 differing->is_superseded = false;
                 agent_note_write(unit, (RequestNote){ 0 });
                 return;
@@ -101,12 +96,12 @@ static void update_note(AgentUnit *unit) {
         if (request != note.request || written != note.written)
                 differing->is_superseded = (is_restored ||
                                             (note.mark == NOTE_RAN && note.request == request)) &&
-                                           streq(host_unit->active, "inactive");
-        if (is_restored && runs_otherwise(unit, host_unit)) {
+                                           streq(agent_unit_active(unit), "inactive");
+        if (is_restored && runs_otherwise(unit)) {
                 agent_note_write(unit, (RequestNote){ request, written, NOTE_DIFFERS });
                 return;
         }
-        if (!streq(host_unit->hash, assignment->file)) {
+        if (!agent_unit_has_content(unit)) {
                 agent_note_write(unit, plain);
                 return;
         }
@@ -126,8 +121,7 @@ static bool differing_update(AgentUnit *unit) {
 
         agent_note_recall(unit);
         update_note(unit);
-        if (!is_differing(unit) ||
-            (was_differing && unit->done_generation == unit->assignment.generation))
+        if (!is_differing(unit) || (was_differing && agent_unit_is_done(unit)))
                 return true;
 
         log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, health_why_differs);

@@ -34,7 +34,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "agent/core/step.h"
 #include "agent/moves/wait.h"
@@ -50,8 +49,6 @@ enum {
         MARGIN_PART = 4,
         MARGIN_MAX_US = 3 * US_PER_S,
         GUARD_PART = 2, /* the guard acts margin / GUARD_PART before the lease can expire */
-
-        RETRY_US = 500 * US_PER_MS, /* after a failed write or read */
 };
 
 #define EARLIER_LEASE_TEXT                                                                  \
@@ -147,7 +144,7 @@ static bool is_reported_done(const AgentUnit *unit) {
                                (unit->state_revision > 0 &&
                                 unit->generation == unit->assignment.generation);
 
-        return may_be_reported && unit->done_generation != unit->assignment.generation;
+        return may_be_reported && !agent_unit_is_done(unit);
 }
 
 /* Is the unit Exclusive and not yet allowed to start? That is so while its lock or this machine's
@@ -179,10 +176,8 @@ static bool is_guarded(const AgentUnit *unit) {
 }
 
 bool agent_lacks_lock(const AgentUnit *unit) {
-        const HostUnit *host_unit = agent_host_unit(unit);
-
-        if (!assignment_is_exclusive(unit) || !host_unit || !agent_is_running(host_unit->active) ||
-            streq(host_unit->hash, unit->assignment.file))
+        if (!assignment_is_exclusive(unit) || !agent_unit_is_running(unit) ||
+            agent_unit_has_content(unit))
                 return false;
         if (!lock_of(unit) || lock_of(unit)->stop_s != unit->assignment.exclusive_s)
                 return true;
@@ -221,13 +216,14 @@ static const char *lock_text(const AgentUnit *unit) {
 
 /* The lock's object */
 
-static void lock_free(AgentLock *lock) {
-        AgentUnit *unit = lock->unit;
+static void lock_free(AgentUnit *unit) {
+        AgentLock *lock = TAKE(*lock_slot(unit));
 
+        if (!lock)
+                return;
         registry_follow_stop(&lock->follow);
         timer_clear(&lock->retry);
         registry_write_clear(&lock->write);
-        *lock_slot(unit) = NULL;
         unit->agent->stats.n_locks--;
         free(lock);
         agent_mark_state(unit);
@@ -235,12 +231,6 @@ static void lock_free(AgentLock *lock) {
 
 static void on_retry(LoopTimer *timer) {
         agent_mark_work(container_of(timer, AgentLock, retry)->unit);
-}
-
-static void lock_retry_later(AgentLock *lock) {
-        const Agent *agent = lock->unit->agent;
-
-        timer_set_in(agent->loop, &lock->retry, registry_retry_us(agent->registry, RETRY_US));
 }
 
 /* Ending */
@@ -531,10 +521,8 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         AgentLock *lock = container_of(follow, AgentLock, follow);
 
         (void)revision;
-        if (!lock->was_seen) {
-                lock->is_others = false;
-                lock->revision = 0;
-        }
+        if (!lock->was_seen)
+                lock_take_note(lock, &(Record){ .is_deleted = true });
         agent_mark_work(lock->unit);
 }
 
@@ -549,7 +537,7 @@ static void lock_reread(AgentLock *lock) {
                 registry_follow_restart(&lock->follow);
         else if (registry_follow_start(lock->unit->agent->registry, &lock->follow, &key, 1, &fns) <
                  0)
-                lock_retry_later(lock);
+                agent_retry_request(lock->unit->agent, &lock->retry);
 }
 
 /* Writing */
@@ -583,20 +571,13 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
         if (lock->unit->agent->is_closing)
                 return;
 
-        switch (status) {
-        case 0:
-                lock_written(lock, what, revision);
-                break;
-        case REGISTRY_E_CONFLICT:
-        case REGISTRY_E_UNKNOWN:
+        if (status == REGISTRY_E_CONFLICT || status == REGISTRY_E_UNKNOWN)
                 lock_reread(lock);
-                /* If the assignment had changed, the watch will report that by itself; the pause
-                 * avoids a busy loop until then. */
-                lock_retry_later(lock);
-                break;
-        default:
-                lock_retry_later(lock);
-        }
+        /* If the assignment had changed, the watch will report that; the pause avoids a busy loop. */
+        if (status != 0)
+                agent_retry_request(lock->unit->agent, &lock->retry);
+        else
+                lock_written(lock, what, revision);
         agent_mark(lock->unit);
 }
 
@@ -608,13 +589,17 @@ static void lock_write(AgentLock *lock, LockWrite what) {
                               .name = agent_own_name(unit, &name),
                               .stop_s = unit->assignment.exclusive_s };
 
+        if (now_us(agent) < lock_free_us(lock)) {
+                timer_set_at(agent->loop, &lock->retry, lock_free_us(lock));
+                return;
+        }
         agent_begin_swap(unit, &lock->write, RECORD_LOCK, lock->revision, what == LOCK_TAKING);
         if (what == LOCK_TAKING)
                 registry_write_put_lock(&lock->write, unit->name, &record);
         else
                 registry_write_delete_lock(&lock->write, unit->name, agent->machine);
         if (registry_write_commit(&lock->write, on_written) < 0) {
-                lock_retry_later(lock);
+                agent_retry_request(lock->unit->agent, &lock->retry);
                 return;
         }
 
@@ -657,10 +642,7 @@ static void unit_take(AgentUnit *unit) {
             lock->is_others || !lock_can_write(lock))
                 return;
 
-        if (now_us(unit->agent) < lock_free_us(lock))
-                timer_set_at(unit->agent->loop, &lock->retry, lock_free_us(lock));
-        else
-                lock_write(lock, LOCK_TAKING);
+        lock_write(lock, LOCK_TAKING);
 }
 
 static void unit_give(AgentUnit *unit) {
@@ -671,16 +653,13 @@ static void unit_give(AgentUnit *unit) {
         if (!lock_can_write(lock) || unit->agent->lease == 0)
                 return;
         if (lock->revision == 0)
-                lock_free(lock);
-        else if (now_us(unit->agent) < lock_free_us(lock))
-                timer_set_at(unit->agent->loop, &lock->retry, lock_free_us(lock));
+                lock_free(unit);
         else
                 lock_write(lock, LOCK_GIVING);
 }
 
 /* Takes, rewrites or releases the unit's lock, as its assignment and the host require. */
 static bool lock_update(AgentUnit *unit) {
-        const HostUnit *host_unit = agent_host_unit(unit);
         bool is_host_there = is_there(unit);
         bool is_wanted = assignment_is_exclusive(unit) ||
                          unit->assignment_state == AGENT_ASSIGNMENT_BAD;
@@ -700,12 +679,10 @@ static bool lock_update(AgentUnit *unit) {
         /* A lock with a different stop time is rewritten only while no unit runs here that may take
          * longer to stop. */
         if (!agent_must_wait(unit) && assignment_is_exclusive(unit) && !lock_is_good(unit) &&
-            (!lock_of(unit) || !lock_of(unit)->is_sure || !is_host_there ||
-             !agent_is_running(host_unit->active)))
+            (!lock_of(unit) || !lock_of(unit)->is_sure || !agent_unit_is_running(unit)))
                 unit_take(unit);
         else if (lock_of(unit) && !is_wanted &&
-                 (!is_host_there ||
-                  (agent_assignment(unit) && streq(host_unit->hash, unit->assignment.file))))
+                 (!is_host_there || (agent_assignment(unit) && agent_unit_has_content(unit))))
                 unit_give(unit);
         return true;
 }
@@ -748,10 +725,6 @@ static void lock_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = lock_text(unit);
 }
 
-static unsigned lock_uses(const AgentUnit *unit) {
-        return lock_of(unit) ? AGENT_USES_OBJECT : 0;
-}
-
 static void lock_close(AgentUnit *unit) {
         if (!lock_of(unit))
                 return;
@@ -759,17 +732,12 @@ static void lock_close(AgentUnit *unit) {
         timer_clear(&lock_of(unit)->retry);
 }
 
-static void lock_forget(AgentUnit *unit) {
-        if (lock_of(unit))
-                lock_free(lock_of(unit));
-}
-
 const AgentFeature lock_feature = {
         .unit_bytes = sizeof(AgentLock *),
+        .object_uses = AGENT_USES_OBJECT,
         .update = lock_update,
         .describe = lock_describe,
         .report = lock_report,
-        .uses = lock_uses,
         .close = lock_close,
-        .free = lock_forget,
+        .free = lock_free,
 };

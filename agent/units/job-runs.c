@@ -14,7 +14,6 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
@@ -22,13 +21,11 @@
 #include "agent/units/job-runs.h"
 #include "lib/base/log.h"
 
-enum { RUNS_RETRY_US = 500 * US_PER_MS /* after a failed read or write */ };
-
 /* Reads the record. While the job waits, watches it, and the unit's state on another machine. */
 struct JobWatch {
         JobRuns *runs; /* back pointer */
         RegistryFollow follow;
-        char *machine;                      /* owned: that machine, or NULL */
+        const char *machine;                /* owned: that machine, or NULL */
         CopyWatch copy;                     /* on that machine */
         bool is_lasting;                    /* the records are watched, not only read once */
         char text[64 + MACHINE_NAME_BYTES]; /* what the job waits for */
@@ -36,12 +33,6 @@ struct JobWatch {
 
 static bool is_global(const JobRuns *runs) {
         return runs->unit->job_kind == AGENT_JOB_GLOBAL;
-}
-
-static void runs_retry_later(JobRuns *runs) {
-        const Agent *agent = runs->unit->agent;
-
-        timer_set_in(agent->loop, &runs->timer, registry_retry_us(agent->registry, RUNS_RETRY_US));
 }
 
 /* The file of this machine */
@@ -78,21 +69,18 @@ static int file_ask(JobRuns *runs) {
         Agent *agent = runs->unit->agent;
         const JobFile file = agent_job_file(agent);
         const JobRun run = job_file_read(&file, runs->unit->name);
+        const JobRecord record = { .machine = agent->machine,
+                                   .boot_id = agent->boot_id,
+                                   .generation = run.generation,
+                                   .last_us = run.has_failed, /* its time is not kept */
+                                   .has_ended = run.has_ended,
+                                   .has_timed_out = run.has_timed_out };
 
         job_runs_leave(runs);
         job_record_done(&runs->record);
         runs->is_bad = false;
-        if (run.generation > 0) {
-                runs->record = (JobRecord){ .machine = strdup(agent->machine),
-                                            .boot_id = agent->boot_id ? strdup(agent->boot_id)
-                                                                      : NULL,
-                                            .generation = run.generation,
-                                            .last_us = run.has_failed, /* its time is not kept */
-                                            .has_ended = run.has_ended,
-                                            .has_timed_out = run.has_timed_out };
-                if (!runs->record.machine || (agent->boot_id && !runs->record.boot_id))
-                        return -ENOMEM;
-        }
+        if (run.generation > 0 && job_record_copy(&record, &runs->record) < 0)
+                return -ENOMEM;
         runs->answer.fn = on_file_read;
         loop_defer(agent->loop, &runs->answer);
         return 0;
@@ -109,12 +97,6 @@ static void file_put(JobRuns *runs, const JobRun *run) {
                         "Cannot note in %s how far %s is: %s; it may run again when fleet is restarted",
                         file.path, unit->name, strerror(-r));
         runs->is_unstarted = run && run->is_unstarted;
-}
-
-static void file_note(JobRuns *runs, const JobRun *run) {
-        file_put(runs, run);
-        runs->answer.fn = on_file_written;
-        loop_defer(runs->unit->agent->loop, &runs->answer);
 }
 
 bool job_runs_was_unstarted(JobRuns *runs) {
@@ -146,19 +128,11 @@ static void on_reset(RegistryFollow *follow) {
 }
 
 static void runs_take_record(JobRuns *runs, const Record *record) {
-        bool is_there = !record->is_deleted && !record->is_bad;
-
         job_record_done(&runs->record);
         runs->revision = record->is_deleted ? 0 : record->mod_revision;
-        runs->is_bad = record->is_bad;
-        if (!is_there)
-                return;
-        runs->record = record->job;
-        runs->record.machine = strdup(record->job.machine);
-        runs->record.name = record->job.name ? strdup(record->job.name) : NULL;
-        runs->record.boot_id = record->job.boot_id ? strdup(record->job.boot_id) : NULL;
-        /* Out of memory: what cannot be read is read again. */
-        runs->is_bad = !runs->record.machine || (record->job.boot_id && !runs->record.boot_id);
+        /* Without memory for the copy, the record counts as unreadable, and is read again. */
+        runs->is_bad = record->is_bad ||
+                       (!record->is_deleted && job_record_copy(&record->job, &runs->record) < 0);
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
@@ -196,7 +170,6 @@ static int watch_start(JobWatch *watch) {
 
 /* Begins to read the record, and with `is_lasting` to watch it. */
 static int watch_begin(JobRuns *runs, bool is_lasting) {
-        const char *machine = is_lasting ? runs->record.machine : NULL;
         JobWatch *watch = calloc(1, sizeof(*watch));
 
         job_runs_leave(runs);
@@ -205,8 +178,8 @@ static int watch_begin(JobRuns *runs, bool is_lasting) {
         runs->watch = watch;
         watch->runs = runs;
         watch->is_lasting = is_lasting;
-        watch->machine = machine ? strdup(machine) : NULL;
-        return machine && !watch->machine ? -ENOMEM : watch_start(watch);
+        return text_copy(is_lasting ? runs->record.machine : NULL, &watch->machine)
+                       ?: watch_start(watch);
 }
 
 static void runs_ask(JobRuns *runs, bool is_lasting) {
@@ -214,7 +187,7 @@ static void runs_ask(JobRuns *runs, bool is_lasting) {
 
         if (r < 0) {
                 job_runs_leave(runs);
-                runs_retry_later(runs);
+                agent_retry_request(runs->unit->agent, &runs->timer);
         }
 }
 
@@ -257,7 +230,7 @@ void job_runs_leave(JobRuns *runs) {
         if (!watch)
                 return;
         registry_follow_stop(&watch->follow);
-        free(watch->machine);
+        free_text(watch->machine);
         free(watch);
 }
 
@@ -280,59 +253,53 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                 return;
 
         if (status != 0) {
-                runs_retry_later(runs);
+                agent_retry_request(runs->unit->agent, &runs->timer);
                 return;
         }
         runs->revision = revision;
         runs->written(runs);
 }
 
-/* `run` is NULL if there is nothing to keep. */
-static void record_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
+/* `record` lacks this machine and its boot. */
+static void record_write(JobRuns *runs, JobRecord record, bool is_claim) {
         const AgentUnit *unit = runs->unit;
         Agent *agent = unit->agent;
-        const RecordKey key = { .kind = RECORD_JOB, .unit = unit->name };
+        MachineName name;
+
+        record.machine = agent->machine;
+        record.name = agent_own_name(unit, &name);
+        /* With the boot, release 2.0 could take a failed run for one that ended unseen. */
+        record.boot_id = record.generation > 0 && record.last_us > 0 ? NULL : agent->boot_id;
 
         agent_begin_swap(unit, &runs->write, RECORD_JOB, runs->revision, is_claim);
         /* The assignment outlives a destroyed unit for a moment, and nobody would remove a timer's
          * record. */
         if (runs->is_timer)
                 registry_write_if_present(&runs->write,
-                                          (RecordKey){ .kind = RECORD_UNIT, .unit = unit->name });
-        if (run) {
-                JobRecord record = *run;
-                MachineName name;
-
-                record.machine = agent->machine;
-                record.name = agent_own_name(unit, &name);
-                /* With the boot, release 2.0 could take a failed run for one that ended unseen. */
-                record.boot_id = run->generation > 0 && run->last_us > 0 ? NULL : agent->boot_id;
-                registry_write_put(&runs->write,
-                                   &(Record){ { RECORD_JOB, .unit = unit->name }, .job = record });
-        } else
-                registry_write_delete(&runs->write, key);
+                                          (RecordKey){ RECORD_UNIT, .unit = unit->name });
+        registry_write_put(&runs->write,
+                           &(Record){ { RECORD_JOB, .unit = unit->name }, .job = record });
         if (registry_write_commit(&runs->write, on_written) < 0)
-                runs_retry_later(runs);
+                agent_retry_request(agent, &runs->timer);
 }
 
 void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
         /* systemd starts the service of a timer by itself. */
-        const bool is_unstarted = is_claim && run && !runs->is_timer;
+        const bool is_unstarted = is_claim && !runs->is_timer;
 
         assert(!registry_write_is_pending(&runs->write));
 
-        if (!is_global(runs) && is_unstarted)
-                file_put(runs, &(JobRun){ .generation = run->generation, .is_unstarted = true });
-        if (!is_global(runs))
-                record_write(runs, run, is_claim);
-        else if (run)
-                file_note(runs, &(JobRun){ .generation = run->generation,
-                                           .is_unstarted = is_unstarted,
-                                           .has_ended = run->has_ended,
-                                           .has_failed = run->last_us > 0,
-                                           .has_timed_out = run->has_timed_out });
-        else
-                file_note(runs, NULL);
+        if (is_global(runs) || is_unstarted)
+                file_put(runs, &(JobRun){ .generation = run->generation,
+                                          .is_unstarted = is_unstarted,
+                                          .has_ended = run->has_ended,
+                                          .has_failed = run->last_us > 0,
+                                          .has_timed_out = run->has_timed_out });
+        if (is_global(runs)) {
+                runs->answer.fn = on_file_written;
+                loop_defer(runs->unit->agent->loop, &runs->answer);
+        } else
+                record_write(runs, *run, is_claim);
 }
 
 bool job_runs_is_busy(const JobRuns *runs) {

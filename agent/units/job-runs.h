@@ -48,9 +48,8 @@ const char *job_runs_text(const JobRuns *runs);
 /* Stop reading and watching. */
 void job_runs_leave(JobRuns *runs);
 
-/* Write the record, with this machine and boot in it, or (NULL) remove it. A claim succeeds only
- * while the unit's schedule assignment is as we know it. Then call `written`; after a failure, read the
- * record again. */
+/* Write the record, with this machine and boot in it. A claim succeeds only while the unit's assignment
+ * is as we know it. Then call `written`; after a failure, read the record again. */
 void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim);
 
 /* Did an earlier run of the daemon claim the run that the record names, and never see it start? */

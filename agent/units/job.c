@@ -36,8 +36,6 @@
  * note.
  */
 
-#include <syslog.h>
-
 #include "agent/core/step.h"
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
@@ -73,16 +71,23 @@ typedef struct AgentJob {
 
 DEFINE_UNIT_OBJECT(job, AgentJob, job_feature)
 
-static void job_free(AgentJob *job) {
-        AgentUnit *unit = job->unit;
-
-        job_runs_done(&job->runs);
-        *job_slot(unit) = NULL;
-        free(job);
+static void job_free(AgentUnit *unit) {
+        if (!job_of(unit))
+                return;
+        job_runs_done(&job_of(unit)->runs);
+        free(TAKE(*job_slot(unit)));
         agent_mark_state(unit);
 }
 
+/* The unit is decided on again, without this run. */
+static void job_drop(AgentJob *job) {
+        agent_mark_work(job->unit);
+        job_free(job->unit);
+}
+
 static void job_set_phase(AgentJob *job, JobPhase phase) {
+        if (phase != JOB_AWAITING)
+                job_runs_leave(&job->runs);
         job->phase = phase;
         agent_mark(job->unit);
 }
@@ -107,10 +112,8 @@ static void job_written(JobRuns *runs) {
                 job_set_phase(job, JOB_CLAIMED);
         else if (job->end == JOB_END_SUCCEEDED)
                 job_set_phase(job, JOB_ENDED);
-        else {
-                agent_mark_work(job->unit);
-                job_free(job);
-        }
+        else
+                job_drop(job);
 }
 
 static void job_write(AgentJob *job, JobPhase phase) {
@@ -170,7 +173,6 @@ static void job_resume(AgentJob *job) {
 
         /* If it was never started, a failure is that of the request before. */
         if (!job_may_have_run(job) || end == JOB_END_FAILED || job->runs.is_unstarted) {
-                job_runs_leave(&job->runs);
                 job_set_phase(job, JOB_CLAIMED);
                 return;
         }
@@ -180,26 +182,21 @@ static void job_resume(AgentJob *job) {
 
 /* Another machine began the job, or the record cannot be read. */
 static void job_await(AgentJob *job) {
-        switch (job_runs_watch(&job->runs)) {
-        case JOB_AWAY_UNKNOWN:
-                break;
-        case JOB_AWAY_THERE:
+        const JobAway away = job_runs_watch(&job->runs);
+
+        if (away == JOB_AWAY_THERE)
                 job_set_phase(job, JOB_AWAITING);
-                break;
-        case JOB_AWAY_GONE:
+        else if (away == JOB_AWAY_GONE)
                 job_write(job, JOB_CLAIMING);
-        }
 }
 
 /* The outcome could not be written. If another machine has written the record since, that one
  * stands. */
 static void job_end_again(AgentJob *job, JobPast past) {
-        if (past == PAST_HERE) {
+        if (past == PAST_HERE)
                 job_write(job, JOB_ENDING);
-                return;
-        }
-        agent_mark_work(job->unit);
-        job_free(job);
+        else
+                job_drop(job);
 }
 
 /* The unit is leaving this machine, or is about to be stopped. Was it started here, and its end not
@@ -210,13 +207,10 @@ static void job_found(AgentJob *job) {
 
         job->unit->knows_runs = true;
         job->generation = job->runs.record.generation;
-        if (may_have_run && job_past(&job->runs.record, machine, job->generation) == PAST_HERE) {
-                job_runs_leave(&job->runs);
+        if (may_have_run && job_past(&job->runs.record, machine, job->generation) == PAST_HERE)
                 job_set_phase(job, JOB_RUNNING);
-                return;
-        }
-        agent_mark_work(job->unit);
-        job_free(job);
+        else
+                job_drop(job);
 }
 
 /* Has the content changed since the job's request? */
@@ -228,7 +222,7 @@ static bool job_has_other_content(const AgentJob *job) {
 static void job_stay_failed(AgentJob *job, const char *why) {
         AgentUnit *unit = job->unit;
 
-        job_free(job);
+        job_free(unit);
         unit->reached = JOB_STATE_LAUNCHED;
         agent_set_done(unit, agent_request(&unit->assignment), why);
         agent_mark_work(unit);
@@ -274,7 +268,6 @@ static void job_on_record(JobRuns *runs) {
         else {
                 log_unit(LOG_INFO, job->unit->name, "%s has run and is not run again",
                          job->unit->name);
-                job_runs_leave(&job->runs);
                 job_set_phase(job, JOB_ENDED);
         }
 }
@@ -285,8 +278,7 @@ static bool job_is_wanted(const AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
         return agent_unit_is_to_run(unit) && agent_request(&unit->assignment) == job->generation &&
-               unit->done_generation != job->generation &&
-               unit->done_generation != unit->assignment.generation;
+               unit->done_generation != job->generation && !agent_unit_is_done(unit);
 }
 
 bool agent_has_job(const AgentUnit *unit) {
@@ -323,7 +315,7 @@ static bool job_update(AgentUnit *unit) {
         if (job->phase == JOB_CLAIMED && agent_is_running(active))
                 job->phase = JOB_RUNNING;
         if (unit->bar != AGENT_BAR_NONE || (job->phase != JOB_RUNNING && !job_is_wanted(job)))
-                job_free(job);
+                job_free(unit);
         else if (job->phase == JOB_RUNNING && !agent_is_running(active))
                 job_end(job, unit_end(unit));
         return true;
@@ -377,7 +369,7 @@ static AgentStep job_step(AgentJob *job, AgentStep step) {
                 return AGENT_STEP_NONE;
         }
         if (job->phase == JOB_ENDED) {
-                job_free(job);
+                job_free(job->unit);
                 return AGENT_STEP_DONE;
         }
         /* A global job runs with the present content on each machine that boots or joins. */
@@ -417,7 +409,7 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
                 /* Our own stop interrupts the run, so its outcome is known. */
                 unit->knows_runs = true;
                 if (job && job->phase != JOB_ENDING && !job_runs_is_busy(&job->runs))
-                        job_free(job);
+                        job_free(unit);
                 return step;
         case AGENT_STEP_UNLOAD:
                 return unit_must_stay(unit) ? AGENT_STEP_NONE : step;
@@ -447,30 +439,21 @@ static void job_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = job_runs_text(&job_of(unit)->runs);
 }
 
-static unsigned job_uses(const AgentUnit *unit) {
-        return job_of(unit) ? AGENT_USES_OBJECT | AGENT_USES_TIME : 0;
-}
-
 static void job_close(AgentUnit *unit) {
         if (job_of(unit))
                 job_runs_close(&job_of(unit)->runs);
 }
 
-static void job_forget(AgentUnit *unit) {
-        if (job_of(unit))
-                job_free(job_of(unit));
-}
-
 const AgentFeature job_feature = {
         .unit_bytes = sizeof(AgentJob *),
         .agent_bytes = sizeof(bool), /* job-runs.c: the job file has been adopted */
+        .object_uses = AGENT_USES_OBJECT | AGENT_USES_TIME,
         .on_host_unit = job_on_host_unit,
         .update = job_update,
         .describe = job_describe,
         .filter = job_filter,
         .ended = job_ended,
         .report = job_report,
-        .uses = job_uses,
         .close = job_close,
-        .free = job_forget,
+        .free = job_free,
 };

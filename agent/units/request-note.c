@@ -19,14 +19,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <syslog.h>
 #include <unistd.h>
 
 #include "agent/core/step.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
-
-enum { TARGET_BYTES = 56 };
 
 static const char restart_prefix[] = ".";
 
@@ -50,15 +47,14 @@ static bool link_path(const AgentUnit *unit, const char *prefix, char ret_path[P
                snprintf(ret_path, PATH_MAX, "%s/%s%s", folder, prefix, unit->name) < PATH_MAX;
 }
 
-static bool link_read(const AgentUnit *unit, const char *prefix, char ret_target[TARGET_BYTES]) {
+bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]) {
         char path[PATH_MAX];
 
-        memset(ret_target, 0, TARGET_BYTES);
-        return link_path(unit, prefix, path) && readlink(path, ret_target, TARGET_BYTES - 1) > 0;
+        memset(ret_target, 0, NOTE_LINK_BYTES);
+        return link_path(unit, prefix, path) && readlink(path, ret_target, NOTE_LINK_BYTES - 1) > 0;
 }
 
-/* A NULL target removes the link. */
-static void link_write(const AgentUnit *unit, const char *prefix, const char *target) {
+void agent_link_write(const AgentUnit *unit, const char *prefix, const char *target) {
         char path[PATH_MAX];
 
         if (!link_path(unit, prefix, path))
@@ -79,10 +75,10 @@ static bool was_loaded(const AgentUnit *unit, const RequestNote *note) {
 }
 
 void agent_note_recall(AgentUnit *unit) {
-        char target[TARGET_BYTES], *rest;
+        char target[NOTE_LINK_BYTES], *rest;
         RequestNote *note = note_of(unit);
 
-        if (note->request != 0 || !link_read(unit, "", target))
+        if (note->request != 0 || !agent_link_read(unit, "", target))
                 return;
         note->request = strtoull(target, &rest, 10);
         note->written = strtoull(rest, &rest, 10);
@@ -98,7 +94,7 @@ void agent_note_recall(AgentUnit *unit) {
 
 void agent_note_write(AgentUnit *unit, RequestNote note) {
         const RequestNote former = *note_of(unit);
-        char target[TARGET_BYTES];
+        char target[NOTE_LINK_BYTES];
 
         if (former.request == note.request && former.written == note.written &&
             former.mark == note.mark)
@@ -108,7 +104,7 @@ void agent_note_write(AgentUnit *unit, RequestNote note) {
         *note_of(unit) = note;
         (void)snprintf(target, sizeof(target), "%" PRIu64 " %" PRIu64 "%s", note.request,
                        note.written, marks[note.mark]);
-        link_write(unit, "", note.request == 0 ? NULL : target);
+        agent_link_write(unit, "", note.request == 0 ? NULL : target);
 }
 
 void agent_note_content(AgentUnit *unit, uint64_t request, uint64_t written) {
@@ -148,19 +144,20 @@ uint64_t agent_note_written_s(const AgentUnit *unit) {
 }
 
 static void note_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        char target[TARGET_BYTES];
+        char target[NOTE_LINK_BYTES];
 
         if (!unit->op || unit->op->step != AGENT_STEP_RESTART || *host_unit->active == '\0' ||
             agent_progress(host_unit->active) > 0)
                 return;
         (void)snprintf(target, sizeof(target), "%" PRIu64, unit->op->restart);
-        link_write(unit, restart_prefix, target);
+        agent_link_write(unit, restart_prefix, target);
 }
 
 static void note_adopt(AgentUnit *unit) {
-        char target[TARGET_BYTES];
+        char target[NOTE_LINK_BYTES];
 
-        if (unit->assignment.restart > unit->restarted && link_read(unit, restart_prefix, target) &&
+        if (unit->assignment.restart > unit->restarted &&
+            agent_link_read(unit, restart_prefix, target) &&
             strtoull(target, NULL, 10) == unit->assignment.restart)
                 unit->restarted = unit->assignment.restart;
 }
@@ -168,7 +165,7 @@ static void note_adopt(AgentUnit *unit) {
 static bool note_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         (void)outcome;
         if (step == AGENT_STEP_FORGET)
-                link_write(unit, restart_prefix, NULL);
+                agent_link_write(unit, restart_prefix, NULL);
         return false;
 }
 

@@ -48,12 +48,6 @@ bool agent_is_needed_template(const AgentUnit *unit) {
         return state_of(unit)->template;
 }
 
-static AgentUnit *find(const Agent *agent, const char *name) {
-        HashNode *node = hash_map_get(&agent->units, name);
-
-        return node ? container_of(node, AgentUnit, node) : NULL;
-}
-
 /* Its record */
 
 /* "" = the cluster does not have it. */
@@ -218,8 +212,7 @@ static AgentStep next_step(const AgentUnit *unit) {
                 return AGENT_STEP_NONE;
         if (!template || template->is_taken || unit->assignment.file[0] == '\0')
                 return host_unit ? AGENT_STEP_UNLOAD : AGENT_STEP_NONE;
-        if (unit->done_generation != unit->assignment.generation ||
-            unit->failure == AGENT_FAILURE_LACK)
+        if (!agent_unit_is_done(unit) || unit->failure == AGENT_FAILURE_LACK)
                 return AGENT_STEP_INSTALL;
         return streq(host_unit ? host_unit->hash : "", template->installed) ? AGENT_STEP_NONE
                                                                             : AGENT_STEP_INSTALL;
@@ -240,7 +233,7 @@ static bool templates_update(AgentUnit *unit) {
 /* The depth is limited, because templates may name each other. */
 static bool awaits(const AgentUnit *unit, unsigned depth) {
         for (size_t i = 0; depth > 0 && i < state_of(unit)->names.n_items; i++) {
-                const AgentUnit *other = find(unit->agent, state_of(unit)->names.items[i]);
+                const AgentUnit *other = agent_find(unit->agent, state_of(unit)->names.items[i]);
 
                 if (!other || !state_of(other)->template ||
                     !state_of(other)->template->was_synced ||
@@ -282,8 +275,7 @@ static bool templates_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcom
 }
 
 static bool request_waits(const AgentUnit *unit) {
-        return unit->done_generation != unit->assignment.generation &&
-               agent_templates_awaited(unit);
+        return !agent_unit_is_done(unit) && agent_templates_awaited(unit);
 }
 
 static void templates_report(const AgentUnit *unit, StateRecord *state) {

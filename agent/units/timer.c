@@ -26,7 +26,6 @@
  */
 
 #include <errno.h>
-#include <syslog.h>
 
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
@@ -197,7 +196,7 @@ static void pause_check(AgentTimer *timer) {
  * stopped for a move, the daemon may not know of the shutdown yet. */
 static bool was_interrupted(const AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit, *service = leaving_service(timer);
-        const HostUnit *host_unit = service ? host_find(unit->agent->host, service->name) : NULL;
+        const HostUnit *host_unit = service ? agent_host_unit(service) : NULL;
 
         return unit->agent->is_shutdown || (host_unit && host_unit->was_interrupted);
 }
@@ -415,14 +414,14 @@ static bool timer_update(AgentUnit *unit) {
                 agent_retry_later(unit);
                 return false;
         }
-        if (timer_of(unit))
-                pause_check(timer_of(unit));
+        if (!timer_of(unit))
+                return true;
+        pause_check(timer_of(unit));
         if (agent_timer_is_persistent(unit)) {
                 run_check(timer_of(unit));
                 record_check(timer_of(unit));
         }
-        if (timer_of(unit))
-                wake_service(timer_of(unit));
+        wake_service(timer_of(unit));
         return true;
 }
 
@@ -503,7 +502,7 @@ static bool is_found_running(const AgentUnit *service) {
 
 /* The step that replaces the stop of such a service. */
 static AgentStep found_running_step(AgentUnit *service) {
-        if (streq(agent_host_unit(service)->hash, service->assignment.file))
+        if (agent_unit_has_content(service))
                 return AGENT_STEP_DONE;
         if (service->assignment.keeps == 0)
                 return AGENT_STEP_STOP;
@@ -578,10 +577,6 @@ static void timer_report(const AgentUnit *unit, StateRecord *state) {
                 state->facts.last_run_s = 0;
 }
 
-static unsigned timer_uses(const AgentUnit *unit) {
-        return timer_of(unit) ? AGENT_USES_OBJECT : 0;
-}
-
 static void timer_close(AgentUnit *unit) {
         if (timer_of(unit))
                 job_runs_close(&timer_of(unit)->runs);
@@ -590,11 +585,11 @@ static void timer_close(AgentUnit *unit) {
 const AgentFeature timer_feature = {
         .unit_bytes = sizeof(AgentTimer *),
         .agent_bytes = sizeof(List),
+        .object_uses = AGENT_USES_OBJECT,
         .on_host_unit = timer_on_host_unit,
         .update = timer_update,
         .filter = timer_filter,
         .report = timer_report,
-        .uses = timer_uses,
         .close = timer_close,
         .free = timer_forget,
 };

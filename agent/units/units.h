@@ -70,6 +70,13 @@ bool agent_has_job(const AgentUnit *unit);
 
 /* request-note.c */
 
+enum { NOTE_LINK_BYTES = 96 /* the target of a link, with its NUL */ };
+
+/* Read or replace the symbolic link <prefix><unit> in AgentOptions.requests_path. Reading returns
+ * whether it exists. A NULL target removes it. */
+bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]);
+void agent_link_write(const AgentUnit *unit, const char *prefix, const char *target);
+
 /* What has become of the request. */
 typedef enum NoteMark {
         NOTE_PLAIN,
