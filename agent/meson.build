@@ -8,7 +8,6 @@ agent = static_library('agent', [
     'boot/merge.c',
     'boot/writer.c',
     'core/content.c',
-    'core/feature.c',
     'core/plan.c',
     'core/state.c',
     'core/step.c',

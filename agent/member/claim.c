@@ -9,7 +9,7 @@
  *
  * If two machines claim at the same time, one finds the record changed and is refused.
  *
- * A member that was cut off or slow may react too late. Its reaction counts until its lease must
+ * A machine that was cut off or slow may react too late. Its reaction counts until its lease must
  * have expired: until then, the machine that took its place gives way to it.
  */
 
@@ -18,7 +18,7 @@
 #include "lib/base/log.h"
 
 enum {
-        /* A member reacts within three trips through the store, each up to half a second if the
+        /* A machine reacts within three trips through the store, each up to half a second if the
          * store is slow. */
         CLAIM_TIMEOUT_US = 2000 * US_PER_MS,
 };
@@ -32,7 +32,7 @@ static void claim_wait(Claim *claim) {
 }
 
 static void on_lease_queried(StoreRequest *request, int status, const StoreReply *reply) {
-        Claim *claim = container_of(request, Claim, look);
+        Claim *claim = container_of(request, Claim, query);
         uint64_t left_us = claim->ttl_us;
 
         if (claim->state != CLAIM_QUERYING)
@@ -54,13 +54,13 @@ static void on_deadline(LoopTimer *timer) {
         Claim *claim = container_of(timer, Claim, deadline);
 
         /* The request has not been sent yet, so nobody can have reacted: wait again. */
-        if (registry_write_is_pending(&claim->write) || store_request_is_pending(&claim->look)) {
+        if (registry_write_is_pending(&claim->write) || store_request_is_pending(&claim->query)) {
                 claim_wait(claim);
                 return;
         }
 
         claim->state = CLAIM_QUERYING;
-        if (store_lease_query(registry_store(claim->registry), &claim->look, claim->other_lease,
+        if (store_lease_query(registry_store(claim->registry), &claim->query, claim->other_lease,
                               STORE_CALL_TIMEOUT_US, on_lease_queried) < 0)
                 claim_wait(claim);
 }
@@ -99,9 +99,7 @@ int claim_ask(Claim *claim, const MachineRecord *record, int64_t revision, int64
         registry_write_begin(&claim->write, claim->registry);
         registry_write_if_open(&claim->write);
         registry_write_if_modified_at(&claim->write, key, revision);
-        registry_write_put(&claim->write, &(Record){ { RECORD_MACHINE, claim->machine },
-                                                     .lease = lease,
-                                                     .machine = *record });
+        registry_write_put(&claim->write, &(Record){ key, .lease = lease, .machine = *record });
         r = registry_write_commit(&claim->write, on_moved);
         if (r < 0)
                 return r;
@@ -146,7 +144,7 @@ void claim_stop(Claim *claim) {
         claim->state = CLAIM_NONE;
         timer_clear(&claim->deadline);
         registry_write_cancel(&claim->write);
-        store_cancel(&claim->look);
+        store_cancel(&claim->query);
 }
 
 void claim_done(Claim *claim) {

@@ -29,7 +29,7 @@ struct Claim {
         const char *machine; /* borrowed: its ID */
         void (*changed)(Claim *claim);
         RegistryWrite write;
-        StoreRequest look;
+        StoreRequest query; /* of the other lease */
         LoopTimer deadline;
         ClaimState state;
         int64_t other_lease;    /* lease that the record was found on */
@@ -45,9 +45,8 @@ void claim_init(Claim *claim, Registry *registry, const char *machine,
                 void (*changed)(Claim *claim));
 
 /* Start the claim: move the record, which contains `record` at `revision` and is on `other_lease`,
- * to `lease`. `ttl_us` is the longest TTL that the other lease may have.
- * Returns 0, or a negative errno if nothing was
- * started. */
+ * to `lease`. `ttl_us` is the longest TTL that the other lease may have. Returns 0, or a negative errno
+ * if nothing was started. */
 int claim_ask(Claim *claim, const MachineRecord *record, int64_t revision, int64_t other_lease,
               int64_t lease, uint64_t ttl_us);
 

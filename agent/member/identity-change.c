@@ -23,188 +23,176 @@ enum {
         IDENTITY_CHANGE_LOCKS = 32, /* per transaction: four operations each, of at most 128 */
 };
 
-static void identity_change_take_locks(IdentityChange *identity_change);
-static bool identity_change_awaits_guard(IdentityChange *identity_change);
-
-static Loop *loop_of(const IdentityChange *identity_change) {
-        return registry_loop(identity_change->registry);
+static Loop *loop_of(const IdentityChange *change) {
+        return registry_loop(change->registry);
 }
 
-static void identity_change_set(IdentityChange *identity_change, IdentityChangeState state) {
-        identity_change->state = state;
-        identity_change->changed(identity_change);
+static void set_state(IdentityChange *change, IdentityChangeState state) {
+        change->state = state;
+        change->changed(change);
 }
 
-static void identity_change_retry_later(IdentityChange *identity_change) {
-        timer_set_in(loop_of(identity_change), &identity_change->retry,
-                     registry_retry_us(identity_change->registry, IDENTITY_CHANGE_RETRY_US));
+static void retry_later(IdentityChange *change) {
+        timer_set_in(loop_of(change), &change->retry,
+                     registry_retry_us(change->registry, IDENTITY_CHANGE_RETRY_US));
 }
 
-static RecordKey old_machine(const IdentityChange *identity_change) {
-        return (RecordKey){ .kind = RECORD_MACHINE, .machine = identity_change->run.machine };
+static RecordKey old_machine(const IdentityChange *change) {
+        return (RecordKey){ .kind = RECORD_MACHINE, .machine = change->run.machine };
 }
 
 static void on_retry(LoopTimer *timer) {
-        IdentityChange *identity_change = container_of(timer, IdentityChange, retry);
+        IdentityChange *change = container_of(timer, IdentityChange, retry);
 
-        identity_change->changed(identity_change);
+        change->changed(change);
 }
+
+static void take_locks(IdentityChange *change);
 
 /* After a conflict, everything is read again. */
 static void on_taken(RegistryWrite *write, int status, int64_t revision) {
-        IdentityChange *identity_change = container_of(write, IdentityChange, write);
+        IdentityChange *change = container_of(write, IdentityChange, write);
 
-        if (identity_change->state != IDENTITY_CHANGE_HOLDING)
+        if (change->state != IDENTITY_CHANGE_HOLDING)
                 return;
         if (status == 0) {
-                identity_change->revision = revision;
-                identity_change_take_locks(identity_change);
+                change->revision = revision;
+                take_locks(change);
         } else
-                identity_change_retry_later(identity_change);
+                retry_later(change);
 }
 
 /* Both records of a lock are always written in one transaction, so they have the same revision. */
-static void identity_change_add_lock(IdentityChange *identity_change, const Record *held) {
+static void add_lock(IdentityChange *change, const Record *held) {
         const RecordKey key = { .kind = RECORD_LOCK, .unit = held->key.unit };
-        const LockRecord lock = { .machine = identity_change->heir, .stop_s = held->lock.stop_s };
+        const LockRecord lock = { .machine = change->heir, .stop_s = held->lock.stop_s };
 
-        registry_write_if_modified_at(&identity_change->write, key, held->mod_revision);
-        registry_write_put_lock(&identity_change->write, held->key.unit, &lock);
-        registry_write_delete(&identity_change->write, held->key);
+        registry_write_if_modified_at(&change->write, key, held->mod_revision);
+        registry_write_put_lock(&change->write, held->key.unit, &lock);
+        registry_write_delete(&change->write, held->key);
 }
 
 static void on_locks(RegistryRead *read, int status, const RegistryPage *page) {
-        IdentityChange *identity_change = container_of(read, IdentityChange, read);
+        IdentityChange *change = container_of(read, IdentityChange, read);
 
-        if (identity_change->state != IDENTITY_CHANGE_HOLDING)
+        if (change->state != IDENTITY_CHANGE_HOLDING)
                 return;
         if (status != 0) {
-                identity_change_retry_later(identity_change);
+                retry_later(change);
                 return;
         }
 
-        registry_write_begin(&identity_change->write, identity_change->registry);
-        registry_write_if_open(&identity_change->write);
-        registry_write_if_modified_at(&identity_change->write, old_machine(identity_change),
-                                      identity_change->old_revision);
+        registry_write_begin(&change->write, change->registry);
+        registry_write_if_open(&change->write);
+        registry_write_if_modified_at(&change->write, old_machine(change), change->old_revision);
         for (size_t i = 0; i < page->n_records; i++)
                 if (!page->records[i].is_bad)
-                        identity_change_add_lock(identity_change, &page->records[i]);
-        if (registry_write_is_empty(&identity_change->write))
-                identity_change_set(identity_change, IDENTITY_CHANGE_ENDING);
-        else if (registry_write_commit(&identity_change->write, on_taken) < 0)
-                identity_change_retry_later(identity_change);
+                        add_lock(change, &page->records[i]);
+        if (registry_write_is_empty(&change->write))
+                set_state(change, IDENTITY_CHANGE_ENDING);
+        else if (registry_write_commit(&change->write, on_taken) < 0)
+                retry_later(change);
 }
 
-static void identity_change_take_locks(IdentityChange *identity_change) {
+static void take_locks(IdentityChange *change) {
         const RegistryRange range = { .key = { .kind = RECORD_OWN_LOCK,
-                                               .machine = identity_change->run.machine },
+                                               .machine = change->run.machine },
                                       .limit = IDENTITY_CHANGE_LOCKS };
 
-        if (registry_read(identity_change->registry, &identity_change->read, &range, on_locks) < 0)
-                identity_change_retry_later(identity_change);
-}
-
-static void on_old_machine(RegistryRead *read, int status, const RegistryPage *page) {
-        IdentityChange *identity_change = container_of(read, IdentityChange, read);
-
-        if (identity_change->state != IDENTITY_CHANGE_HOLDING)
-                return;
-
-        if (status != 0)
-                identity_change_retry_later(identity_change);
-        else if (page->n_records > 0 && page->records[0].lease == identity_change->run.lease) {
-                identity_change->old_revision = page->records[0].mod_revision;
-                identity_change_take_locks(identity_change);
-        } else if (!identity_change_awaits_guard(identity_change))
-                identity_change_set(identity_change, IDENTITY_CHANGE_ENDING);
-}
-
-static void identity_change_find_locks(IdentityChange *identity_change) {
-        const RegistryRange range = { .key = old_machine(identity_change) };
-
-        identity_change->state = IDENTITY_CHANGE_HOLDING;
-        if (registry_read(identity_change->registry, &identity_change->read, &range,
-                          on_old_machine) < 0)
-                identity_change_retry_later(identity_change);
-}
-
-static void on_revoked(StoreRequest *request, int status, const StoreReply *reply) {
-        IdentityChange *identity_change = container_of(request, IdentityChange, revocation);
-
-        (void)reply;
-        if (identity_change->state != IDENTITY_CHANGE_ENDING)
-                return;
-        if (status != 0 && status != STORE_E_NO_LEASE) {
-                identity_change_retry_later(identity_change);
-                return;
-        }
-
-        log_about(LOG_NOTICE, &(LogSubject){ .machine = identity_change->heir },
-                  "This machine was %s before: its reports from that time are withdrawn",
-                  identity_change->run.is_other_cluster ? "in another cluster"
-                                                        : identity_change->run.machine);
-        identity_change_set(identity_change, IDENTITY_CHANGE_NONE);
-}
-
-static void identity_change_end_lease(IdentityChange *identity_change) {
-        if (store_lease_revoke(registry_store(identity_change->registry),
-                               &identity_change->revocation, identity_change->run.lease,
-                               STORE_CALL_TIMEOUT_US, on_revoked) < 0)
-                identity_change_retry_later(identity_change);
-}
-
-void identity_change_init(IdentityChange *identity_change, Registry *registry, const char *heir,
-                          const EarlierRun *run, uint64_t guarded_until_us,
-                          void (*changed)(IdentityChange *identity_change)) {
-        identity_change->registry = registry;
-        identity_change->heir = heir;
-        identity_change->run = *run;
-        identity_change->guarded_until_us = guarded_until_us;
-        identity_change->changed = changed;
-        identity_change->retry.fn = on_retry;
-        identity_change->state = run->is_foreign ? IDENTITY_CHANGE_OPEN : IDENTITY_CHANGE_NONE;
+        if (registry_read(change->registry, &change->read, &range, on_locks) < 0)
+                retry_later(change);
 }
 
 /* If the guard may still let Exclusive units run, sets a timer for its end and returns true. */
-static bool identity_change_awaits_guard(IdentityChange *identity_change) {
-        if (env_now_us(loop_env(loop_of(identity_change))) >= identity_change->guarded_until_us)
+static bool awaits_guard(IdentityChange *change) {
+        if (env_now_us(loop_env(loop_of(change))) >= change->guarded_until_us)
                 return false;
-        timer_set_at(loop_of(identity_change), &identity_change->retry,
-                     identity_change->guarded_until_us);
+        timer_set_at(loop_of(change), &change->retry, change->guarded_until_us);
         return true;
 }
 
-bool identity_change_must_wait(IdentityChange *identity_change, bool is_registered) {
-        bool is_busy = timer_is_set(&identity_change->retry) ||
-                       registry_read_is_pending(&identity_change->read) ||
-                       registry_write_is_pending(&identity_change->write) ||
-                       store_request_is_pending(&identity_change->revocation);
+static void on_old_machine(RegistryRead *read, int status, const RegistryPage *page) {
+        IdentityChange *change = container_of(read, IdentityChange, read);
 
-        if (identity_change->state == IDENTITY_CHANGE_NONE || is_busy)
+        if (change->state != IDENTITY_CHANGE_HOLDING)
+                return;
+
+        if (status != 0)
+                retry_later(change);
+        else if (page->n_records > 0 && page->records[0].lease == change->run.lease) {
+                change->old_revision = page->records[0].mod_revision;
+                take_locks(change);
+        } else if (!awaits_guard(change))
+                set_state(change, IDENTITY_CHANGE_ENDING);
+}
+
+static void find_locks(IdentityChange *change) {
+        const RegistryRange range = { .key = old_machine(change) };
+
+        change->state = IDENTITY_CHANGE_HOLDING;
+        if (registry_read(change->registry, &change->read, &range, on_old_machine) < 0)
+                retry_later(change);
+}
+
+static void on_revoked(StoreRequest *request, int status, const StoreReply *reply) {
+        IdentityChange *change = container_of(request, IdentityChange, revocation);
+
+        (void)reply;
+        if (change->state != IDENTITY_CHANGE_ENDING)
+                return;
+        if (status != 0 && status != STORE_E_NO_LEASE) {
+                retry_later(change);
+                return;
+        }
+
+        log_about(LOG_NOTICE, &(LogSubject){ .machine = change->heir },
+                  "This machine was %s before: its reports from that time are withdrawn",
+                  change->run.is_other_cluster ? "in another cluster" : change->run.machine);
+        set_state(change, IDENTITY_CHANGE_NONE);
+}
+
+void identity_change_init(IdentityChange *change, Registry *registry, const char *heir,
+                          const EarlierRun *run, uint64_t guarded_until_us,
+                          void (*changed)(IdentityChange *change)) {
+        change->registry = registry;
+        change->heir = heir;
+        change->run = *run;
+        change->guarded_until_us = guarded_until_us;
+        change->changed = changed;
+        change->retry.fn = on_retry;
+        change->state = run->is_foreign ? IDENTITY_CHANGE_OPEN : IDENTITY_CHANGE_NONE;
+}
+
+bool identity_change_must_wait(IdentityChange *change, bool is_registered) {
+        bool is_busy = timer_is_set(&change->retry) || registry_read_is_pending(&change->read) ||
+                       registry_write_is_pending(&change->write) ||
+                       store_request_is_pending(&change->revocation);
+
+        if (change->state == IDENTITY_CHANGE_NONE || is_busy)
                 return is_busy;
-        if (identity_change->run.is_other_cluster && identity_change_awaits_guard(identity_change))
+        if (change->run.is_other_cluster && awaits_guard(change))
                 return true;
         if (!is_registered)
                 return false;
 
-        if (identity_change->run.is_other_cluster ||
-            identity_change->state == IDENTITY_CHANGE_ENDING) {
-                identity_change->state = IDENTITY_CHANGE_ENDING;
-                identity_change_end_lease(identity_change);
+        if (change->run.is_other_cluster || change->state == IDENTITY_CHANGE_ENDING) {
+                change->state = IDENTITY_CHANGE_ENDING;
+                if (store_lease_revoke(registry_store(change->registry), &change->revocation,
+                                       change->run.lease, STORE_CALL_TIMEOUT_US, on_revoked) < 0)
+                        retry_later(change);
         } else
-                identity_change_find_locks(identity_change);
+                find_locks(change);
         return true;
 }
 
-void identity_change_stop(IdentityChange *identity_change) {
-        identity_change->state = IDENTITY_CHANGE_NONE;
-        timer_clear(&identity_change->retry);
-        registry_read_cancel(&identity_change->read);
-        registry_write_cancel(&identity_change->write);
-        store_cancel(&identity_change->revocation);
+void identity_change_stop(IdentityChange *change) {
+        change->state = IDENTITY_CHANGE_NONE;
+        timer_clear(&change->retry);
+        registry_read_cancel(&change->read);
+        registry_write_cancel(&change->write);
+        store_cancel(&change->revocation);
 }
 
-void identity_change_done(IdentityChange *identity_change) {
-        registry_write_clear(&identity_change->write);
+void identity_change_done(IdentityChange *change) {
+        registry_write_clear(&change->write);
 }

@@ -22,7 +22,7 @@ typedef struct IdentityChange IdentityChange;
 struct IdentityChange {
         Registry *registry; /* borrowed */
         const char *heir;   /* borrowed: the machine's current ID */
-        void (*changed)(IdentityChange *identity_change);
+        void (*changed)(IdentityChange *change);
         EarlierRun run;
         uint64_t guarded_until_us;
         int64_t old_revision; /* of the old ID's record, which is on the old lease */
@@ -37,16 +37,16 @@ struct IdentityChange {
 /* Initialise it. `run` is the result of lease_file_read(); the guard lets that run's
  * Exclusive units run until `guarded_until_us` (env_now_us()). `changed` runs from the loop when
  * the state has changed and when it is time to retry. */
-void identity_change_init(IdentityChange *identity_change, Registry *registry, const char *heir,
+void identity_change_init(IdentityChange *change, Registry *registry, const char *heir,
                           const EarlierRun *run, uint64_t guarded_until_us,
-                          void (*changed)(IdentityChange *identity_change));
+                          void (*changed)(IdentityChange *change));
 
 /* Take the next step unless one is in progress. `is_registered`: the machine is registered under
  * its new ID. Returns whether the caller must wait before its own next step: registering, or
  * counting as a member. */
-bool identity_change_must_wait(IdentityChange *identity_change, bool is_registered);
+bool identity_change_must_wait(IdentityChange *change, bool is_registered);
 
 /* Cancel everything in progress; no callback runs afterwards. The memory must stay valid until the
  * store has closed. Then identity_change_done() frees what it owns. */
-void identity_change_stop(IdentityChange *identity_change);
-void identity_change_done(IdentityChange *identity_change);
+void identity_change_stop(IdentityChange *change);
+void identity_change_done(IdentityChange *change);

@@ -24,10 +24,10 @@ typedef enum MembershipView {
 } MembershipView;
 
 struct Membership {
-        Registry *registry; /* borrowed */
-        Loop *loop;         /* borrowed */
-        char *machine;      /* owned */
-        char *lease_path;   /* owned, or NULL */
+        Registry *registry;     /* borrowed */
+        Loop *loop;             /* borrowed */
+        const char *machine;    /* owned */
+        const char *lease_path; /* owned, or NULL */
         MachineRecord record;
         char *json; /* owned: the record, encoded; without the TTL, which goes with the lease */
         MembershipListener listener;
@@ -35,11 +35,10 @@ struct Membership {
         RegistryFollow follow; /* our record */
         RegistryWrite write;
         LoopTimer retry;
-        Claim claim; /* to our ID, if the record is on an unknown lease */
-        IdentityChange
-                identity_change; /* from the identity of an earlier run, if it was different */
-        StoreRequest revoke;     /* revokes the lease */
-        LoopDeferred leaving;    /* calls `left` if there is no lease to revoke */
+        Claim claim;                    /* to our ID, if the record is on an unknown lease */
+        IdentityChange identity_change; /* from an earlier run's, if that differs */
+        StoreRequest revoke;            /* revokes the lease */
+        LoopDeferred leaving;           /* calls `left` if there is no lease to revoke */
         /* The last ones we held, the newest first; at the start, that of an earlier run. */
         int64_t leases[MEMBERSHIP_LEASES];
         void (*left)(void *userdata);

@@ -86,9 +86,8 @@ static void membership_set_other(Membership *membership, const MachineRecord *re
                 registry_follow_restart(&membership->follow);
                 return;
         }
-        membership->other_name = text_format("host name %s, address %s",
-                                             record->hostname ? record->hostname : "-",
-                                             record->address ? record->address : "-");
+        membership->other_name = text_format("host name %s, address %s", record->hostname ?: "-",
+                                             record->address ?: "-");
 }
 
 /* If someone moves our record while this machine is a member, we put it back, which tells them that
@@ -184,15 +183,10 @@ static void log_set_back(const Membership *membership, int64_t revision, int64_t
                         "The store has the epoch %llu, and a restore has replaced it by one with the epoch %llu. This machine stays out and its units keep running. Run 'fleetd follow ADDRESS' here, with the address of the restored store",
                         theirs, ours);
         else
-                log_about(LOG_ERR, &subject,
-                          "etcd was emptied or restored: it is at revision %lld and does not have "
-                          "what it "
-                          "had at %lld. This machine stays out and its units keep running. To "
-                          "continue with "
-                          "etcd as it is, restart fleet on every machine; units that etcd does not "
-                          "know "
-                          "any more are stopped then",
-                          (long long)revision, (long long)lost);
+                log_about(
+                        LOG_ERR, &subject,
+                        "etcd was emptied or restored: it is at revision %lld and does not have what it had at %lld. This machine stays out and its units keep running. To continue with etcd as it is, restart fleet on every machine; units that etcd does not know any more are stopped then",
+                        (long long)revision, (long long)lost);
 }
 
 static void note_restored(const Membership *membership) {

@@ -131,10 +131,6 @@ uint64_t membership_longest_ttl_us(const Membership *membership) {
         return (uint64_t)(ttl_s > membership->up_ttl_s ? ttl_s : membership->up_ttl_s) * US_PER_S;
 }
 
-static const char *membership_prefix(const Membership *membership) {
-        return registry_prefix(membership->registry);
-}
-
 static void membership_keep_lease(const Membership *membership) {
         int r;
 
@@ -142,7 +138,7 @@ static void membership_keep_lease(const Membership *membership) {
                 return;
 
         r = lease_file_write(membership->lease_path, membership->up_lease, membership->machine,
-                             membership_prefix(membership));
+                             registry_prefix(membership->registry));
         if (r < 0)
                 log_line(
                         LOG_WARNING,
@@ -207,38 +203,26 @@ static void on_retry(LoopTimer *timer) {
         membership_reconsider(container_of(timer, Membership, retry));
 }
 
-/* The watch may have reported later changes of the record before this answer. */
-static void membership_on_written(Membership *membership, int64_t revision) {
-        if (revision >= membership->seen) {
-                membership->revision = membership->seen = revision;
-                membership->record_lease = membership->sent_lease;
-                membership->stored_version = membership->sent_version;
-        }
-        membership_reconsider(membership);
-}
-
 static void on_registered(RegistryWrite *write, int status, int64_t revision) {
         Membership *membership = container_of(write, Membership, write);
 
         if (membership->state == MEMBERSHIP_STOPPED)
                 return;
 
-        switch (status) {
-        case 0:
-                membership_on_written(membership, revision);
-                return;
-        case REGISTRY_E_NO_LEASE:
+        /* The watch may have reported later changes of the record before this answer. */
+        if (status == 0 && revision >= membership->seen) {
+                membership->revision = membership->seen = revision;
+                membership->record_lease = membership->sent_lease;
+                membership->stored_version = membership->sent_version;
+        }
+        if (status == REGISTRY_E_NO_LEASE)
                 lease_renounce(&membership->lease);
+
+        if (status == 0 || status == REGISTRY_E_NO_LEASE || status == -ECANCELED)
                 membership_reconsider(membership);
-                return;
-        case -ECANCELED:
-                membership_reconsider(membership);
-                return;
-        case REGISTRY_E_CONFLICT:
-        case REGISTRY_E_UNKNOWN:
+        else if (status == REGISTRY_E_CONFLICT || status == REGISTRY_E_UNKNOWN)
                 membership_read_again(membership);
-                return;
-        default:
+        else {
                 log_line(LOG_WARNING, "Cannot register this machine, trying again: %s",
                          registry_outcome_to_string(status));
                 membership_retry_later(membership);
@@ -255,9 +239,8 @@ static void membership_register(Membership *membership) {
         registry_write_begin(&membership->write, membership->registry);
         registry_write_if_open(&membership->write);
         registry_write_if_modified_at(&membership->write, key, membership->revision);
-        registry_write_put(&membership->write, &(Record){ { RECORD_MACHINE, membership->machine },
-                                                          .lease = membership->lease.id,
-                                                          .machine = record });
+        registry_write_put(&membership->write,
+                           &(Record){ key, .lease = membership->lease.id, .machine = record });
         if (registry_write_commit(&membership->write, on_registered) < 0)
                 membership_retry_later(membership);
 }
@@ -272,9 +255,8 @@ static void membership_complain(Membership *membership) {
         log_about(
                 LOG_ERR, &subject,
                 "Another machine, %s, is in the cluster with this machine's ID %s: this one (host name %s, address %s) stays out until it is gone. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND,
-                membership->other_name ? membership->other_name : "(unknown)", membership->machine,
-                membership->record.hostname ? membership->record.hostname : "-",
-                membership->record.address ? membership->record.address : "-");
+                membership_id_conflict(membership), membership->machine,
+                membership->record.hostname ?: "-", membership->record.address ?: "-");
 }
 
 /* The record may stay on an earlier lease for a while, and the watch may report that later still. */
@@ -428,15 +410,7 @@ static void on_lease(Lease *lease, LeaseEvent event) {
 
 /* Public interface */
 
-static char *copy_text(const char *text, int *r) {
-        char *copy = text ? strdup(text) : NULL;
-
-        if (text && !copy)
-                *r = -ENOMEM;
-        return copy;
-}
-
-/* On error, nothing changes. */
+/* A record that differs gets a new version. On error, nothing changes. */
 static int membership_configure(Membership *membership, const MachineRecord *record,
                                 uint64_t ttl_us) {
         _cleanup_(machine_record_done) MachineRecord copy = { 0 };
@@ -450,6 +424,7 @@ static int membership_configure(Membership *membership, const MachineRecord *rec
         if (r < 0)
                 return r;
 
+        membership->version += !streq_optional(membership->json, json);
         machine_record_done(&membership->record);
         free(membership->json);
         membership->record = copy;
@@ -459,21 +434,13 @@ static int membership_configure(Membership *membership, const MachineRecord *rec
         return 0;
 }
 
-static int membership_copy(Membership *membership, const MembershipOptions *options) {
-        int r = 0;
-
-        membership->machine = copy_text(options->machine, &r);
-        membership->lease_path = copy_text(options->lease_path, &r);
-        return r < 0 ? r : membership_configure(membership, options->record, options->ttl_us);
-}
-
 /* Takes over the lease of an earlier run, or begins the change from its identity. */
 static void membership_recall(Membership *membership, uint64_t guarded_until_us) {
         EarlierRun run = { 0 };
 
         if (membership->lease_path)
                 run = lease_file_read(membership->lease_path, membership->machine,
-                                      membership_prefix(membership));
+                                      registry_prefix(membership->registry));
         membership->leases[0] = run.is_foreign ? 0 : run.lease;
         identity_change_init(&membership->identity_change, membership->registry,
                              membership->machine, &run, guarded_until_us, on_identity_change);
@@ -520,8 +487,10 @@ int membership_new(Membership **ret_membership, Registry *registry,
         membership->listener = *listener;
         membership->retry.fn = on_retry;
         membership->leaving.fn = on_leaving;
-        membership->version = 1;
-        r = membership_copy(membership, options);
+        if (text_copy(options->machine, &membership->machine) < 0 ||
+            text_copy(options->lease_path, &membership->lease_path) < 0)
+                return -ENOMEM;
+        r = membership_configure(membership, options->record, options->ttl_us);
         if (r < 0)
                 return r;
 
@@ -537,14 +506,10 @@ int membership_new(Membership **ret_membership, Registry *registry,
 }
 
 int membership_update(Membership *membership, const MachineRecord *record, uint64_t ttl_us) {
-        _cleanup_(freep) char *before = strdup(membership->json);
+        const unsigned before = membership->version;
         const uint32_t before_ttl_s = membership->configured_ttl_s;
-        int r;
+        int r = membership_configure(membership, record, ttl_us);
 
-        if (!before)
-                return -ENOMEM;
-
-        r = membership_configure(membership, record, ttl_us);
         if (r < 0)
                 return r;
 
@@ -552,10 +517,8 @@ int membership_update(Membership *membership, const MachineRecord *record, uint6
                 membership_change_ttl(membership);
         if (membership->lease_path && record->is_leaving)
                 (void)unlink(membership->lease_path);
-        if (!streq(before, membership->json)) {
-                membership->version++;
+        if (membership->version != before)
                 membership_reconsider(membership);
-        }
         return 0;
 }
 
@@ -570,7 +533,7 @@ int64_t membership_held_lease(const Membership *membership) {
 const char *membership_id_conflict(const Membership *membership) {
         if (membership->claim.state != CLAIM_REFUSED)
                 return NULL;
-        return membership->other_name ? membership->other_name : "(unknown)";
+        return membership->other_name ?: "(unknown)";
 }
 
 bool membership_is_set_back(const Membership *membership) {
@@ -640,8 +603,8 @@ Membership *membership_free(Membership *membership) {
         free(membership->json);
         free(membership->why_closed);
         free(membership->other_name);
-        free(membership->machine);
-        free(membership->lease_path);
+        free_text(membership->machine);
+        free_text(membership->lease_path);
         free(membership);
         return NULL;
 }

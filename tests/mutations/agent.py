@@ -323,7 +323,7 @@ MUTATIONS = [
      "else if (record->is_bad && !op->text)",
      "tests/unit/agent/test-content", "a unit never starts with a damaged file"),
     ("succession-ignores-the-guard", "agent/member/identity-change.c",
-     "else if (!identity_change_awaits_guard(identity_change))", "else",
+     "else if (!awaits_guard(change))", "else",
      "tests/unit/agent/test-identity-change", "without its holds, a machine with a new ID waits for the guard"),
     ("after-reset-keeps-states", "agent/moves/await-predecessor.c",
      "after_of(follow)->copies.present = 0;",
