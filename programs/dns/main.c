@@ -2,7 +2,7 @@
 
 /* fleet-dns serve ASKED ANSWERS RESOLV_CONF: the resolver for fleet.internal (docs/names.md), on the
  * sockets that systemd passes. It has no connection to the store; it talks to fleetd through the two
- * directories (answer.h).
+ * directories (machine/dns-answer.h).
  *
  * fleet-dns add-route|remove-route ADDRESS: lets containers reach it, or no longer (bridge.h).
  *
@@ -10,8 +10,6 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "lib/base/log.h"
 #include "lib/base/system/datagram.h"

@@ -1,23 +1,57 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Whatever the resolver cannot know is SERVFAIL: a client would believe NXDOMAIN, and cache it. */
+/* Whatever the resolver cannot know is SERVFAIL: a client would believe NXDOMAIN, and cache it.
+ *
+ * Foreign names are passed on to the host's name servers, one after the other, by the protocol that the
+ * client used. Each attempt has a random ID, and a new socket to which the kernel gives a random port.
+ *
+ * A server that fails, refuses or is silent is followed by the next. One that is merely slow may still
+ * answer after that. An error counts only if no other reply can come.
+ *
+ * The order never changes, since the first server may know names that the others do not. One that was
+ * silent is still asked first, but for a while the next follows almost at once. */
 
 #include "programs/dns/resolver.h"
 
+#include <arpa/nameser_compat.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include "lib/base/collections/foreach.h"
-#include "programs/dns/forward.h"
+#include "programs/dns/frame.h"
+
+enum {
+        STEP_MAX_US = 1500 * US_PER_MS, /* until the next server is asked */
+        SILENT_STEP_US = 100 * US_PER_MS,
+        SILENT_US = 10 * US_PER_S,
+        LAST_MIN_US = 5 * US_PER_S, /* after the last one was asked */
+};
+
+typedef struct Query Query;
+
+/* A query to one server. */
+typedef struct Attempt {
+        Query *query;
+        uint16_t id;
+        Frame frame; /* the query; with TCP, then the reply */
+        LoopIo io;   /* owns its descriptor while it is watching */
+} Attempt;
 
 /* A query that is not answered at once. */
-typedef struct Query {
+struct Query {
         Queries *queries;
         ListNode node;
         Client client;
         Question question;
-        char key[ANSWER_KEY_BYTES]; /* while it waits */
-        LoopTimer deadline;         /* the same */
-        Forward forward;
+        LoopTimer deadline;
+        char key[ANSWER_KEY_BYTES]; /* if it waits for fleetd */
+        Upstream *upstream;         /* borrowed; this and the rest: if it is forwarded */
+        Loop *loop;
+        UpstreamServers servers;
+        Attempt attempts[UPSTREAM_SERVERS_MAX];
+        size_t n_asked;
         uint8_t bytes[];
-} Query;
+};
 
 /* Static, so that only the pages that replies have needed take memory. */
 static uint8_t reply_bytes[MESSAGE_MAX_BYTES];
@@ -56,11 +90,21 @@ static Query *query_new(Queries *queries, const Client *client, const Question *
         return query;
 }
 
+static void attempt_stop(Attempt *attempt) {
+        const int fd = attempt->io.event ? attempt->io.fd : -1;
+
+        loop_io_stop(&attempt->io);
+        if (fd >= 0)
+                (void)close(fd);
+        frame_done(&attempt->frame);
+}
+
 static void query_free(Query *query) {
         query->queries->n--;
         list_remove(&query->node);
         timer_clear(&query->deadline);
-        forward_stop(&query->forward);
+        for (size_t i = 0; i < query->n_asked; i++)
+                attempt_stop(&query->attempts[i]);
         free(query);
 }
 
@@ -71,15 +115,159 @@ static void query_fail(Query *query) {
 
 /* Foreign names */
 
-static void on_forwarded(Forward *forward, const uint8_t *reply, size_t n_bytes) {
-        Query *query = container_of(forward, Query, forward);
+static bool is_last(const Query *query) {
+        return query->n_asked == query->servers.n_items;
+}
 
-        if (!reply) {
+/* The servers that were asked, and may yet reply. */
+static size_t count_awaited(const Query *query) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < query->n_asked; i++)
+                n += query->attempts[i].io.event != NULL;
+        return n;
+}
+
+/* Takes over the descriptor, and closes it on failure. */
+static int watch(Attempt *attempt, int fd, unsigned events) {
+        const int r = loop_io_watch(attempt->query->loop, &attempt->io, fd, events);
+
+        if (r < 0)
+                (void)close(fd);
+        return r;
+}
+
+static int ask(Attempt *attempt, const Address *server) {
+        const Query *query = attempt->query;
+        const int type = query->client.connection ? SOCK_STREAM : SOCK_DGRAM;
+        Frame *frame = &attempt->frame;
+        int fd, r;
+
+        r = frame_set(frame, query->question.bytes, query->question.n_bytes);
+        if (r < 0)
+                return r;
+        env_random_bytes(loop_env(query->loop), &attempt->id, sizeof(attempt->id));
+        ns_put16(attempt->id, frame->message);
+
+        fd = socket(server->any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (fd < 0)
+                return -errno;
+        r = watch(attempt, fd, query->client.connection ? LOOP_WRITE : LOOP_READ);
+        if (r < 0)
+                return r;
+        if (connect(fd, &server->any, address_size(server)) < 0 && errno != EINPROGRESS)
+                return -errno;
+        return query->client.connection || send(fd, frame->message, frame->n_bytes, 0) >= 0
+                       ? 0
+                       : -errno;
+}
+
+/* Of the server that was asked most recently. */
+static uint64_t *silent_until_us(const Query *query) {
+        return &query->upstream->silent_until_us[query->n_asked - 1];
+}
+
+/* All servers are asked before the client gives up. */
+static uint64_t wait_us(const Query *query) {
+        const uint64_t timeout_us = (uint64_t)query->servers.timeout_s * US_PER_S;
+        const uint64_t share_us = timeout_us / (query->servers.n_items ?: 1);
+
+        if (is_last(query))
+                return timeout_us > LAST_MIN_US ? timeout_us : LAST_MIN_US;
+        if (loop_now_us(query->loop) < *silent_until_us(query))
+                return SILENT_STEP_US;
+        return share_us < STEP_MAX_US ? share_us : STEP_MAX_US;
+}
+
+static void ask_next(Query *query) {
+        if (!is_last(query)) {
+                for (int r = -1; r < 0 && !is_last(query); query->n_asked++) {
+                        Attempt *attempt = &query->attempts[query->n_asked];
+
+                        r = ask(attempt, &query->servers.items[query->n_asked]);
+                        if (r < 0)
+                                attempt_stop(attempt);
+                }
+                timer_set_in(query->loop, &query->deadline, wait_us(query));
+        }
+        if (count_awaited(query) == 0)
+                query_fail(query);
+}
+
+static void attempt_fail(Attempt *attempt) {
+        attempt_stop(attempt);
+        ask_next(attempt->query);
+}
+
+static void on_silence(LoopTimer *timer) {
+        Query *query = container_of(timer, Query, deadline);
+        const uint64_t now_us = loop_now_us(query->loop);
+
+        if (is_last(query)) {
                 query_fail(query);
                 return;
         }
+        if (query->n_asked > 0 && now_us >= *silent_until_us(query))
+                *silent_until_us(query) = now_us + SILENT_US;
+        ask_next(query);
+}
+
+/* Returns false if the message is not the reply. */
+static bool take_reply(Attempt *attempt, uint8_t *reply, size_t n_bytes) {
+        Query *query = attempt->query;
+        HEADER header;
+
+        if (!question_is_answered_by(&query->question, attempt->id, reply, n_bytes))
+                return false;
+
+        query->upstream->silent_until_us[attempt - query->attempts] = 0;
+        memcpy(&header, reply, sizeof(header));
+        if ((!is_last(query) || count_awaited(query) > 1) &&
+            (header.rcode == ns_r_servfail || header.rcode == ns_r_refused ||
+             header.rcode == ns_r_notimpl)) {
+                attempt_fail(attempt);
+                return true;
+        }
+
+        memcpy(reply, query->question.bytes, NS_INT16SZ);
+        if (header.qdcount != 0)
+                memcpy(reply + MESSAGE_NAME_AT, query->question.bytes + MESSAGE_NAME_AT,
+                       query->question.n_name_bytes);
         client_reply(&query->client, reply, n_bytes);
         query_free(query);
+        return true;
+}
+
+static void on_datagram(LoopIo *io, unsigned events) {
+        Attempt *attempt = container_of(io, Attempt, io);
+        static uint8_t reply[MESSAGE_MAX_BYTES];
+        const ssize_t n = recv(io->fd, reply, sizeof(reply), 0);
+
+        (void)events;
+        if (n >= 0)
+                (void)take_reply(attempt, reply, (size_t)n);
+        else if (errno != EAGAIN && errno != EINTR)
+                attempt_fail(attempt);
+}
+
+static void on_stream(LoopIo *io, unsigned events) {
+        Attempt *attempt = container_of(io, Attempt, io);
+        Frame *frame = &attempt->frame;
+        int r;
+
+        if (events & LOOP_WRITE) {
+                r = frame_write(frame, io->fd);
+                if (r > 0) {
+                        frame_done(frame);
+                        r = watch(attempt, io->fd, LOOP_READ);
+                }
+        } else {
+                r = frame_read(frame, io->fd, MESSAGE_MAX_BYTES);
+                if (r > 0 && !take_reply(attempt, frame->message, frame->n_bytes))
+                        r = -EBADMSG;
+        }
+        if (r < 0)
+                attempt_fail(attempt);
 }
 
 static void forward_query(Resolver *resolver, const Client *client, const Question *question) {
@@ -105,9 +293,14 @@ static void forward_query(Resolver *resolver, const Client *client, const Questi
         query = query_new(&resolver->forwarded, client, question);
         if (!query)
                 return;
-        query->forward = (Forward){ resolver->table.loop, &resolver->upstream, &query->question,
-                                    client->connection, on_forwarded };
-        forward_start(&query->forward);
+        query->upstream = &resolver->upstream;
+        query->loop = resolver->table.loop;
+        query->servers = upstream_servers(query->upstream);
+        for (size_t i = 0; i < query->servers.n_items; i++)
+                query->attempts[i] = (Attempt){ query, .io.fn = client->connection ? on_stream
+                                                                                   : on_datagram };
+        query->deadline.fn = on_silence;
+        timer_set_in(query->loop, &query->deadline, 0);
 }
 
 /* Our names */

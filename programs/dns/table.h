@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The names that were asked for on this machine, with fleetd's answers (answer.h).
+/* The names that were asked for on this machine, with fleetd's answers (machine/dns-answer.h).
  *
  * Anyone can make up names, but none with endpoints. So names without endpoints have a limit of their
  * own, expire soon, and make room for each other. A name with endpoints does not expire: a program

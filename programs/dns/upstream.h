@@ -22,8 +22,8 @@ typedef struct Upstream {
         const char *path; /* borrowed */
         AddressList own;  /* where the resolver itself listens */
         UpstreamServers servers;
-        uint64_t silent_until_us
-                [UPSTREAM_SERVERS_MAX]; /* until then, nobody waits for that server */
+        /* Until then, nobody waits for that server. */
+        uint64_t silent_until_us[UPSTREAM_SERVERS_MAX];
         char *search;     /* owned: the search domains, between white space; or NULL */
         struct stat seen; /* the file when it was read; zeroed if it was missing */
         bool is_read;

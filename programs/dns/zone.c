@@ -11,7 +11,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "lib/base/macro.h"
+#include "lib/base/collections/foreach.h"
 
 enum {
         LABELS_MAX = 6, /* _PORT._tcp.INSTANCE.NAME.fleet.internal */
@@ -109,8 +109,7 @@ static uint16_t find_port(const AnswerEndpoint *endpoint, const ZoneName *name) 
         uint16_t unnamed = 0;
         bool is_taken = false;
 
-        for (const AnswerPort *p = endpoint->ports; p && p < endpoint->ports + endpoint->n_ports;
-             p++) {
+        FOREACH_IN_ARRAY (const AnswerPort, p, endpoint->ports, endpoint->n_ports) {
                 const bool has_name = name->form == ZONE_PROTOCOL || streq(p->name, name->port);
 
                 is_taken |= has_name;

@@ -14,14 +14,12 @@
  * needs, since no unit starts before this service has reported that it is ready.
  */
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/time.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "lib/base/env.h"
 #include "lib/base/system/datagram.h"

@@ -10,7 +10,11 @@
 #include "lib/unit/active-state.h"
 #include "programs/health/private.h"
 
-enum { POLL_MS = 50 };
+enum {
+        POLL_MS = 50,
+        AFTER_EXIT_FAILED =
+                3, /* not 1, which lets the later unit start (lib/host/systemd/after.c) */
+};
 
 /* What systemd says of the start. */
 typedef struct Start {
@@ -27,7 +31,10 @@ static uint64_t monotonic_us(void) {
         return (uint64_t)now.tv_sec * US_PER_S + (uint64_t)now.tv_nsec / 1000;
 }
 
-static int read_start(sd_bus *bus, const char *name, Start *ret_start) {
+/* Connects each time: systemd sends all its signals to the private socket, and drops it when it executes
+ * itself again. */
+static int read_start(const char *runtime, const char *name, Start *ret_start) {
+        _cleanup_(sd_bus_close_unrefp) sd_bus *bus = NULL;
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
         _cleanup_(freep) char *path = NULL;
         const char *active = "";
@@ -36,8 +43,10 @@ static int read_start(sd_bus *bus, const char *name, Start *ret_start) {
                 { "ActiveEnterTimestampMonotonic", "t", &ret_start->active_us },
                 { "TimeoutStartUSec", "t", &ret_start->timeout_us },
         };
-        int r = sd_bus_path_encode(systemd_unit_path, name, &path);
+        int r = checker_connect(runtime, &bus);
 
+        if (r >= 0)
+                r = sd_bus_path_encode(systemd_unit_path, name, &path);
         if (r >= 0)
                 r = sd_bus_call_method(bus, systemd_service, path,
                                        "org.freedesktop.DBus.Properties", "GetAll", NULL, &reply,
@@ -57,15 +66,6 @@ static bool needs_wait(const Checker *checker, const char *name) {
                !check_has_passed(checker->directory, checker->link_directory, name);
 }
 
-/* A connection for each look: systemd sends all its signals to the private socket, and drops it when it
- * executes itself again. */
-static int look(const char *runtime, const char *name, Start *ret_start) {
-        _cleanup_(sd_bus_close_unrefp) sd_bus *bus = NULL;
-        const int r = checker_connect(runtime, &bus);
-
-        return r < 0 ? r : read_start(bus, name, ret_start);
-}
-
 int after_run(const Checker *checker, const char *runtime, const char *name) {
         uint64_t active_us = 0;
 
@@ -73,7 +73,7 @@ int after_run(const Checker *checker, const char *runtime, const char *name) {
                 Start start = { 0 };
 
                 /* systemd is asked twice a second. */
-                if (i % 10 != 0 || look(runtime, name, &start) < 0)
+                if (i % 10 != 0 || read_start(runtime, name, &start) < 0)
                         continue;
                 /* Nobody has started it, or a condition has skipped it. */
                 if (start.state == START_NONE && active_us == 0)

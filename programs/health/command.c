@@ -19,7 +19,6 @@
 #include "lib/unit/unit-name.h"
 #include "programs/health/companion.h"
 #include "programs/health/private.h"
-#include "programs/health/process.h"
 
 enum {
         COMPANION_NAME_BYTES = sizeof(check_companion_prefix) + UNIT_NAME_MAX_BYTES,

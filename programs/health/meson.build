@@ -1,6 +1,6 @@
 # Runs the health checks of this machine's units.
-health_parts = static_library('health-parts', 'companion.c', 'process.c', 'reply.c', 'tally.c', include_directories: root)
-executable('fleet-health', 'after.c', 'command.c', 'main.c', 'network.c', 'probe.c', 'unit.c', notify_source,
+health_parts = static_library('health-parts', 'companion.c', 'reply.c', 'tally.c', include_directories: root)
+executable('fleet-health', 'after.c', 'command.c', 'main.c', 'network.c', 'probe.c', 'process.c', 'unit.c', notify_source,
   include_directories: root,
   link_with: [health_parts, host, unit, loop, base],
   dependencies: libsystemd,

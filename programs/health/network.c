@@ -13,7 +13,6 @@
 
 #include "lib/base/system/file.h"
 #include "programs/health/private.h"
-#include "programs/health/process.h"
 #include "programs/health/reply.h"
 
 static const char loopback[] = "127.0.0.1", loopback6[] = "::1";

@@ -8,6 +8,7 @@
  *   network.c   a probe by TCP or HTTP
  *   command.c   a probe by a command
  *   probe.c     what both kinds share
+ *   process.c   what /proc says about processes
  */
 
 #include <systemd/sd-bus.h>
@@ -165,12 +166,23 @@ void probe_report(Checked *unit, ProbeOutcome outcome, const char *format, ...)
 int probe_call(Checked *unit, sd_bus_slot **slot, const char *method, const char *name,
                const char *mode, sd_bus_message_handler_t fn);
 
+/* process.c */
+
+/* The letter of a process's state, such as 'T' for stopped; '\0' if there is no such process. */
+char process_state(pid_t pid);
+
+/* A child of the process; 0 if it has none. Reads all of /proc. */
+pid_t process_find_child(pid_t parent);
+
+/* Kill the processes that descend from those of a service but are outside its control group, as a
+ * command in a container is. Returns whether there were any. Reads all of /proc. */
+bool process_kill_escaped(const char *service);
+
+/* main.c and after.c */
+
 /* Connect to systemd's private socket, which gets all signals and needs no message bus. Returns 0 or
  * more, or a negative errno; the caller unrefs the bus in any case. */
 int checker_connect(const char *runtime, sd_bus **ret_bus);
-
-/* Not 1, which lets the later unit start (lib/host/systemd/after.c). */
-enum { AFTER_EXIT_FAILED = 3 };
 
 /* Block until the check of the unit has passed, or its start has failed. Returns the exit status. */
 int after_run(const Checker *checker, const char *runtime, const char *name);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/health/process.h"
+/* What /proc says about processes (proc(5)). */
 
 #include <dirent.h>
 #include <signal.h>
 #include <stdio.h>
 
 #include "lib/base/collections/array.h"
-#include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "programs/health/private.h"
 
 enum { PROC_FILE_MAX_BYTES = 8192, DEPTH_MAX = 64 };
 

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/active-state.h"
@@ -383,9 +384,7 @@ static void on_timer(LoopTimer *timer) {
 }
 
 Checked *checked_find(const Checker *checker, const char *name) {
-        HashNode *node = hash_map_get(&checker->units, name);
-
-        return node ? container_of(node, Checked, node) : NULL;
+        return foreach_item(hash_map_get(&checker->units, name), offsetof(Checked, node));
 }
 
 /* Returns NULL if the service has no check. */

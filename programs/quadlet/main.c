@@ -78,33 +78,32 @@ static void make_plain(char *text) {
         }
 }
 
+/* Writes a message for fleetd into the unit's folder. */
+static int write_message(const Task *task, const char *file, Diag *diag) {
+        char path[PATH_MAX];
+
+        make_plain(diag->message);
+        return file_write(task_join(task->quadlet_directory, task->name, file, path), diag->message,
+                          strlen(diag->message), 0600);
+}
+
 static int explain(Task *task) {
         _cleanup_(freep) char *sources = NULL;
-        char path[PATH_MAX];
         Diag line = { 0 };
         int r = read_sources(task, &sources, NULL);
 
         if (r == 0)
                 r = task_explain(task, &line);
         task_done(task);
-        make_plain(line.message);
-        return r < 0 ? r
-                     : file_write(task_join(task->quadlet_directory, task->name, generated_error,
-                                            path),
-                                  line.message, strlen(line.message), 0600);
+        return r < 0 ? r : write_message(task, generated_error, &line);
 }
 
 static void report(const Task *task, int error, Diag *diag) {
-        const char *file = error == -EBADMSG ? generated_refusal : generated_delay;
-        char path[PATH_MAX];
-
         if (!*diag->message)
                 (void)diag_set(diag, error, "fleet-quadlet failed in %s: %s",
                                task->quadlet_directory, strerror(-error));
-        make_plain(diag->message);
+        (void)write_message(task, error == -EBADMSG ? generated_refusal : generated_delay, diag);
         (void)fprintf(stderr, "%s: %s\n", task->name, diag->message);
-        (void)file_write(task_join(task->quadlet_directory, task->name, file, path), diag->message,
-                         strlen(diag->message), 0600);
 }
 
 int main(int argc, char **argv) {

@@ -196,7 +196,8 @@ int pull_command(const Task *task, const Source *source, bool exists, StrList *r
         return command.error;
 }
 
-const char *pull_advice(const Source *source) {
+/* A hint for the reason of a failed pull, if the service itself might have succeeded; else "". */
+static const char *pull_advice(const Source *source) {
         if (!unit_file_get(source->file, "Service", "EnvironmentFile") &&
             !unit_file_get(source->file, "Service", "ExecStartPre"))
                 return "";

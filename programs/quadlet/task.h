@@ -95,10 +95,6 @@ int address_record(const char *path, const char *kind, const char *name, const c
  * there is nothing to pull, or if only systemd can tell what. Pure. */
 int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words);
 
-/* A hint for the reason of a failed pull, if the service itself might have succeeded; else "".
- * Static. */
-const char *pull_advice(const Source *source);
-
 /* Pull the images that are missing. */
 int task_pull(const Task *task, Diag *diag);
 
