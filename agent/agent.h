@@ -18,28 +18,28 @@
 
 typedef struct Agent Agent;
 
-/* What has become of the copy of the schedule on disk (docs/boot.md). */
+/* What has become of the schedule on disk (docs/boot.md). */
 typedef enum AgentCopyEvent {
         AGENT_COPY_USED,    /* it is valid, and units are about to start from it */
         AGENT_COPY_IGNORED, /* it was needed, but is missing, damaged, foreign or too old */
         AGENT_COPY_DELETED, /* it is being deleted: the machine leaves, or was removed */
 } AgentCopyEvent;
 
-/* When units start from that copy. */
+/* When units start from it. */
 typedef struct AgentBootRules {
-        /* Words that identify the cluster, with spaces between them. A copy that shares none of them is
-         * foreign. */
+        /* Words that identify the cluster, with spaces between them. A schedule on disk that shares
+         * none of them is foreign. */
         const char *cluster;
         uint64_t wait_us;    /* for the store, from agent_start() */
-        uint64_t max_age_us; /* of the copy's last contact with the store; 0 = no limit */
+        uint64_t max_age_us; /* of its last contact with the store; 0 = no limit */
 } AgentBootRules;
 
 /* Options. Strings are copied. */
 typedef struct AgentOptions {
         const char *machine;         /* machine ID */
         const char *boot_id;         /* of the current boot, or NULL if unknown */
-        const char *requests_path;   /* folder that keeps each unit's request until the next
- boot; or NULL */
+        const char *requests_path;   /* folder that keeps each unit's request until the next boot;
+                                        or NULL */
         const char *job_path;        /* file that keeps the runs of global jobs until the next boot,
                                         or NULL */
         int64_t earlier_lease;       /* lease that an earlier run since this boot reported on; the
@@ -51,9 +51,9 @@ typedef struct AgentOptions {
          * machine. NULL = refusals are not published. */
         void (*on_refused)(void *userdata);
         void (*on_units_changed)(void *userdata); /* agent_knows_down() may differ; or NULL */
-        struct AgentDisk *disk; /* borrowed; NULL = no copy of the schedule is kept */
-        AgentBootRules boot;    /* with a disk */
-        /* Append a text that is kept along with the copy. Runs in a task of the disk. Or NULL. */
+        struct AgentDisk *disk;                   /* borrowed; NULL = no schedule is kept on disk */
+        AgentBootRules boot;                      /* with a disk */
+        /* Append a text that is kept with the schedule on disk. Runs in a task of the disk. Or NULL. */
         int (*pack_extra)(Buf *out, void *userdata);
         /* `extra` is that text for AGENT_COPY_USED, else empty; borrowed. Or NULL. */
         void (*on_copy)(AgentCopyEvent event, const char *extra, void *userdata);
@@ -112,13 +112,13 @@ void agent_set_valid_until(Agent *agent, uint64_t until_us, uint64_t ttl_us);
 /* Replace AgentOptions.boot. Returns 0 or -ENOMEM. */
 int agent_set_boot_rules(Agent *agent, const AgentBootRules *rules);
 
-/* Do the units run by the copy of the schedule, because the store has not answered since the boot? */
+/* Do the units run by the schedule on disk, because the store has not answered since the boot? */
 bool agent_runs_from_copy(const Agent *agent);
 
-/* Have the copy written again soon, if one is kept. */
+/* Have the schedule on disk written again soon, if one is kept. */
 void agent_copy_outdated(Agent *agent);
 
-/* This machine was removed from the cluster: delete the copy, and keep none. No unit is touched. */
+/* This machine was removed from the cluster: delete the schedule on disk for good. No unit is touched. */
 void agent_delete_copy(Agent *agent);
 
 /* The units that this machine refuses because it has its own of that name. Borrowed. */

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: booting from the copy of the schedule (docs/boot.md). writer.h keeps the copy.
+/* The agent: booting from the schedule on disk (docs/boot.md). writer.h keeps it up to date.
  *
- *   WAITING --no store in time--> READING --the copy is valid--> RUNNING
+ *   WAITING --no store in time--> READING --the file is valid--> RUNNING
  *    |  ^                            |                              |
  *    |  +----------------------------|------the store answers-------+
  *    +--the machine is a member--> OVER
  *
- * While RUNNING, the units have the assignments of the copy, and the usual steps bring them up, with
+ * While RUNNING, the units have the assignments of the file, and the usual steps bring them up, with
  * Agent.recall in place of the store. Those that choose.h leaves out get no decision at all. So when the
  * store returns, the agent is in the state of one that was cut off.
  *
@@ -116,7 +116,7 @@ static int recall(const Agent *agent, RecordKind kind, const char *key, Record *
         return 0;
 }
 
-/* Does the machine know better than the copy? The store may have answered for a moment, or the copy may
+/* Does the machine know better than the disk? The store may have answered for a moment, or the file may
  * have missed a change before the daemon was restarted. */
 static bool is_superseded(const AgentUnit *unit, const ScheduleRecord *assignment) {
         const HostUnit *host_unit = agent_host_unit(unit);
@@ -424,7 +424,7 @@ static bool boot_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         return false;
 }
 
-/* The copy on disk is now out of date: the unit has passed its WaitFor=, or the files that it names may
+/* The schedule on disk is outdated: the unit has passed its WaitFor=, or the files that it names may
  * have changed. */
 static void boot_request_done(AgentUnit *unit) {
         agent_copy_outdated(unit->agent);
@@ -435,7 +435,7 @@ static void boot_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = boot_verdict_to_string(*verdict_of(unit));
 }
 
-/* A machine that shuts down has stopped and unloaded the unit, but the copy needs its assignment. */
+/* A machine that shuts down has stopped and unloaded the unit, but the writer needs its assignment. */
 static unsigned boot_uses(const AgentUnit *unit) {
         return boot_of(unit->agent) && unit->assignment_state != AGENT_ASSIGNMENT_NONE
                        ? AGENT_USES_OBJECT

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The copy of the schedule on disk, and the boot from it: what the rest of the agent calls. Without
+/* The schedule on disk, and the boot from it: what the rest of the agent calls. Without
  * AgentOptions.disk, all of these do nothing. */
 
 #include "agent/core/unit.h"
@@ -14,7 +14,7 @@ int agent_boot_new(Agent *agent, const AgentOptions *options,
 /* The agent starts: so does the wait for the store. */
 void agent_boot_start(Agent *agent);
 
-/* The store has begun to list the schedule: nothing more is taken from the copy. */
+/* The store has begun to list the schedule: nothing more is taken from the disk. */
 void agent_boot_end(Agent *agent);
 
 /* The machine shuts down and has no unit left. Must it stay a moment, to learn which of them the leader

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Decides which units start from a copy of the schedule. Pure. */
+/* Decides which units start from the schedule on disk. Pure. */
 
 #include "agent/boot/copy.h"
 
@@ -17,9 +17,9 @@ typedef enum BootVerdict {
         BOOT_NEEDS_OTHER,
 } BootVerdict;
 
-/* A unit of the copy. */
+/* A unit of that schedule. */
 typedef struct BootUnit {
-        const char *name; /* borrowed from the copy */
+        const char *name; /* borrowed from its text */
         ScheduleRecord assignment;
         uint64_t revision;
         BootVerdict verdict;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The copy of a machine's schedule: its format, and whether it may be used. Pure.
+/* The schedule on disk: its format, and whether it may be used. Pure.
  *
  * The file is a line with the version, entries, and the SHA-1 of all that. An entry is a key, a number,
  * the length of its value and the value, each followed by a NUL:
@@ -41,7 +41,7 @@ typedef struct Copy {
         size_t n_entries;
 } Copy;
 
-/* Whose copy it must be. */
+/* Whose schedule it must be. */
 typedef struct CopyOwner {
         const char *machine;
         const char *prefix;
@@ -78,7 +78,7 @@ const char *copy_word(RecordKind kind);
 /* Append the keys of the attached files and secrets of a unit file. Returns 0 or -ENOMEM. */
 int copy_list_contents(const UnitFile *file, StrList *ret_keys);
 
-/* Is it the copy of this machine, in this cluster? */
+/* Is it the schedule of this machine, in this cluster? */
 bool copy_is_of(const Copy *copy, const CopyOwner *owner);
 
 /* The time since its last contact with the store. 0 if that is in the future: a machine without a

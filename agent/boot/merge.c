@@ -24,7 +24,7 @@ static void note(Merge *merge, int r) {
                 merge->error = r;
 }
 
-/* The best entry that there is, or NULL. */
+/* The new entry, else the one of the former file, or NULL. */
 static CopyEntry *find(const Merge *merge, const char *word, const char *name) {
         CopyEntry *entry = copy_find(merge->news, word, name);
 
@@ -32,7 +32,7 @@ static CopyEntry *find(const Merge *merge, const char *word, const char *name) {
                                                       : copy_find(merge->former, word, name);
 }
 
-/* Takes it into the next copy, or asks for it. */
+/* Marks the entry for the next file, or lists it as missing. */
 static const CopyEntry *need(Merge *merge, const char *word, const char *name) {
         CopyEntry *entry = find(merge, word, name);
         char key[COPY_KEY_BYTES];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Makes the next copy of the schedule from the former one and what is new. Pure.
+/* Makes the next schedule on disk from the former one and what is new. Pure.
  *
  * The daemon remembers nothing about the file. It hands over its assignments; the merge follows them to
  * all that they need, and says what is missing. The daemon fetches that and tries again. What no

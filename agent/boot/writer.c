@@ -37,7 +37,7 @@ CopyOwner writer_owner(const Writer *writer) {
 
 /* The task */
 
-/* A former copy that cannot be used counts as empty. */
+/* A former file that cannot be used counts as empty. */
 static int read_former(const Writer *writer, AgentDisk *disk, Buf *text, Copy *ret_former) {
         const CopyOwner owner = writer_owner(writer);
         int r = disk->read(disk, text);
@@ -92,7 +92,7 @@ static bool has_started(const AgentUnit *unit) {
                (agent_unit_is_done(unit) || agent_unit_is_running(unit));
 }
 
-/* Without an assignment, a unit stays in the copy until it has been handed over. */
+/* Without an assignment, a unit stays in the file until it has been handed over. */
 static bool keeps_former(const AgentUnit *unit) {
         return unit->assignment_state == AGENT_ASSIGNMENT_BAD ||
                (unit->agent->stay != AGENT_EMPTIES && unit->move != AGENT_MOVE_OVER &&
@@ -292,7 +292,7 @@ static void merge_begin(Writer *writer) {
         int r;
 
         writer->is_last |= ++writer->n_merges >= MERGES_MAX;
-        /* Keep the extra data of the former copy while the units that use it are being stopped. */
+        /* Keep the extra data of the former file while the units that use it are being stopped. */
         writer->keeps_extra = writer->agent->is_closing || writer->agent->stay != AGENT_STAYS;
         writer->task = (AgentDiskTask){ task_run, task_done,
                                         (size_t)MERGE_MISSING_MAX * COPY_KEY_BYTES };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Keeps the copy of the schedule up to date, in rounds that no step of a unit waits for.
+/* Keeps the schedule on disk up to date, in rounds that no step of a unit waits for.
  *
  *   IDLE --outdated--> DUE --a second later--> WRITING --the file is written--> IDLE
  *                                               |   ^
@@ -61,13 +61,13 @@ typedef struct Writer {
         int error; /* the last one that was logged */
 } Writer;
 
-/* Whose copy it writes. Borrowed. */
+/* Whose schedule it writes. Borrowed. */
 CopyOwner writer_owner(const Writer *writer);
 
 /* The schedule has changed. */
 void writer_outdate(Writer *writer);
 
-/* Delete the copy, and write none from now on. */
+/* Delete the file, and write none from now on. */
 void writer_delete(Writer *writer);
 
 /* Call every turn in which the disk has no other task. */

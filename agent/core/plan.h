@@ -59,7 +59,7 @@ typedef struct AgentSituation {
         bool is_lacking;     /* ...it failed for lack of a resource: the unit file must still be
                                 installed */
         bool is_restart_due; /* a requested restart is outstanding: restart the unit if it runs, even
- while it is still starting */
+                                while it is still starting */
         bool must_prepare;   /* it has secrets or is a Quadlet unit, and is not prepared yet */
         bool is_outdated;    /* its file now generates a service other than the loaded one */
         bool is_reload_open; /* HostUnit.is_reload_open: `hash` does not say what runs */

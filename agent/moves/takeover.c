@@ -17,7 +17,6 @@
 
 #include "agent/core/plan.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/collections/hash-map.h"
 #include "lib/registry/follow.h"
 
 enum { MACHINE_BYTES = 64 };

@@ -623,7 +623,7 @@ static void wait_for_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = gate->text;
 }
 
-/* Most waits end with the first look at the records, so the report waits for that. */
+/* Most waits end with the first read of the records, so the report waits for that. */
 static unsigned wait_for_uses(const AgentUnit *unit) {
         const Gate *gate = gate_of(unit);
 

@@ -36,7 +36,6 @@
  * note.
  */
 
-#include "agent/core/step.h"
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"

@@ -13,7 +13,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "lib/base/system/file.h"
 #include "lib/unit/unit-name.h"

@@ -103,7 +103,7 @@ struct Checked {
         uint64_t began_us; /* the last probe */
         uint64_t start_us; /* when its present version began */
         sd_bus_slot *slot; /* owned; the call in flight, or NULL */
-        char invocation[SD_ID128_STRING_MAX]; /* empty until systemd has told the rest, too */
+        char invocation[SD_ID128_STRING_MAX]; /* empty until systemd has sent its properties */
         bool has_modes;                       /* see companion_print() */
         uint64_t start_timeout_us;
         pid_t main_pid;
