@@ -36,6 +36,7 @@ typedef struct Found {
         uint64_t generation; /* of the unit's record; 0 = it has none */
         uint64_t request;    /* the last one in that record that did more than change the content */
         bool is_wanted;      /* that record has it loaded or launched */
+        bool is_listed;      /* the current listing contains it */
         bool was_destroyed;
 } Found;
 
@@ -86,9 +87,14 @@ static FoundState found_judge(const Found *found) {
                        : FOUND_RELEASED;
 }
 
+static void on_reset(RegistryFollow *follow) {
+        container_of(follow, Found, follow)->is_listed = false;
+}
+
 static void on_record(RegistryFollow *follow, const Record *record) {
         Found *found = container_of(follow, Found, follow);
 
+        found->is_listed = true;
         found->was_destroyed |= record->is_deleted;
         if (!record->is_deleted && !record->is_bad) {
                 found->generation = record->unit.generation;
@@ -103,6 +109,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         Found *found = container_of(follow, Found, follow);
 
         (void)revision;
+        found->was_destroyed |= found->generation > 0 && !found->is_listed;
         found_set(found, found_judge(found));
 }
 
@@ -123,7 +130,9 @@ static void found_close(AgentUnit *unit) {
 }
 
 static void found_begin(AgentUnit *unit) {
-        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
+        static const RegistryFollowFns fns = { .on_reset = on_reset,
+                                               .on_record = on_record,
+                                               .on_synced = on_synced };
         const RegistryFollowKey key = { .key = { .kind = RECORD_UNIT, .unit = unit->name } };
         Found *found = calloc(1, sizeof(*found));
 

@@ -226,6 +226,30 @@ START_TEST(test_a_later_unit_differs_until_its_next_request) {
 }
 END_TEST
 
+START_TEST(test_a_later_unit_that_is_destroyed_during_a_gap_stops) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+
+        sim_submit(sim, "a.service", plain, JOB_STATE_INACTIVE);
+        back_up(&scene);
+        sim_submit(sim, "a.service", plain, LAUNCHED);
+        restore(&scene, future);
+        for (size_t i = 0; i < MACHINES; i++)
+                follow(sim, i);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+
+        sim_cut(sim, 0, true);
+        sim_destroy(sim, "a.service");
+        rig_run_ms(&sim->rig, 60000);
+        memory_store_compact(sim->rig.memory, rig_revision(&sim->rig));
+        sim_cut(sim, 0, false);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert_uint_eq(sim_running(sim, "a.service"), 0);
+        scene_done(&scene);
+}
+END_TEST
+
 START_TEST(test_a_later_unit_that_is_stopped_by_hand_is_unloaded) {
         Scene scene;
         Sim *sim = scene_init(&scene);
@@ -371,6 +395,7 @@ int main(void) {
                 test_a_copy_from_after_the_restore_gives_way,
                 test_a_stop_since_the_restore_reaches_a_late_follower,
                 test_a_later_unit_differs_until_its_next_request,
+                test_a_later_unit_that_is_destroyed_during_a_gap_stops,
                 test_a_later_unit_that_is_stopped_by_hand_is_unloaded,
                 test_later_content_differs_in_a_higher_epoch,
                 test_a_job_that_ran_after_the_backup_is_not_repeated,
