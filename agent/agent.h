@@ -118,7 +118,7 @@ bool agent_runs_from_copy(const Agent *agent);
 /* Have the schedule on disk written again soon, if one is kept. */
 void agent_copy_outdated(Agent *agent);
 
-/* This machine was removed from the cluster: delete the schedule on disk for good. No unit is touched. */
+/* This machine was removed from the cluster: delete its schedule on disk. No unit is touched. */
 void agent_delete_copy(Agent *agent);
 
 /* The units that this machine refuses because it has its own of that name. Borrowed. */

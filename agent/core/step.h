@@ -59,7 +59,7 @@ bool agent_is_refused(const AgentUnit *unit);
  * agent_op_on_content() runs, from the loop. Returns 0 or -ENOMEM. */
 int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash);
 
-/* Read a FILE, BLOB, UNIT or SECRET ("NAME/VERSION") in the agent's scope. Returns as registry_read(). */
+/* Read a FILE, BLOB, UNIT or SECRET ("NAME/VERSION") in the agent's scope, as registry_read(). */
 int agent_content_read(Agent *agent, RegistryRead *read, RecordKind kind, const char *key,
                        RegistryReadDone done);
 

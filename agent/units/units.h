@@ -111,7 +111,7 @@ uint64_t agent_note_written_s(const AgentUnit *unit);
 /* Replace the note. A request of 0 removes it. */
 void agent_note_write(AgentUnit *unit, RequestNote note);
 
-/* Note that the unit has the content of this request, and whether it is loaded or has run as requested. */
+/* Note that the unit has the content of this request, and whether it is loaded or has run for it. */
 void agent_note_content(AgentUnit *unit, uint64_t request, uint64_t written);
 
 /* socket.c */
