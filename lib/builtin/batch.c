@@ -15,6 +15,7 @@
 
 #include <errno.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"
 
 enum {
@@ -34,6 +35,7 @@ typedef struct SqliteBatch {
         bool has_due;       /* end expired leases */
         bool reads;         /* needs a transaction, at least for reading */
         bool writes;
+        bool is_unknown; /* its commit has failed, and may have been made all the same */
         Diag diag;
 } SqliteBatch;
 
@@ -44,9 +46,10 @@ void builtin_wake(Builtin *builtin) {
 
 /* ---- taking calls */
 
-static bool sqlite_call_touches_file(const SqliteCall *call) {
-        return call->kind == CALL_COMMAND || (call->kind == CALL_QUERY && call->number) ||
-               call->writes;
+static void sqlite_call_move(SqliteCall *call, List *to, int state) {
+        list_remove(&call->node);
+        list_append(to, &call->node);
+        call->state = state;
 }
 
 /* Does the queue start with reads to be repeated because the writes beside them failed? Then the
@@ -58,22 +61,17 @@ static bool sqlite_reads_again(const Builtin *builtin) {
 }
 
 static void batch_take_calls(SqliteBatch *batch, bool reads_again) {
-        Builtin *builtin = batch->builtin;
         size_t n_calls = 0, n_bytes = 0;
-        ListNode *node;
 
-        while ((node = list_first(&builtin->queue)) && n_calls < BATCH_CALLS_MAX &&
-               n_bytes < BATCH_BYTES_MAX) {
-                SqliteCall *call = container_of(node, SqliteCall, node);
-
-                if (reads_again && !call->was_tried)
+        FOREACH_IN_LIST_SAFE (SqliteCall, call, &batch->builtin->queue, node) {
+                if (n_calls == BATCH_CALLS_MAX || n_bytes >= BATCH_BYTES_MAX ||
+                    (reads_again && !call->was_tried))
                         break;
-                list_remove(node);
-                list_append(&batch->calls, node);
-                call->state = CALL_TAKEN;
+                sqlite_call_move(call, &batch->calls, CALL_TAKEN);
                 n_calls++;
                 n_bytes += call->n_bytes;
-                batch->reads |= sqlite_call_touches_file(call);
+                batch->reads |= call->kind == CALL_COMMAND ||
+                                (call->kind == CALL_QUERY && call->number) || call->writes;
                 batch->writes |= call->writes;
         }
 }
@@ -131,16 +129,10 @@ static int batch_grant(SqliteBatch *batch, SqliteCall *call) {
         if (call->id != 0 && store_leases_find(&builtin->leases, call->id))
                 return STORE_E_LEASE_EXISTS;
 
-        lease = calloc(1, sizeof(*lease));
+        lease = builtin_lease_add(builtin, call->id ?: sqlite_draw_lease_id(builtin), ttl_s,
+                                  UINT64_MAX);
         if (!lease)
                 return -ENOMEM;
-        lease->lease.id = call->id != 0 ? call->id : sqlite_draw_lease_id(builtin);
-        lease->lease.ttl_s = ttl_s;
-        if (store_leases_add(&builtin->leases, &lease->lease, store_lease_ttl_us(&lease->lease)) <
-            0) {
-                free(lease);
-                return -ENOMEM;
-        }
 
         lease->is_new = true;
         list_append(&batch->granted, &lease->node);
@@ -191,20 +183,17 @@ static void sqlite_lease_drop(Builtin *builtin, SqliteLease *lease) {
 static void batch_settle_leases(SqliteBatch *batch, bool is_made) {
         List *over = is_made ? &batch->ended : &batch->granted;
         List *kept = is_made ? &batch->granted : &batch->ended;
-        ListNode *node;
 
-        while ((node = list_first(kept))) {
-                SqliteLease *lease = container_of(node, SqliteLease, node);
-
+        FOREACH_IN_LIST_SAFE (SqliteLease, lease, kept, node) {
                 if (lease->is_new && lease->is_ending) {
                         sqlite_lease_drop(batch->builtin, lease);
                         continue;
                 }
                 lease->is_new = lease->is_ending = false;
-                list_remove(node);
+                list_remove(&lease->node);
         }
-        while ((node = list_first(over)))
-                sqlite_lease_drop(batch->builtin, container_of(node, SqliteLease, node));
+        FOREACH_IN_LIST_SAFE (SqliteLease, lease, over, node)
+                sqlite_lease_drop(batch->builtin, lease);
 }
 
 /* ---- carrying out calls */
@@ -338,25 +327,21 @@ static int batch_carry_out(SqliteBatch *batch) {
         if (r == 0 && batch->has_due)
                 r = batch_end_due(batch);
 
-        for (ListNode *n = list_first(&batch->calls); r >= 0 && n;
-             n = list_next(&batch->calls, n)) {
-                SqliteCall *call = container_of(n, SqliteCall, node);
-
+        FOREACH_IN_LIST (SqliteCall, call, &batch->calls, node) {
+                if (r < 0)
+                        break;
                 call->status = r = batch_dispatch(batch, call);
                 call->reply.revision = builtin->engine->revision(builtin->file);
         }
         return r < 0 ? r : 0;
 }
 
-/* Returns 0, or a negative errno if nothing was written. After a failed commit that may be
- * uncertain; `*ret_is_unknown` is then set. */
-static int batch_run(SqliteBatch *batch, bool *ret_is_unknown) {
+/* Returns 0, or a negative errno. Nothing was written then, unless `is_unknown` is set. */
+static int batch_run(SqliteBatch *batch) {
         Builtin *builtin = batch->builtin;
-        bool has_transaction = batch->reads || batch->writes;
         int r;
 
-        *ret_is_unknown = false;
-        if (!has_transaction)
+        if (!batch->reads && !batch->writes)
                 return batch_carry_out(batch);
 
         r = builtin->engine->begin(builtin->file, batch->writes, &batch->diag);
@@ -366,7 +351,7 @@ static int batch_run(SqliteBatch *batch, bool *ret_is_unknown) {
         r = batch_carry_out(batch);
         if (r == 0) {
                 r = builtin->engine->commit(builtin->file, &batch->diag);
-                *ret_is_unknown = r < 0 && r != -ENOSPC && r != -EAGAIN && r != -ENOMEM;
+                batch->is_unknown = r < 0 && r != -ENOSPC && r != -EAGAIN && r != -ENOMEM;
         }
         if (r < 0)
                 builtin->engine->rollback(builtin->file);
@@ -391,26 +376,27 @@ static void sqlite_finish_calls(List *calls) {
                 sqlite_call_finish(container_of(node, SqliteCall, node));
 }
 
+/* Puts calls back at the head of the queue. */
+static void sqlite_requeue(Builtin *builtin, List *calls) {
+        list_splice(calls, &builtin->queue);
+        list_splice(&builtin->queue, calls);
+}
+
 /* Requeues the calls that can be carried out later and finishes the rest. A call blocked by
  * another process waits until its deadline; a read that failed because of the writes beside it is
  * tried once more. */
-static void batch_fail(SqliteBatch *batch, int r, bool is_unknown) {
-        List over = { 0 }, again = { 0 };
-        ListNode *node;
+static void batch_fail(SqliteBatch *batch, int r) {
+        List again = { 0 };
 
         batch_settle_leases(batch, false);
-        while ((node = list_pop(&batch->calls))) {
-                SqliteCall *call = container_of(node, SqliteCall, node);
-                bool waits = r == -EAGAIN || (!call->writes && !call->was_tried);
-
+        FOREACH_IN_LIST_SAFE (SqliteCall, call, &batch->calls, node) {
+                if (r == -EAGAIN || (!call->writes && !call->was_tried))
+                        sqlite_call_move(call, &again, CALL_QUEUED);
                 call->was_tried |= r != -EAGAIN;
-                call->state = waits ? CALL_QUEUED : CALL_TAKEN;
-                call->status = outcome_of(call, r, is_unknown);
-                list_append(waits ? &again : &over, node);
+                call->status = outcome_of(call, r, batch->is_unknown);
         }
-        list_splice(&again, &batch->builtin->queue);
-        list_splice(&batch->builtin->queue, &again);
-        sqlite_finish_calls(&over);
+        sqlite_requeue(batch->builtin, &again);
+        sqlite_finish_calls(&batch->calls);
 }
 
 /* Limits the history: by count at once, by age with a timer. */
@@ -423,22 +409,6 @@ static void sqlite_limit_history(Builtin *builtin) {
         if (revision > compacted && !timer_is_set(&builtin->history)) {
                 builtin->mark = revision;
                 timer_set_in(builtin->loop, &builtin->history, builtin->history_us);
-        }
-}
-
-/* Requeues calls that need further batches. */
-static void batch_put_back_waiting(SqliteBatch *batch) {
-        ListNode *next;
-
-        for (ListNode *n = list_first(&batch->calls); n; n = next) {
-                SqliteCall *call = container_of(n, SqliteCall, node);
-
-                next = list_next(&batch->calls, n);
-                if (!call->is_waiting)
-                        continue;
-                list_remove(n);
-                list_append(&batch->builtin->queue, n);
-                call->state = CALL_QUEUED;
         }
 }
 
@@ -456,7 +426,9 @@ static void batch_succeed(SqliteBatch *batch) {
         if (batch->compact_to > builtin->engine->compacted(builtin->file))
                 builtin_compact(builtin, batch->compact_to);
         sqlite_limit_history(builtin);
-        batch_put_back_waiting(batch);
+        FOREACH_IN_LIST_SAFE (SqliteCall, call, &batch->calls, node)
+                if (call->is_waiting)
+                        sqlite_call_move(call, &builtin->queue, CALL_QUEUED);
         if (!list_is_empty(&builtin->queue) || builtin->has_due || builtin->compact_to > 0)
                 builtin_wake(builtin);
         sqlite_finish_calls(&batch->calls);
@@ -475,21 +447,12 @@ static void sqlite_note_busy(Builtin *builtin, const Diag *diag) {
 /* Requeues the calls that write, and drops the batch's other writes. */
 static void batch_leave_out_writes(SqliteBatch *batch) {
         List writes = { 0 };
-        ListNode *next;
 
         batch_settle_leases(batch, false);
-        for (ListNode *n = list_first(&batch->calls); n; n = next) {
-                SqliteCall *call = container_of(n, SqliteCall, node);
-
-                next = list_next(&batch->calls, n);
-                if (!call->writes)
-                        continue;
-                list_remove(n);
-                list_append(&writes, n);
-                call->state = CALL_QUEUED;
-        }
-        list_splice(&writes, &batch->builtin->queue);
-        list_splice(&batch->builtin->queue, &writes);
+        FOREACH_IN_LIST_SAFE (SqliteCall, call, &batch->calls, node)
+                if (call->writes)
+                        sqlite_call_move(call, &writes, CALL_QUEUED);
+        sqlite_requeue(batch->builtin, &writes);
         batch->writes = batch->has_due = false;
         batch->compact_to = 0;
 }
@@ -512,18 +475,17 @@ static void batch_note_failure(SqliteBatch *batch, int r) {
 void builtin_on_batch(LoopDeferred *deferred) {
         Builtin *builtin = container_of(deferred, Builtin, batch);
         SqliteBatch batch = { .builtin = builtin };
-        bool is_unknown;
         int r;
 
         if (!builtin->file)
                 return;
 
         batch_take(&batch);
-        r = batch_run(&batch, &is_unknown);
+        r = batch_run(&batch);
         if (r == -EAGAIN && batch.writes) {
                 sqlite_note_busy(builtin, &batch.diag);
                 batch_leave_out_writes(&batch);
-                r = batch_run(&batch, &is_unknown);
+                r = batch_run(&batch);
         }
         if (r == 0) {
                 batch_succeed(&batch);
@@ -531,7 +493,7 @@ void builtin_on_batch(LoopDeferred *deferred) {
         }
 
         batch_note_failure(&batch, r);
-        batch_fail(&batch, r, is_unknown);
+        batch_fail(&batch, r);
 }
 
 void builtin_compact(Builtin *builtin, int64_t revision) {

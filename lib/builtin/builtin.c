@@ -1,24 +1,261 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The built-in store and its clients.
+/* The built-in store, and its file as the loop sees it: opened, lost, reopened.
  *
- * The parts: file.c (opening and losing the file), call.c (requests), batch.c (what is carried out
- * in one turn), watch.c; and, in a module, sqlite-*.c, the only files that know SQLite
- * (sqlite-engine.h).
+ * While the file cannot be used, requests wait until their deadlines, watches are silent, and no
+ * lease expires, since none could be renewed: each gets its full TTL once the file is back. Each
+ * cause of trouble is reported once.
+ *
+ * The other parts: client.c (store.h), call.c (requests), batch.c (what is carried out in one turn),
+ * watch.c; and, in a module, sqlite-*.c, the only files that know SQLite (sqlite-engine.h).
  */
 
 #include "lib/builtin/builtin.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"
-#include "lib/store/watch.h"
 
 enum {
         HISTORY_US = 600 * US_PER_S, /* kept at least, unless there are too many revisions */
         HISTORY_REVISIONS = 10000,   /* kept at most */
+        REOPEN_US = US_PER_S,        /* between attempts to open the file */
+        BUSY_US = 20 * US_PER_MS,    /* before retrying what another process blocked */
 };
+
+/* The module stays loaded. */
+static const SqliteEngine *loaded_engine;
+
+int builtin_load(const SqliteEngine **ret_engine, const char *module, Diag *diag) {
+        const ModuleHead *head;
+        int r = 0;
+
+        if (!loaded_engine) {
+                r = module_load(&head, module ? module : FLEET_SQLITE_MODULE, SQLITE_ENGINE_SYMBOL,
+                                "the built-in store", diag);
+                if (r == 0)
+                        loaded_engine = container_of(head, SqliteEngine, head);
+        }
+        *ret_engine = loaded_engine;
+        return r;
+}
+
+/* ---- the file's leases */
+
+SqliteLease *builtin_lease_add(Builtin *builtin, int64_t id, int64_t ttl_s, uint64_t left_us) {
+        _cleanup_(freep) SqliteLease *lease = calloc(1, sizeof(*lease));
+
+        if (!lease)
+                return NULL;
+        lease->lease = (StoreLease){ .id = id, .ttl_s = ttl_s };
+        if (left_us > store_lease_ttl_us(&lease->lease))
+                left_us = store_lease_ttl_us(&lease->lease);
+        return store_leases_add(&builtin->leases, &lease->lease, left_us) < 0 ? NULL : TAKE(lease);
+}
+
+static void sqlite_drop_leases(Builtin *builtin) {
+        while (builtin->leases.n_leases > 0) {
+                StoreLease *last = builtin->leases.all[builtin->leases.n_leases - 1];
+
+                store_leases_remove(&builtin->leases, last);
+                free(container_of(last, SqliteLease, lease));
+        }
+}
+
+typedef struct LeaseReading {
+        Builtin *builtin; /* borrowed */
+        bool has_left;    /* the file has the remaining time of some lease */
+} LeaseReading;
+
+static int on_lease(const SqliteFileLease *found, void *userdata) {
+        uint64_t left_us = found->left_us >= 0 ? (uint64_t)found->left_us : UINT64_MAX;
+        LeaseReading *reading = userdata;
+
+        reading->has_left |= found->left_us >= 0;
+        return builtin_lease_add(reading->builtin, found->id, found->ttl_s, left_us) ? 0 : -ENOMEM;
+}
+
+/* Reads the file's identity, or sets a random one if the file is new. */
+static int sqlite_identify(Builtin *builtin, Diag *diag) {
+        int64_t drawn;
+
+        do
+                env_random_bytes(loop_env(builtin->loop), &drawn, sizeof(drawn));
+        while (drawn == 0);
+        return builtin->engine->identify(builtin->file, drawn, &builtin->identity, diag);
+}
+
+/* Saves the remaining time of every lease when closing, and clears it after opening. Between an
+ * opening and the next clean close the file has no remaining times: after a crash it is unknown how
+ * often a lease was renewed, so each gets its full TTL. */
+static int sqlite_keep_leases(Builtin *builtin, bool is_closing, Diag *diag) {
+        uint64_t now_us = loop_now_us(builtin->loop);
+        int r;
+
+        if (builtin->leases.n_leases == 0)
+                return 0;
+
+        r = builtin->engine->begin(builtin->file, true, diag);
+        for (size_t i = 0; r == 0 && i < builtin->leases.n_leases; i++) {
+                const StoreLease *lease = builtin->leases.all[i];
+                uint64_t left_us = lease->deadline_us > now_us ? lease->deadline_us - now_us : 0;
+
+                r = builtin->engine->lease_keep(builtin->file, lease->id,
+                                                is_closing ? (int64_t)left_us : -1, diag);
+        }
+        if (r == 0)
+                r = builtin->engine->commit(builtin->file, diag);
+        if (r < 0)
+                builtin->engine->rollback(builtin->file);
+        return r;
+}
+
+static int sqlite_read_leases(Builtin *builtin, Diag *diag) {
+        LeaseReading reading = { .builtin = builtin };
+        int r;
+
+        /* Resume before adding the leases, because resuming gives every lease its full TTL. */
+        sqlite_drop_leases(builtin);
+        store_leases_pause(&builtin->leases, false);
+        r = builtin->engine->leases(builtin->file, on_lease, &reading, diag);
+        if (r < 0)
+                return r;
+
+        /* Write only if there is something to clear: the store must open even on a full disk. */
+        return reading.has_left ? sqlite_keep_leases(builtin, false, diag) : 0;
+}
+
+/* ---- trouble */
+
+static void sqlite_report_connection(Builtin *builtin) {
+        FOREACH_IN_LIST (BuiltinClient, client, &builtin->clients, node)
+                loop_defer(builtin->loop, &client->connection);
+}
+
+void builtin_note_trouble(Builtin *builtin, const char *why) {
+        bool is_new = why && !streq(builtin->trouble, why);
+
+        (void)snprintf(builtin->trouble, sizeof(builtin->trouble), "%s", why ? why : "");
+        if (!is_new)
+                return;
+
+        /* A lost connection is reported with its reason anyway. */
+        FOREACH_IN_LIST (BuiltinClient, client, &builtin->clients, node)
+                if (builtin->file || !store_is_connected(&client->store))
+                        store_report_trouble(&client->store, why);
+}
+
+void builtin_retry(Builtin *builtin) {
+        timer_set_in(builtin->loop, &builtin->retry, builtin->file ? BUSY_US : REOPEN_US);
+}
+
+void builtin_lose(Builtin *builtin, int r, const Diag *diag) {
+        if (builtin->file) {
+                builtin_hold_watches(builtin);
+                builtin->engine->close(builtin->file);
+                builtin->file = NULL;
+                store_leases_pause(&builtin->leases, true);
+                sqlite_report_connection(builtin);
+        }
+        builtin_note_trouble(builtin,
+                             diag->message[0] ? diag->message : store_outcome_to_string(r));
+        builtin_retry(builtin);
+}
+
+/* ---- opening and closing */
+
+BuiltinPosition builtin_position(const Builtin *builtin) {
+        if (!builtin->file)
+                return (BuiltinPosition){ 0 };
+        return (BuiltinPosition){ builtin->identity, builtin->engine->revision(builtin->file) };
+}
+
+bool builtin_is_gone(const Builtin *builtin) {
+        struct stat st;
+
+        return stat(builtin->path, &st) < 0 ? errno == ENOENT : st.st_size == 0;
+}
+
+static int builtin_check(const Builtin *builtin, Diag *diag) {
+        return builtin->check ? builtin->check(builtin_position(builtin), builtin->userdata, diag)
+                              : 0;
+}
+
+static void builtin_open(Builtin *builtin) {
+        Diag diag = { 0 };
+        int r;
+
+        assert(!builtin->file);
+
+        r = builtin_load(&builtin->engine, builtin->module, &diag);
+        if (r == 0 && builtin_is_gone(builtin))
+                r = builtin_check(builtin, &diag);
+        if (r == 0)
+                r = builtin->engine->open(&builtin->file, builtin->path, &diag);
+        if (r == 0)
+                r = sqlite_identify(builtin, &diag);
+        if (r == 0)
+                r = builtin_check(builtin, &diag);
+        if (r == 0)
+                r = sqlite_read_leases(builtin, &diag);
+        if (r < 0) {
+                builtin_lose(builtin, r, &diag);
+                return;
+        }
+
+        builtin_note_trouble(builtin, NULL);
+        sqlite_report_connection(builtin);
+        builtin_resume_watches(builtin);
+        builtin_wake(builtin);
+}
+
+/* Saves the remaining time of every lease, and closes the file. */
+static void builtin_shut(Builtin *builtin) {
+        if (builtin->file) {
+                /* If this fails, the leases get their full TTL. */
+                (void)sqlite_keep_leases(builtin, true, NULL);
+                builtin->engine->close(builtin->file);
+        }
+        sqlite_drop_leases(builtin);
+}
+
+/* ---- checking a file that no process uses */
+
+int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool *ret_has,
+                        Diag *diag) {
+        const StoreCommand all = { .kind = STORE_COMMAND_RANGE,
+                                   .key = { .data = "", .n_bytes = 1 },
+                                   .end = { .data = "", .n_bytes = 1 },
+                                   .limit = STORE_PAGE_KEYS,
+                                   .keys_only = true };
+        const SqliteEngine *engine;
+        StoreAnswer answer = { 0 };
+        SqliteFile *file;
+        bool has;
+        int r;
+
+        r = builtin_load(&engine, options->module, diag);
+        if (r == 0)
+                r = engine->open(&file, options->path, diag);
+        if (r < 0)
+                return r;
+
+        r = engine->command(file, &all, &answer, diag);
+        has = answer.more;
+        for (size_t i = 0; r == 0 && !has && i < answer.rows.n_kvs; i++)
+                has = answer.rows.kvs[i].lease == 0 &&
+                      !memmem(answer.rows.kvs[i].key.data, answer.rows.kvs[i].key.n_bytes, ignored,
+                              strlen(ignored));
+        if (r == 0)
+                *ret_has = has;
+        store_answer_done(&answer);
+        engine->close(file);
+        return r;
+}
 
 /* ---- the store */
 
@@ -58,14 +295,12 @@ int builtin_new(Builtin **ret_builtin, Loop *loop, const BuiltinOptions *options
         builtin->batch.fn = builtin_on_batch;
         builtin->retry.fn = builtin_on_retry;
         builtin->history.fn = builtin_on_history;
-        builtin->history_us = options->history_us ? options->history_us : HISTORY_US;
-        builtin->history_revisions = options->history_revisions ? options->history_revisions
-                                                                : HISTORY_REVISIONS;
+        builtin->history_us = options->history_us ?: HISTORY_US;
+        builtin->history_revisions = options->history_revisions ?: HISTORY_REVISIONS;
         store_leases_init(&builtin->leases, loop, builtin_on_due);
         store_leases_pause(&builtin->leases, true);
         builtin->path = strdup(options->path);
-        builtin->module = options->module ? strdup(options->module) : NULL;
-        if (!builtin->path || (options->module && !builtin->module)) {
+        if (!builtin->path || text_copy(options->module, &builtin->module) < 0) {
                 (void)builtin_free(builtin);
                 return -ENOMEM;
         }
@@ -86,81 +321,32 @@ Builtin *builtin_free(Builtin *builtin) {
         timer_clear(&builtin->retry);
         timer_clear(&builtin->history);
         free(builtin->path);
-        free(builtin->module);
+        free_text(builtin->module);
         free(builtin);
         return NULL;
 }
 
-/* ---- a client */
+/* ---- state available without a request (serving.h) */
 
-static void builtin_client_on_connection(LoopDeferred *deferred) {
-        BuiltinClient *client = container_of(deferred, BuiltinClient, connection);
-        const Builtin *builtin = client->builtin;
+SqliteState builtin_state(Builtin *builtin) {
+        SqliteState state = { .why = builtin->trouble, .identity = (uint64_t)builtin->identity };
 
-        store_set_connected(&client->store, builtin->file,
-                            builtin->file ? builtin->path : builtin->trouble);
+        if (!builtin->file)
+                return state;
+
+        state.is_open = true;
+        state.revision = builtin->engine->revision(builtin->file);
+        state.compacted = builtin->engine->compacted(builtin->file);
+        return state;
 }
 
-static void builtin_client_on_closing(LoopDeferred *deferred) {
-        BuiltinClient *client = container_of(deferred, BuiltinClient, closing);
-
-        /* The completions of all requests were queued before this call, unless they were
-         * queued again since. */
-        if (client->store.stats.n_pending > 0)
-                loop_defer(client->store.loop, deferred);
-        else
-                store_closed(&client->store);
-}
-
-static void builtin_client_close(Store *store) {
-        BuiltinClient *client = builtin_client(store);
-        ListNode *n;
-
-        while ((n = list_first(&client->watches)))
-                store_watch_stop(container_of(n, StoreWatch, node));
-        for (n = list_first(&client->requests); n; n = list_next(&client->requests, n))
-                builtin_client_cancel(container_of(n, StoreRequest, node));
-        loop_defer_cancel(&client->connection);
-        loop_defer(client->store.loop, &client->closing);
-}
-
-static void builtin_client_free(Store *store) {
-        BuiltinClient *client = builtin_client(store);
-
-        assert(store->stats.n_pending == 0);
-        assert(store->stats.n_watches == 0);
-
-        loop_defer_cancel(&client->connection);
-        loop_defer_cancel(&client->closing);
-        list_remove(&client->node);
-        free(client);
-}
-
-int builtin_client_new(Store **ret_store, Builtin *builtin) {
-        static const StoreVtable vtable = {
-                .range = builtin_client_range,
-                .txn = builtin_client_txn,
-                .lease = builtin_client_lease,
-                .status = builtin_client_status,
-                .cancel = builtin_client_cancel,
-                .watch_start = builtin_client_watch_start,
-                .watch_stop = builtin_client_watch_stop,
-                .close = builtin_client_close,
-                .free = builtin_client_free,
-        };
-        BuiltinClient *client = calloc(1, sizeof(*client));
-
-        if (!client)
-                return -ENOMEM;
-
-        client->store.vtable = &vtable;
-        client->store.loop = builtin->loop;
-        client->builtin = builtin;
-        client->connection.fn = builtin_client_on_connection;
-        client->closing.fn = builtin_client_on_closing;
-        list_append(&builtin->clients, &client->node);
+void builtin_size(Builtin *builtin, int64_t *ret_bytes, int64_t *ret_used_bytes) {
+        *ret_bytes = *ret_used_bytes = 0;
         if (builtin->file)
-                loop_defer(builtin->loop, &client->connection);
-        *ret_store = &client->store;
-        return 0;
+                builtin->engine->size(builtin->file, ret_bytes, ret_used_bytes);
+}
+
+int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *ret_rows) {
+        return builtin->file ? builtin->engine->previous(builtin->file, kv, ret_rows, NULL)
+                             : STORE_E_UNREACHABLE;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The calls of the built-in store: requests of its own clients (seam.c) and of those it is served
- * to (serving.c).
+/* The calls of the built-in store: requests of its own clients (client.c) and of those it is served
+ * to (serving.h).
  *
  *     QUEUED ──batch──> TAKEN ──> finished
  *        │ ^             │
@@ -15,27 +15,17 @@
 
 #include "lib/builtin/private.h"
 
-static SqliteCall *sqlite_call_free(SqliteCall *call) {
-        if (!call)
-                return NULL;
-
-        list_remove(&call->node);
+void sqlite_call_finish(SqliteCall *call) {
         timer_clear(&call->deadline);
         loop_defer_cancel(&call->completion);
+        call->on_end(call);
+
+        list_remove(&call->node);
         store_answer_done(&call->answer);
         sqlite_rows_done(&call->reply.keys);
         free(call->leases);
         free(call->command);
         free(call);
-        return NULL;
-}
-DEFINE_CLEANUP(SqliteCall, sqlite_call_free)
-
-void sqlite_call_finish(SqliteCall *call) {
-        timer_clear(&call->deadline);
-        loop_defer_cancel(&call->completion);
-        call->on_end(call);
-        sqlite_call_free(call);
 }
 
 /* A compaction may have been carried out in part. */
@@ -50,46 +40,31 @@ static void sqlite_call_on_completion(LoopDeferred *completion) {
         sqlite_call_finish(container_of(completion, SqliteCall, completion));
 }
 
-static bool sqlite_call_kind_writes(SqliteCallKind kind) {
-        return kind == CALL_GRANT || kind == CALL_REVOKE || kind == CALL_COMPACT;
-}
-
-SqliteCall *sqlite_call_new(Builtin *builtin, SqliteTask task, SqliteCallFn on_end, void *owner) {
-        SqliteCall *call = calloc(1, sizeof(*call));
+SqliteCall *sqlite_call_new(Builtin *builtin, SqliteTask task, size_t max_ops, SqliteCallFn on_end,
+                            void *owner) {
+        _cleanup_(freep) SqliteCall *call = malloc(sizeof(*call));
 
         if (!call)
                 return NULL;
 
-        call->builtin = builtin;
-        call->kind = task.kind;
-        call->id = task.id;
-        call->number = task.number;
-        call->writes = sqlite_call_kind_writes(task.kind);
-        call->on_end = on_end;
-        call->owner = owner;
-        call->deadline.fn = sqlite_call_on_deadline;
-        call->completion.fn = sqlite_call_on_completion;
-        return call;
-}
-
-int sqlite_call_new_command(SqliteCall **ret_call, Builtin *builtin, const StoreCommand *command,
-                            size_t max_ops, SqliteCallFn on_end, void *owner) {
-        _cleanup_(sqlite_call_freep) SqliteCall *call = sqlite_call_new(
-                builtin, (SqliteTask){ CALL_COMMAND }, on_end, owner);
-
-        if (!call)
-                return -ENOMEM;
-
-        call->status = store_command_check(command, max_ops);
-        if (call->status < 0)
-                return call->status;
-        if (call->status == 0) {
-                call->writes = store_command_writes(command);
-                if (store_command_copy(&call->command, command, &call->n_bytes) < 0)
-                        return -ENOMEM;
+        *call = (SqliteCall){
+                .builtin = builtin,
+                .kind = task.kind,
+                .id = task.id,
+                .number = task.number,
+                .writes = task.kind == CALL_GRANT || task.kind == CALL_REVOKE ||
+                          task.kind == CALL_COMPACT,
+                .status = task.command ? store_command_check(task.command, max_ops) : 0,
+                .on_end = on_end,
+                .owner = owner,
+                .deadline.fn = sqlite_call_on_deadline,
+                .completion.fn = sqlite_call_on_completion,
+        };
+        if (task.command && call->status == 0) {
+                call->writes = store_command_writes(task.command);
+                call->status = store_command_copy(&call->command, task.command, &call->n_bytes);
         }
-        *ret_call = TAKE(call);
-        return 0;
+        return call->status < 0 ? NULL : TAKE(call);
 }
 
 void sqlite_call_start(SqliteCall *call, uint64_t timeout_us) {
@@ -114,4 +89,38 @@ void sqlite_call_end_with(SqliteCall *call, int status) {
         call->state = CALL_ENDING;
         call->status = status;
         loop_defer(call->builtin->loop, &call->completion);
+}
+
+/* ---- the requests of serving.h */
+
+static void serving_on_end(SqliteCall *call) {
+        SqliteRequest *request = call->owner;
+
+        request->call = NULL;
+        call->reply.answer = &call->answer;
+        request->done(request, call->status, call->status == 0 ? &call->reply : NULL);
+}
+
+int sqlite_request_command(SqliteRequest *request, Builtin *builtin, const StoreCommand *command,
+                           uint64_t timeout_us, SqliteRequestDone done) {
+        return sqlite_request_task(request, builtin,
+                                   (SqliteTask){ CALL_COMMAND, .command = command }, timeout_us,
+                                   done);
+}
+
+int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
+                        uint64_t timeout_us, SqliteRequestDone done) {
+        assert(!request->call);
+
+        request->call = sqlite_call_new(builtin, task, STORE_TXN_OPS_MAX, serving_on_end, request);
+        if (!request->call)
+                return -ENOMEM;
+        request->done = done;
+        sqlite_call_start(request->call, timeout_us);
+        return 0;
+}
+
+void sqlite_request_cancel(SqliteRequest *request) {
+        if (request->call)
+                sqlite_call_end_with(request->call, -ECANCELED);
 }

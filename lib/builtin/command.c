@@ -106,17 +106,9 @@ static int command_check_written_once(const StoreCommand *txn) {
 
 static int command_check_shape(const StoreCommand *command, size_t max_ops);
 
-static int commands_check_shape(const StoreCommand *commands, size_t n_commands, size_t max_ops) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < n_commands; i++)
-                r = command_check_shape(&commands[i], max_ops);
-        return r;
-}
-
 static int txn_check_shape(const StoreCommand *txn, size_t max_ops) {
         size_t n = txn->n_then > txn->n_otherwise ? txn->n_then : txn->n_otherwise;
-        int r;
+        int r = 0;
 
         n = n > txn->n_tests ? n : txn->n_tests;
         if (n > max_ops)
@@ -125,8 +117,11 @@ static int txn_check_shape(const StoreCommand *txn, size_t max_ops) {
                 if (txn->tests[i].key.n_bytes == 0)
                         return STORE_E_NO_KEY;
 
-        r = commands_check_shape(txn->then, txn->n_then, max_ops - n);
-        return r == 0 ? commands_check_shape(txn->otherwise, txn->n_otherwise, max_ops - n) : r;
+        for (size_t i = 0; r == 0 && i < txn->n_then; i++)
+                r = command_check_shape(&txn->then[i], max_ops - n);
+        for (size_t i = 0; r == 0 && i < txn->n_otherwise; i++)
+                r = command_check_shape(&txn->otherwise[i], max_ops - n);
+        return r;
 }
 
 static int command_check_shape(const StoreCommand *command, size_t max_ops) {
@@ -175,9 +170,7 @@ static void copy_bytes(Copy *copy, StoreBytes *bytes) {
         copy->n_bytes += bytes->n_bytes;
         if (!copy->structures)
                 return;
-        if (bytes->n_bytes > 0)
-                memcpy(copy->bytes, bytes->data, bytes->n_bytes);
-        bytes->data = copy->bytes;
+        *bytes = store_bytes_copy(copy->bytes, *bytes);
         copy->bytes += bytes->n_bytes;
 }
 

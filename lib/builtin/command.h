@@ -7,7 +7,6 @@
  * means what it does in etcd's API, and edge cases behave as in etcd 3.4.
  */
 
-#include "lib/builtin/sqlite-rows.h"
 #include "lib/store/store.h"
 
 /* Outcomes that only commands and the requests of serving.h have. They continue the STORE_E_*,
@@ -95,6 +94,22 @@ typedef struct StoreCommand {
         const struct StoreCommand *otherwise; /* carried out if any test fails */
         size_t n_otherwise;
 } StoreCommand;
+
+/* Copies of rows, which outlive the statement that read them. Zeroed is empty. */
+typedef struct SqliteRows {
+        StoreKv *kvs; /* owned, with their keys and values; a deletion has no create revision */
+        size_t n_kvs;
+        size_t n_bytes; /* total size of all keys and values */
+} SqliteRows;
+
+/* Append a copy of a row. Returns 0 or -ENOMEM. */
+int sqlite_rows_add(SqliteRows *rows, const StoreKv *kv);
+
+/* Remove the last row. There must be one. */
+void sqlite_rows_drop_last(SqliteRows *rows);
+
+/* Free the rows. */
+void sqlite_rows_done(SqliteRows *rows);
 
 /* The result of a command. Zeroed is empty. */
 typedef struct StoreAnswer {

@@ -2,13 +2,12 @@
 
 #include "lib/builtin/lease.h"
 
-#include "lib/base/collections/sorted.h"
-#include "lib/store/backend.h"
-
 #include <assert.h>
 #include <errno.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/sorted.h"
+#include "lib/store/backend.h"
 
 enum { SCAN_INTERVAL_US = 500 * US_PER_MS /* as in etcd */ };
 
@@ -50,7 +49,7 @@ int64_t store_lease_grantable_ttl_s(int64_t ttl_s) {
         return ttl_s > STORE_LEASE_TTL_MIN_S ? ttl_s : STORE_LEASE_TTL_MIN_S;
 }
 
-static void store_leases_query_at(StoreLeases *leases, uint64_t us) {
+static void store_leases_scan_at(StoreLeases *leases, uint64_t us) {
         uint64_t n_intervals = (us + SCAN_INTERVAL_US - 1) / SCAN_INTERVAL_US;
 
         timer_set_at(leases->loop, &leases->scan, n_intervals * SCAN_INTERVAL_US);
@@ -63,7 +62,7 @@ static void store_leases_expect(StoreLeases *leases, const StoreLease *lease) {
         if (leases->is_paused ||
             (timer_is_set(&leases->scan) && leases->scan.deadline_us <= lease->deadline_us))
                 return;
-        store_leases_query_at(leases, lease->deadline_us);
+        store_leases_scan_at(leases, lease->deadline_us);
 }
 
 static void store_leases_on_scan(LoopTimer *timer) {
@@ -77,8 +76,8 @@ static void store_leases_on_scan(LoopTimer *timer) {
         }
 
         if (first)
-                store_leases_query_at(leases, first->deadline_us > now_us ? first->deadline_us
-                                                                          : now_us + 1);
+                store_leases_scan_at(leases,
+                                     first->deadline_us > now_us ? first->deadline_us : now_us + 1);
 }
 
 void store_leases_init(StoreLeases *leases, Loop *loop, StoreLeasesDueFn on_due) {
@@ -138,5 +137,5 @@ void store_leases_pause(StoreLeases *leases, bool is_paused) {
                 store_leases_renew(leases, leases->all[i]);
         first = store_leases_first(leases);
         if (first)
-                store_leases_query_at(leases, first->deadline_us);
+                store_leases_scan_at(leases, first->deadline_us);
 }

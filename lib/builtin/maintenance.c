@@ -22,10 +22,6 @@ int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn,
 
 /* ---- a copy */
 
-static int fail(int error, const char *what, const char *path, Diag *diag) {
-        return diag_set(diag, -error, "cannot %s %s: %s", what, path, strerror(error));
-}
-
 /* Refuses a copy whose path is the store's own file, or one of the files that belong to it. */
 static int refuse_same(const char *path, const char *to, Diag *diag) {
         static const char *const names[] = { "", "-wal", "-shm", ".lock" };
@@ -84,11 +80,11 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
 
         fd = mkostemp(fresh, O_CLOEXEC);
         if (fd < 0)
-                return fail(errno, "write", to, diag);
+                return diag_set(diag, -errno, "cannot write %s: %s", to, strerror(errno));
         (void)close(fd);
         r = copy_and_check(engine, path, fresh, ret_summary, diag);
         if (r == 0 && (r = durable_rename(fresh, to, replaces)) < 0)
-                r = fail(-r, "write", to, diag);
+                r = diag_set(diag, r, "cannot write %s: %s", to, strerror(-r));
         if (r < 0)
                 (void)unlink(fresh);
         return r;

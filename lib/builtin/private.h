@@ -24,7 +24,7 @@ struct Builtin {
         const SqliteEngine *engine; /* from the module; NULL until loaded */
         SqliteFile *file;           /* owned; NULL while the file cannot be used */
         char *path;                 /* owned */
-        char *module;               /* owned */
+        const char *module;         /* owned */
         StoreLeases leases;         /* owned, each a SqliteLease */
         List clients;               /* BuiltinClient.node */
         int64_t identity;           /* of the file; 0 until it is first opened */
@@ -61,7 +61,7 @@ static inline BuiltinClient *builtin_client(Store *store) {
         return container_of(store, BuiltinClient, store);
 }
 
-/* file.c: load the engine once; `module` NULL = the installed one. Returns 0, or a negative errno
+/* builtin.c: load the engine once; `module` NULL = the installed one. Returns 0, or a negative errno
  * with a message and no engine. */
 int builtin_load(const SqliteEngine **ret_engine, const char *module, Diag *diag);
 
@@ -73,30 +73,18 @@ void builtin_lose(Builtin *builtin, int r, const Diag *diag);
  * NULL: a write succeeded. */
 void builtin_note_trouble(Builtin *builtin, const char *why);
 
-/* Open the file, in this turn. */
-void builtin_open(Builtin *builtin);
+/* Add a lease to those in memory. It expires in `left_us`, or after its TTL if that is shorter. Returns
+ * NULL if out of memory. */
+SqliteLease *builtin_lease_add(Builtin *builtin, int64_t id, int64_t ttl_s, uint64_t left_us);
 
 /* Retry soon. */
 void builtin_retry(Builtin *builtin);
-
-/* Save the remaining time of every lease and close the file. */
-void builtin_shut(Builtin *builtin);
 
 /* batch.c: carry out the queued calls; called by the loop. */
 void builtin_on_batch(LoopDeferred *deferred);
 
 /* Schedule a batch for the next turn. */
 void builtin_wake(Builtin *builtin);
-
-/* seam.c: the vtable's requests. */
-int builtin_client_range(Store *store, StoreRequest *request, const StoreRange *range,
-                         uint64_t timeout_us);
-int builtin_client_txn(Store *store, StoreRequest *request, const StoreTxn *txn,
-                       uint64_t timeout_us);
-int builtin_client_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                         uint64_t timeout_us);
-int builtin_client_status(Store *store, StoreRequest *request, uint64_t timeout_us);
-void builtin_client_cancel(StoreRequest *request);
 
 /* watch.c: the vtable's watches. */
 int builtin_client_watch_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
@@ -144,13 +132,10 @@ struct SqliteCall {
         StoreStatus store;       /* for CALL_STATUS */
 };
 
-/* Create a call. Returns NULL when out of memory. */
-SqliteCall *sqlite_call_new(Builtin *builtin, SqliteTask task, SqliteCallFn on_end, void *owner);
-
-/* Create a call for a command, which is copied. An invalid command ends with what
- * store_command_check() returns for it and `max_ops`. Returns 0 or -ENOMEM. */
-int sqlite_call_new_command(SqliteCall **ret_call, Builtin *builtin, const StoreCommand *command,
-                            size_t max_ops, SqliteCallFn on_end, void *owner);
+/* Create a call; NULL if out of memory. A command is copied. An invalid one ends with what
+ * store_command_check() returns for it and `max_ops`. */
+SqliteCall *sqlite_call_new(Builtin *builtin, SqliteTask task, size_t max_ops, SqliteCallFn on_end,
+                            void *owner);
 
 /* Start a call. The store owns it from then on. */
 void sqlite_call_start(SqliteCall *call, uint64_t timeout_us);

@@ -34,9 +34,7 @@ bool store_bytes_is_in_range(StoreBytes key, StoreBytes start, StoreBytes end) {
 }
 
 static int compare_keys(const void *a, const void *b) {
-        const StoreBytes *x = a, *y = b;
-
-        return store_bytes_compare(*x, *y);
+        return store_bytes_compare(*(const StoreBytes *)a, *(const StoreBytes *)b);
 }
 
 void store_keys_sort(StoreBytes *keys, size_t n_keys) {
@@ -62,7 +60,7 @@ size_t store_keys_unite(StoreBytes *keys, size_t n_keys) {
 }
 
 static bool is_before(const void *item, const void *key) {
-        return store_bytes_compare(*(const StoreBytes *)item, *(const StoreBytes *)key) < 0;
+        return compare_keys(item, key) < 0;
 }
 
 bool store_keys_touch(const StoreBytes *keys, size_t n_keys, StoreBytes start, StoreBytes end) {

@@ -34,11 +34,12 @@ typedef enum SqliteCallKind {
         CALL_STATUS, /* only for the clients of store.h */
 } SqliteCallKind;
 
-/* What a request other than a command is to do. */
+/* What a request is to do. */
 typedef struct SqliteTask {
         SqliteCallKind kind;
         int64_t id; /* of the lease */
         int64_t number;
+        const StoreCommand *command; /* of CALL_COMMAND */
 } SqliteTask;
 
 /* A lease. */
@@ -78,7 +79,7 @@ struct SqliteRequest {
 int sqlite_request_command(SqliteRequest *request, Builtin *builtin, const StoreCommand *command,
                            uint64_t timeout_us, SqliteRequestDone done);
 
-/* Carry out anything else. */
+/* Carry out any task. */
 int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
                         uint64_t timeout_us, SqliteRequestDone done);
 

@@ -27,52 +27,41 @@ static int64_t commit_revision(const SqliteCommit *commit) {
 
 /* ---- reading */
 
-/* Prepares a ranged statement with its remaining parameters: the number of rows (-1 = all) and the
- * revision to read at (0 = now). */
-static sqlite3_stmt *commit_ranged(SqliteCommit *commit, Statement statement, StoreBytes key,
-                                   StoreBytes end, char *scratch, int64_t n_rows, int64_t revision,
-                                   int *ret_error) {
-        sqlite3_stmt *s = sqlite_ranged(commit->file, statement, key, end, scratch, ret_error,
-                                        commit->diag);
+/* As sqlite_ranged(), with the remaining parameters: the number of rows (-1 = all) and the revision to
+ * read at (0 = now). */
+static int commit_ranged(SqliteCommit *commit, Statement statement, StoreBytes key, StoreBytes end,
+                         int64_t n_rows, int64_t revision, sqlite3_stmt **ret_s) {
+        int r = sqlite_ranged(commit->file, statement, key, end, ret_s, commit->diag);
 
-        if (!s)
-                return NULL;
-        if (sqlite3_bind_parameter_count(s) > 2)
-                (void)sqlite3_bind_int64(s, 3, n_rows);
-        if (revision > 0)
-                (void)sqlite3_bind_int64(s, 4, (revision + 1) << CHANGE_BITS);
-        return s;
+        if (r < 0)
+                return r;
+        sqlite_bind_number(*ret_s, 3, n_rows);
+        sqlite_bind_number(*ret_s, 4, (revision + 1) << CHANGE_BITS);
+        return 0;
 }
 
-/* Reads the current rows of a range, with or without values. */
-static int commit_list(SqliteCommit *commit, StoreBytes key, StoreBytes end, bool keys_only,
-                       SqliteRows *rows) {
-        _cleanup_(freep) char *scratch = malloc(key.n_bytes + 1);
-        sqlite3_stmt *s;
-        int r;
+/* Reads the rows of a range, with or without values. */
+static int commit_list(SqliteCommit *commit, StoreBytes key, StoreBytes end, int64_t n_rows,
+                       int64_t revision, bool keys_only, SqliteRows *rows) {
+        const Statement present = keys_only ? STATEMENT_KEYS : STATEMENT_RANGE;
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = commit_ranged(commit, revision > 0 ? STATEMENT_PAST : present, key, end, n_rows,
+                              revision, &s);
 
-        if (!scratch)
-                return -ENOMEM;
-        s = commit_ranged(commit, keys_only ? STATEMENT_KEYS : STATEMENT_RANGE, key, end, scratch,
-                          -1, 0, &r);
-        return s ? sqlite_collect(commit->file, s, rows, keys_only, commit->diag) : r;
+        return r < 0 ? r : sqlite_collect(commit->file, s, rows, keys_only, commit->diag);
 }
 
 static int commit_count(SqliteCommit *commit, const StoreCommand *range, int64_t revision,
-                        char *scratch, int64_t *ret_count) {
-        sqlite3_stmt *s;
-        int r;
+                        int64_t *ret_count) {
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = commit_ranged(commit, revision > 0 ? STATEMENT_COUNT_PAST : STATEMENT_COUNT,
+                              range->key, range->end, -1, revision, &s);
 
-        s = commit_ranged(commit, revision > 0 ? STATEMENT_COUNT_PAST : STATEMENT_COUNT, range->key,
-                          range->end, scratch, -1, revision, &r);
-        if (!s)
-                return r;
-
-        r = sqlite_step(commit->file, s, commit->diag);
+        if (r == 0)
+                r = sqlite_step(commit->file, s, commit->diag);
         if (r < 0)
                 return r;
         *ret_count = sqlite3_column_int64(s, 0);
-        (void)sqlite3_reset(s);
         return 0;
 }
 
@@ -80,24 +69,14 @@ static int commit_range(SqliteCommit *commit, const StoreCommand *range, StoreAn
         bool is_past = range->revision > 0 && range->revision < commit_revision(commit);
         int64_t revision = is_past ? range->revision : 0,
                 limit = range->limit > 0 && range->limit < INT64_MAX ? range->limit : INT64_MAX - 1;
-        Statement statement = is_past            ? STATEMENT_PAST
-                              : range->keys_only ? STATEMENT_KEYS
-                                                 : STATEMENT_RANGE;
-        _cleanup_(freep) char *scratch = malloc(range->key.n_bytes + 1);
-        sqlite3_stmt *s;
         int r;
 
-        if (!scratch)
-                return -ENOMEM;
         if (range->counts_only)
-                return commit_count(commit, range, revision, scratch, &answer->count);
+                return commit_count(commit, range, revision, &answer->count);
 
         /* Read one row more than requested, to learn whether there is more. */
-        s = commit_ranged(commit, statement, range->key, range->end, scratch, limit + 1, revision,
-                          &r);
-        if (!s)
-                return r;
-        r = sqlite_collect(commit->file, s, &answer->rows, range->keys_only, commit->diag);
+        r = commit_list(commit, range->key, range->end, limit + 1, revision, range->keys_only,
+                        &answer->rows);
         if (r < 0)
                 return r;
 
@@ -106,7 +85,7 @@ static int commit_range(SqliteCommit *commit, const StoreCommand *range, StoreAn
                 sqlite_rows_drop_last(&answer->rows);
         answer->count = (int64_t)answer->rows.n_kvs;
         return answer->more && range->counts_all
-                       ? commit_count(commit, range, revision, scratch, &answer->count)
+                       ? commit_count(commit, range, revision, &answer->count)
                        : 0;
 }
 
@@ -114,26 +93,17 @@ static int commit_range(SqliteCommit *commit, const StoreCommand *range, StoreAn
 
 /* Returns 1 if the test holds, 0 if not. */
 static int commit_test(SqliteCommit *commit, const StoreTest *test) {
-        _cleanup_(freep) char *scratch = malloc(test->key.n_bytes + 1);
         Statement statement = test->target == STORE_TEST_VALUE ? STATEMENT_RANGE : STATEMENT_KEYS;
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = commit_ranged(commit, statement, test->key, test->end, -1, 0, &s);
         bool is_empty = true;
-        sqlite3_stmt *s;
-        int r;
 
-        if (!scratch)
-                return -ENOMEM;
-        s = commit_ranged(commit, statement, test->key, test->end, scratch, -1, 0, &r);
-        if (!s)
-                return r;
-
-        while ((r = sqlite_step(commit->file, s, commit->diag)) == 1) {
+        while (r >= 0 && (r = sqlite_step(commit->file, s, commit->diag)) == 1) {
                 const StoreKv kv = sqlite_row(s);
 
                 is_empty = false;
-                if (!store_test_holds(test, &kv)) {
-                        (void)sqlite3_reset(s);
+                if (!store_test_holds(test, &kv))
                         return 0;
-                }
         }
         if (r < 0)
                 return r;
@@ -144,21 +114,19 @@ static int commit_test(SqliteCommit *commit, const StoreTest *test) {
 
 /* Runs a statement with the fields of a change as parameters. */
 static int commit_run(SqliteCommit *commit, Statement statement, int64_t id, const StoreKv *kv) {
-        int r = 0;
-        sqlite3_stmt *s = sqlite_statement(commit->file, statement, &r, commit->diag);
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = sqlite_statement(commit->file, statement, &s, commit->diag);
 
-        if (!s)
+        if (r < 0)
                 return r;
 
-        (void)sqlite3_bind_int64(s, 1, id);
+        sqlite_bind_number(s, 1, id);
         sqlite_bind_bytes(s, 2, kv->key);
-        if (sqlite3_bind_parameter_count(s) > 2) {
-                if (kv->create_revision > 0)
-                        sqlite_bind_bytes(s, 3, kv->value);
-                (void)sqlite3_bind_int64(s, 4, kv->create_revision);
-                (void)sqlite3_bind_int64(s, 5, kv->lease);
-                (void)sqlite3_bind_int64(s, 6, kv->version);
-        }
+        if (kv->create_revision > 0)
+                sqlite_bind_bytes(s, 3, kv->value);
+        sqlite_bind_number(s, 4, kv->create_revision);
+        sqlite_bind_number(s, 5, kv->lease);
+        sqlite_bind_number(s, 6, kv->version);
         return sqlite_step(commit->file, s, commit->diag);
 }
 
@@ -191,22 +159,15 @@ static int commit_delete_all(SqliteCommit *commit, const SqliteRows *rows) {
 
 /* Reads the current state of a key without its bytes. Returns 1, or 0 if it does not exist. */
 static int commit_peek(SqliteCommit *commit, StoreBytes key, StoreKv *ret_kv) {
-        _cleanup_(freep) char *scratch = malloc(key.n_bytes + 1);
-        sqlite3_stmt *s;
-        int r;
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = commit_ranged(commit, STATEMENT_KEYS, key, (StoreBytes){ 0 }, 1, 0, &s);
 
-        if (!scratch)
-                return -ENOMEM;
-        s = commit_ranged(commit, STATEMENT_KEYS, key, (StoreBytes){ 0 }, scratch, 1, 0, &r);
-        if (!s)
-                return r;
-
-        r = sqlite_step(commit->file, s, commit->diag);
+        if (r == 0)
+                r = sqlite_step(commit->file, s, commit->diag);
         if (r != 1)
                 return r;
         *ret_kv = sqlite_row(s);
         ret_kv->key = ret_kv->value = (StoreBytes){ 0 };
-        (void)sqlite3_reset(s);
         return 1;
 }
 
@@ -218,7 +179,7 @@ static int commit_read_before(SqliteCommit *commit, const StoreCommand *put, Sto
         if (!put->keeps_value && !put->wants_previous)
                 return commit_peek(commit, put->key, ret_kv);
 
-        r = commit_list(commit, put->key, (StoreBytes){ 0 }, false, &answer->rows);
+        r = commit_list(commit, put->key, (StoreBytes){ 0 }, -1, 0, false, &answer->rows);
         if (r < 0 || answer->rows.n_kvs == 0)
                 return r;
         *ret_kv = answer->rows.kvs[0];
@@ -247,7 +208,7 @@ static int commit_put(SqliteCommit *commit, const StoreCommand *put, StoreAnswer
 }
 
 static int commit_delete(SqliteCommit *commit, const StoreCommand *delete, StoreAnswer *answer) {
-        int r = commit_list(commit, delete->key, delete->end, !delete->wants_previous,
+        int r = commit_list(commit, delete->key, delete->end, -1, 0, !delete->wants_previous,
                             &answer->rows);
 
         if (r == 0)
@@ -399,12 +360,12 @@ int sqlite_file_command(SqliteFile *file, const StoreCommand *command, StoreAnsw
 /* ---- leases */
 
 int sqlite_file_lease_keys(SqliteFile *file, int64_t id, SqliteRows *ret_rows, Diag *diag) {
-        int r = 0;
-        sqlite3_stmt *s = sqlite_statement(file, STATEMENT_KEYS_OF_LEASE, &r, diag);
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = sqlite_statement(file, STATEMENT_KEYS_OF_LEASE, &s, diag);
 
-        if (!s)
+        if (r < 0)
                 return r;
-        (void)sqlite3_bind_int64(s, 1, id);
+        sqlite_bind_number(s, 1, id);
         return sqlite_collect(file, s, ret_rows, true, diag);
 }
 

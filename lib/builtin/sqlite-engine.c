@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The module: transactions, leases and the exported table. */
+/* The module: transactions, leases, history and the exported table. */
 
 #include "lib/builtin/sqlite-engine.h"
 
@@ -25,16 +25,15 @@ static int engine_identify(SqliteFile *file, int64_t drawn, int64_t *ret_identit
 }
 
 static void engine_size(SqliteFile *file, int64_t *ret_bytes, int64_t *ret_used_bytes) {
-        int r = 0;
-        sqlite3_stmt *s = sqlite_statement(file, STATEMENT_PAGES, &r, NULL);
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
 
         *ret_bytes = *ret_used_bytes = 0;
-        if (!s || sqlite_step(file, s, NULL) != 1)
+        if (sqlite_statement(file, STATEMENT_PAGES, &s, NULL) < 0 ||
+            sqlite_step(file, s, NULL) != 1)
                 return;
 
         *ret_bytes = sqlite3_column_int64(s, 0);
         *ret_used_bytes = sqlite3_column_int64(s, 1);
-        (void)sqlite3_reset(s);
 }
 
 /* ---- transactions */
@@ -70,13 +69,10 @@ static int engine_lease_keep(SqliteFile *file, int64_t id, int64_t left_us, Diag
 
 static int engine_leases(SqliteFile *file, int (*fn)(const SqliteFileLease *lease, void *userdata),
                          void *userdata, Diag *diag) {
-        int r = 0;
-        sqlite3_stmt *s = sqlite_statement(file, STATEMENT_LEASES, &r, diag);
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = sqlite_statement(file, STATEMENT_LEASES, &s, diag);
 
-        if (!s)
-                return r;
-
-        while ((r = sqlite_step(file, s, diag)) == 1) {
+        while (r == 0 && (r = sqlite_step(file, s, diag)) == 1) {
                 bool is_known = sqlite3_column_type(s, 2) != SQLITE_NULL;
                 const SqliteFileLease lease = {
                         .id = sqlite3_column_int64(s, 0),
@@ -85,11 +81,90 @@ static int engine_leases(SqliteFile *file, int (*fn)(const SqliteFileLease *leas
                 };
 
                 r = fn(&lease, userdata);
-                if (r != 0) {
-                        (void)sqlite3_reset(s);
-                        return r;
-                }
         }
+        return r;
+}
+
+/* ---- history */
+
+static int engine_changes(SqliteFile *file, const SqliteWindow *window, SqliteRows *ret_rows,
+                          int64_t *ret_next, Diag *diag) {
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int64_t revision = 0;
+        unsigned n_revisions = 0;
+        int r;
+
+        /* A watch may start at any future revision, even one too large to be part of an id. */
+        *ret_next = file->revision + 1;
+        *ret_rows = (SqliteRows){ 0 };
+        if (window->from > file->revision)
+                return 0;
+        r = sqlite_ranged(file, STATEMENT_CHANGES, window->key, window->end, &s, diag);
+        if (r < 0)
+                return r;
+
+        sqlite_bind_number(s, 3, window->from << CHANGE_BITS);
+        while ((r = sqlite_step(file, s, diag)) == 1) {
+                StoreKv kv = sqlite_row(s);
+
+                if (kv.mod_revision != revision) {
+                        if (n_revisions == window->max_revisions ||
+                            ret_rows->n_bytes >= window->max_bytes) {
+                                *ret_next = kv.mod_revision;
+                                return 0;
+                        }
+                        n_revisions++;
+                        revision = kv.mod_revision;
+                }
+
+                if (window->keys_only)
+                        kv.value = (StoreBytes){ 0 };
+                if (sqlite_rows_add(ret_rows, &kv) < 0)
+                        return -ENOMEM;
+        }
+        return r;
+}
+
+static int engine_previous(SqliteFile *file, const StoreKv *kv, SqliteRows *ret_rows, Diag *diag) {
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = sqlite_statement(file, STATEMENT_PREVIOUS, &s, diag);
+
+        if (r < 0)
+                return r;
+
+        sqlite_bind_bytes(s, 1, kv->key);
+        sqlite_bind_number(s, 2, kv->mod_revision << CHANGE_BITS);
+        sqlite_bind_number(s, 3, (kv->mod_revision + 1) << CHANGE_BITS);
+        return sqlite_collect(file, s, ret_rows, false, diag);
+}
+
+/* Compaction at revision C follows etcd. For each key, the last change at or before C is kept, so
+ * that ranges at C and later are complete; all changes at C and later are kept, so that watches
+ * from C on are complete. What an earlier compaction covered has only one change per key left. So
+ * only the changes since then have to be visited: each of them drops the change it superseded. */
+static int engine_compact(SqliteFile *file, int64_t revision, Diag *diag) {
+        int64_t from = file->compacted << CHANGE_BITS, nth;
+        int r;
+
+        if (revision <= file->compacted)
+                return 0;
+
+        r = sqlite_ask(file, STATEMENT_NTH_CHANGE, from, &nth, diag);
+        if (r < 0)
+                return r;
+        if (r == 1 && nth >> CHANGE_BITS < revision)
+                revision = nth >> CHANGE_BITS > file->compacted ? nth >> CHANGE_BITS
+                                                                : file->compacted + 1;
+
+        r = sqlite_run_with(file, STATEMENT_DROP_SUPERSEDED, from, (revision + 1) << CHANGE_BITS,
+                            diag);
+        if (r == 0)
+                r = sqlite_run_with(file, STATEMENT_DROP_DELETIONS, from, revision << CHANGE_BITS,
+                                    diag);
+        if (r == 0)
+                r = sqlite_run_with(file, STATEMENT_SET_COMPACTED, revision, 0, diag);
+        if (r == 0)
+                file->compacted = revision;
         return r;
 }
 
@@ -113,9 +188,9 @@ __attribute__((visibility("default"))) const SqliteEngine fleet_sqlite_engine = 
         .lease_keys = sqlite_file_lease_keys,
         .lease_keep = engine_lease_keep,
         .leases = engine_leases,
-        .changes = sqlite_file_changes,
-        .previous = sqlite_file_previous,
-        .compact = sqlite_file_compact,
+        .changes = engine_changes,
+        .previous = engine_previous,
+        .compact = engine_compact,
         .check = sqlite_file_check,
         .copy = sqlite_file_copy,
         .restore = sqlite_file_restore,

@@ -22,7 +22,6 @@
 #include "lib/base/diag.h"
 #include "lib/base/system/module.h"
 #include "lib/builtin/command.h"
-#include "lib/builtin/sqlite-rows.h"
 #include "lib/store/store.h"
 
 /* The name of the module's SqliteEngine symbol. */
@@ -127,7 +126,7 @@ typedef struct SqliteEngine {
 
         /* Read changes ordered by revision, in whole revisions. A deletion is a row
          * without a create revision. `*ret_next` is the first revision not read. The
-         * caller frees the rows. */
+         * caller frees the rows, after an error too. */
         int (*changes)(SqliteFile *file, const SqliteWindow *window, SqliteRows *ret_rows,
                        int64_t *ret_next, Diag *diag);
 

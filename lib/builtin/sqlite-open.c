@@ -21,6 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/text.h"
 #include "lib/builtin/sqlite-private.h"
 
 enum {
@@ -73,26 +74,13 @@ static const char durability[] = "PRAGMA journal_mode = WAL;"
                                  "PRAGMA wal_autocheckpoint = 250;"
                                  "PRAGMA journal_size_limit = 4194304";
 
-static const char *const companions[] = { "", "-wal" };
-
-int sqlite_path_with(const char *path, const char *suffix, char **ret_path) {
-        return asprintf(ret_path, "%s%s", path, suffix) < 0 ? -ENOMEM : 0;
-}
+static const char *const suffixes[] = { "", "-wal" };
 
 bool sqlite_path_exists(const char *path, const char *suffix) {
-        _cleanup_(freep) char *name = NULL;
+        _cleanup_(freep) char *name = text_format("%s%s", path, suffix);
         struct stat status;
 
-        return sqlite_path_with(path, suffix, &name) == 0 && lstat(name, &status) == 0;
-}
-
-int sqlite_system_error(int error, const char *what, const char *path, Diag *diag) {
-        int r = error == ENOSPC || error == EDQUOT                    ? -ENOSPC
-                : error == EROFS || error == EACCES || error == EPERM ? -EROFS
-                : error == ENOMEM                                     ? -ENOMEM
-                                                                      : -EIO;
-
-        return diag_set(diag, r, "cannot %s %s: %s", what, path, strerror(error));
+        return name && lstat(name, &status) == 0;
 }
 
 /* ---- the lock */
@@ -108,32 +96,25 @@ static int sqlite_lock_refused(const SqliteFile *file, Diag *diag) {
 }
 
 static int sqlite_lock(SqliteFile *file, bool waits, Diag *diag) {
-        int r;
+        _cleanup_(freep) char *path = text_format("%s.lock", file->path);
 
-        file->lock_fd = open(file->lock_path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+        if (!path)
+                return -ENOMEM;
+        file->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (file->lock_fd < 0)
-                return sqlite_system_error(errno, "write", file->lock_path, diag);
+                return sqlite_system_error(errno, "write", path, diag);
         if (flock(file->lock_fd, waits ? LOCK_EX : LOCK_EX | LOCK_NB) < 0)
-                return errno == EWOULDBLOCK
-                               ? sqlite_lock_refused(file, diag)
-                               : sqlite_system_error(errno, "lock", file->lock_path, diag);
+                return errno == EWOULDBLOCK ? sqlite_lock_refused(file, diag)
+                                            : sqlite_system_error(errno, "lock", path, diag);
 
         /* This is only for the error message of other processes; on a full disk the
          * file stays empty. */
-        r = ftruncate(file->lock_fd, 0);
-        if (r == 0)
+        if (ftruncate(file->lock_fd, 0) == 0)
                 (void)dprintf(file->lock_fd, "%d\n", (int)getpid());
         return 0;
 }
 
 /* ---- a corrupt file */
-
-static int sqlite_refuse_aside(const SqliteFile *file, Diag *diag) {
-        return diag_set(
-                diag, -EUCLEAN,
-                "%s was found corrupt and is kept as %s.corrupt. Nothing takes its place by itself: run 'fleetd restore', or 'fleetd store restore' with a copy of the file",
-                file->path, file->path);
-}
 
 /* Moves the file and its log aside, under the first free name. */
 int sqlite_move_aside(const SqliteFile *file, Diag *diag) {
@@ -148,11 +129,11 @@ int sqlite_move_aside(const SqliteFile *file, Diag *diag) {
                 (void)snprintf(name, sizeof(name), ".corrupt%d", n);
         }
 
-        for (size_t i = 0; i < ELEMENTSOF(companions); i++) {
-                _cleanup_(freep) char *from = NULL, *to = NULL;
+        for (size_t i = 0; i < ELEMENTSOF(suffixes); i++) {
+                _cleanup_(freep) char *from = text_format("%s%s", file->path, suffixes[i]);
+                _cleanup_(freep) char *to = text_format("%s%s%s", file->path, name, suffixes[i]);
 
-                if (asprintf(&from, "%s%s", file->path, companions[i]) < 0 ||
-                    asprintf(&to, "%s%s%s", file->path, name, companions[i]) < 0)
+                if (!from || !to)
                         return -ENOMEM;
                 if (rename(from, to) < 0 && errno != ENOENT)
                         return sqlite_system_error(errno, "move aside the corrupt", from, diag);
@@ -171,22 +152,32 @@ int sqlite_exec(SqliteFile *file, const char *sql, Diag *diag) {
                        : sqlite_file_error(file, diag);
 }
 
-static int on_number(void *userdata, int n_columns, char **columns, char **names) {
-        int64_t *number = userdata;
-
+static int on_row(void *text, int n_columns, char **columns, char **names) {
         (void)n_columns;
         (void)names;
-        *number = columns[0] ? strtoll(columns[0], NULL, 10) : 0;
-        return 0;
+        return diag_set(text, 0, "%s", columns[0] ?: "");
 }
 
-static int sqlite_number(SqliteFile *file, const char *sql, int64_t *ret_number, Diag *diag) {
-        return sqlite3_exec(file->db, sql, on_number, ret_number, NULL) == SQLITE_OK
+/* Runs SQL whose result is one value, which is left in `ret_text`. */
+static int sqlite_text(SqliteFile *file, const char *sql, Diag *ret_text, Diag *diag) {
+        *ret_text = (Diag){ 0 };
+        return sqlite3_exec(file->db, sql, on_row, ret_text, NULL) == SQLITE_OK
                        ? 0
                        : sqlite_file_error(file, diag);
 }
 
-int sqlite_recognize(SqliteFile *file, Diag *diag) {
+static int sqlite_number(SqliteFile *file, const char *sql, int64_t *ret_number, Diag *diag) {
+        Diag text;
+        int r = sqlite_text(file, sql, &text, diag);
+
+        *ret_number = strtoll(text.message, NULL, 10);
+        return r;
+}
+
+/* Is the file one of ours? Returns 1 and sets the version of its tables; 0 if it is empty; or
+ * -EPROTO with a message. Code that only reads or copies a file may find an older version; opening
+ * the file for a daemon upgrades it. */
+static int sqlite_recognize(SqliteFile *file, Diag *diag) {
         int64_t application = 0, version = 0, n_tables = 0;
         int r;
 
@@ -213,22 +204,13 @@ int sqlite_recognize(SqliteFile *file, Diag *diag) {
         return 1;
 }
 
-static int on_check(void *userdata, int n_columns, char **columns, char **names) {
-        Diag *diag = userdata;
-
-        (void)n_columns;
-        (void)names;
-        if (columns[0] && !streq(columns[0], "ok"))
-                (void)diag_set(diag, 0, "%s", columns[0]);
-        return 0;
-}
-
 static int sqlite_check(SqliteFile *file, Diag *diag) {
-        Diag found = { 0 };
+        Diag found;
+        int r = sqlite_text(file, "PRAGMA quick_check(1)", &found, diag);
 
-        if (sqlite3_exec(file->db, "PRAGMA quick_check(1)", on_check, &found, NULL) != SQLITE_OK)
-                return sqlite_file_error(file, diag);
-        return found.message[0] ? diag_set(diag, -EUCLEAN, "%s", found.message) : 0;
+        if (r == 0 && found.message[0] && !streq(found.message, "ok"))
+                return diag_set(diag, -EUCLEAN, "%s", found.message);
+        return r;
 }
 
 int sqlite_file_read_revisions(SqliteFile *file, Diag *diag) {
@@ -266,20 +248,24 @@ static void sqlite_configure_once(void) {
         is_configured = true;
 }
 
-/* Creates the file readable only by its owner; SQLite would make it readable by all. */
-static int sqlite_make_file(const SqliteFile *file, Diag *diag) {
-        int fd;
+int sqlite_create(const char *path, Diag *diag) {
+        int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
-        if (sqlite_path_exists(file->path, ""))
-                return 0;
-        if (sqlite_path_exists(file->path, ".corrupt"))
-                return sqlite_refuse_aside(file, diag);
-
-        fd = open(file->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd < 0)
-                return sqlite_system_error(errno, "make", file->path, diag);
+                return sqlite_system_error(errno, "make", path, diag);
         (void)close(fd);
         return 0;
+}
+
+static int sqlite_make_file(const char *path, Diag *diag) {
+        if (sqlite_path_exists(path, ""))
+                return 0;
+        if (sqlite_path_exists(path, ".corrupt"))
+                return diag_set(
+                        diag, -EUCLEAN,
+                        "%s was found corrupt and is kept as %s.corrupt. Nothing takes its place by itself: run 'fleetd restore', or 'fleetd store restore' with a copy of the file",
+                        path, path);
+        return sqlite_create(path, diag);
 }
 
 static int sqlite_make_directory(const SqliteFile *file, Diag *diag) {
@@ -296,7 +282,7 @@ static int sqlite_make_directory(const SqliteFile *file, Diag *diag) {
 }
 
 /* Until the file is known to be sound, closing it must not checkpoint the log into it. */
-int sqlite_connect(SqliteFile *file, Diag *diag) {
+static int sqlite_connect(SqliteFile *file, Diag *diag) {
         sqlite_configure_once();
         if (sqlite3_open_v2(file->path, &file->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_EXRESCODE,
                             NULL) != SQLITE_OK)
@@ -319,7 +305,7 @@ static int sqlite_examine(SqliteFile *file, Diag *diag) {
         return r == 0 ? sqlite_file_read_revisions(file, diag) : r;
 }
 
-void sqlite_disconnect(SqliteFile *file) {
+static void sqlite_disconnect(SqliteFile *file) {
         for (size_t i = 0; i < _STATEMENT_MAX; i++) {
                 (void)sqlite3_finalize(file->statements[i]);
                 file->statements[i] = NULL;
@@ -329,78 +315,74 @@ void sqlite_disconnect(SqliteFile *file) {
 }
 
 void sqlite_file_close(SqliteFile *file) {
+        if (!file)
+                return;
+
         sqlite_disconnect(file);
         if (file->lock_fd >= 0)
                 (void)close(file->lock_fd);
-        free(file->lock_path);
         free(file->path);
         free(file);
 }
 
+static SqliteFile *sqlite_file_new(const char *path) {
+        _cleanup_(freep) SqliteFile *file = malloc(sizeof(*file));
+
+        if (!file)
+                return NULL;
+        *file = (SqliteFile){ .path = strdup(path), .lock_fd = -1 };
+        return file->path ? TAKE(file) : NULL;
+}
+
 int sqlite_attach(SqliteFile **ret_file, const char *path, Diag *diag) {
-        SqliteFile *file = calloc(1, sizeof(*file));
+        _cleanup_(sqlite_file_closep) SqliteFile *file = sqlite_file_new(path);
         int r;
 
         if (!file)
                 return -ENOMEM;
+        if (access(path, R_OK) < 0)
+                return sqlite_system_error(errno, "read", path, diag);
 
-        file->lock_fd = -1;
-        file->path = strdup(path);
-        if (!file->path)
-                r = -ENOMEM;
-        else if (access(path, R_OK) < 0)
-                r = sqlite_system_error(errno, "read", path, diag);
-        else
-                r = sqlite_connect(file, diag);
+        r = sqlite_connect(file, diag);
         if (r == 0)
                 r = sqlite_recognize(file, diag);
-        if (r == 0)
-                r = diag_set(diag, -EPROTO, "%s is empty: it is not a store", path);
-        if (r < 0) {
-                sqlite_file_close(file);
-                return r;
-        }
-        *ret_file = file;
+        if (r <= 0)
+                return r < 0 ? r : diag_set(diag, -EPROTO, "%s is empty: it is not a store", path);
+        *ret_file = TAKE(file);
         return 0;
 }
 
-int sqlite_file_hold(SqliteFile *file, const char *path, bool waits, Diag *diag) {
-        int r;
+int sqlite_file_hold(SqliteFile **ret_file, const char *path, bool waits, Diag *diag) {
+        _cleanup_(sqlite_file_closep) SqliteFile *file = sqlite_file_new(path);
+        int r = file ? sqlite_make_directory(file, diag) : -ENOMEM;
 
-        file->lock_fd = -1;
-        file->path = strdup(path);
-        if (!file->path || sqlite_path_with(path, ".lock", &file->lock_path) < 0)
-                return -ENOMEM;
-
-        r = sqlite_make_directory(file, diag);
-        return r == 0 ? sqlite_lock(file, waits, diag) : r;
+        if (r == 0)
+                r = sqlite_lock(file, waits, diag);
+        if (r == 0)
+                *ret_file = TAKE(file);
+        return r;
 }
 
 int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag) {
-        SqliteFile *file = calloc(1, sizeof(*file));
-        int r;
+        _cleanup_(sqlite_file_closep) SqliteFile *file = NULL;
+        int r = sqlite_file_hold(&file, path, false, diag);
 
-        if (!file)
-                return -ENOMEM;
-
-        r = sqlite_file_hold(file, path, false, diag);
         if (r == 0)
-                r = sqlite_make_file(file, diag);
-        if (r == 0) {
-                r = sqlite_connect(file, diag);
-                if (r == 0)
-                        r = sqlite_examine(file, diag);
-                if (r == -EUCLEAN) {
-                        sqlite_disconnect(file);
-                        r = sqlite_move_aside(file, diag);
-                }
-        }
-        if (r < 0) {
-                sqlite_file_close(file);
+                r = sqlite_make_file(path, diag);
+        if (r < 0)
                 return r;
+
+        r = sqlite_connect(file, diag);
+        if (r == 0)
+                r = sqlite_examine(file, diag);
+        if (r == -EUCLEAN) {
+                sqlite_disconnect(file);
+                return sqlite_move_aside(file, diag);
         }
+        if (r < 0)
+                return r;
 
         (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
-        *ret_file = file;
+        *ret_file = TAKE(file);
         return 0;
 }

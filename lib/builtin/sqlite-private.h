@@ -74,11 +74,10 @@ typedef enum Statement {
 } Statement;
 
 struct SqliteFile {
-        sqlite3 *db;     /* owned */
-        char *path;      /* owned */
-        char *lock_path; /* owned */
-        int lock_fd;     /* owned; -1 = none */
-        int version;     /* of its tables, before any upgrade; 0 = the file was empty */
+        sqlite3 *db; /* owned */
+        char *path;  /* owned */
+        int lock_fd; /* owned; -1 = none */
+        int version; /* of its tables, before any upgrade; 0 = the file was empty */
         int64_t revision;
         int64_t compacted;
         int64_t saved_revision; /* before the transaction in progress */
@@ -86,15 +85,17 @@ struct SqliteFile {
         sqlite3_stmt *statements[_STATEMENT_MAX]; /* owned; prepared when first used */
 };
 
-/* Set the message for SQLite's last error and return the matching negative errno. */
+/* Set the message for SQLite's last error, or for a system error, and return the matching negative
+ * errno. */
 int sqlite_file_error(const SqliteFile *file, Diag *diag);
+int sqlite_system_error(int error, const char *what, const char *path, Diag *diag);
 
-/* Return a statement, reset and ready for its parameters. The file owns it. On failure, returns
- * NULL, sets a message and stores the negative errno in `*ret_error`. */
-sqlite3_stmt *sqlite_statement(SqliteFile *file, Statement statement, int *ret_error, Diag *diag);
+/* Get a statement, ready for its parameters. The file owns it; the caller resets it after use, with
+ * _cleanup_(sqlite_resetp). Returns 0, or a negative errno with a message. */
+int sqlite_statement(SqliteFile *file, Statement statement, sqlite3_stmt **ret_s, Diag *diag);
+void sqlite_resetp(sqlite3_stmt **s);
 
-/* Step a statement. Returns 1 for a row, 0 at the end, or a negative errno with a message. The
- * statement is reset in the last two cases. */
+/* Step a statement. Returns 1 for a row, 0 at the end, or a negative errno with a message. */
 int sqlite_step(SqliteFile *file, sqlite3_stmt *s, Diag *diag);
 
 /* Run a statement without parameters or rows. */
@@ -112,11 +113,13 @@ int sqlite_ask(SqliteFile *file, Statement statement, int64_t parameter, int64_t
 /* Bind bytes, which must stay valid until the statement is reset. */
 void sqlite_bind_bytes(sqlite3_stmt *s, int parameter, StoreBytes bytes);
 
-/* Prepare a ranged statement, or its _OPEN variant if the range has no end, with parameters 1 and 2
- * bound to the range. Returns as sqlite_statement() does. `scratch` needs key.n_bytes + 1 bytes and
- * holds the end of a single-key range. */
-sqlite3_stmt *sqlite_ranged(SqliteFile *file, Statement statement, StoreBytes key, StoreBytes end,
-                            char *scratch, int *ret_error, Diag *diag);
+/* Bind a number, if the statement has that many parameters. */
+void sqlite_bind_number(sqlite3_stmt *s, int parameter, int64_t number);
+
+/* As sqlite_statement(), for a ranged statement or, if the range has no end, its _OPEN variant.
+ * Parameters 1 and 2 are bound to the range. Reset it after an error, too. */
+int sqlite_ranged(SqliteFile *file, Statement statement, StoreBytes key, StoreBytes end,
+                  sqlite3_stmt **ret_s, Diag *diag);
 
 /* The current row of a ranged statement; borrowed until the next step. */
 StoreKv sqlite_row(sqlite3_stmt *s);
@@ -125,17 +128,14 @@ StoreKv sqlite_row(sqlite3_stmt *s);
  * with a message (-ENOMEM may have none). */
 int sqlite_collect(SqliteFile *file, sqlite3_stmt *s, SqliteRows *rows, bool keys_only, Diag *diag);
 
-/* sqlite-open.c, sqlite-command.c, sqlite-history.c: the engine's operations. */
+/* sqlite-open.c, sqlite-command.c: the engine's operations. */
 int sqlite_file_open(SqliteFile **ret_file, const char *path, Diag *diag);
-void sqlite_file_close(SqliteFile *file);
+void sqlite_file_close(SqliteFile *file); /* takes NULL */
 int sqlite_file_command(SqliteFile *file, const StoreCommand *command, StoreAnswer *ret_answer,
                         Diag *diag);
 int sqlite_file_lease_keys(SqliteFile *file, int64_t id, SqliteRows *ret_rows, Diag *diag);
 int sqlite_file_lease_end(SqliteFile *file, int64_t id, Diag *diag);
-int sqlite_file_changes(SqliteFile *file, const SqliteWindow *window, SqliteRows *ret_rows,
-                        int64_t *ret_next, Diag *diag);
-int sqlite_file_previous(SqliteFile *file, const StoreKv *kv, SqliteRows *ret_rows, Diag *diag);
-int sqlite_file_compact(SqliteFile *file, int64_t revision, Diag *diag);
+DEFINE_CLEANUP(SqliteFile, sqlite_file_close)
 
 /* sqlite-check.c, sqlite-restore.c: for a file that another process may have open. */
 int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,
@@ -144,25 +144,15 @@ int sqlite_file_copy(const char *path, const char *to, Diag *diag);
 int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool waits,
                         SqliteRestored *ret_restored, Diag *diag);
 
-/* sqlite-open.c: helpers for opening. They build a path with a suffix (the caller frees it; 0
- * or -ENOMEM), check whether such a file exists, and turn a system error into a negative errno
- * with a message. */
-int sqlite_path_with(const char *path, const char *suffix, char **ret_path);
+/* sqlite-open.c: does the file with this suffix exist? */
 bool sqlite_path_exists(const char *path, const char *suffix);
-int sqlite_system_error(int error, const char *what, const char *path, Diag *diag);
+
+/* Create an empty file that only its owner can read; SQLite would make it readable by all. */
+int sqlite_create(const char *path, Diag *diag);
 
 /* Start using the file at this path: create its directory and lock the file until it is closed.
  * With `waits`, block until the lock is free. */
-int sqlite_file_hold(SqliteFile *file, const char *path, bool waits, Diag *diag);
-
-/* Connect to the existing database, and disconnect. Closing it does not checkpoint its log. */
-int sqlite_connect(SqliteFile *file, Diag *diag);
-void sqlite_disconnect(SqliteFile *file);
-
-/* Is the file one of ours? Returns 1 and sets the version of its tables; 0 if it is empty; or
- * -EPROTO with a message. Code that only reads or copies a file may find an older version; opening
- * the file for a daemon upgrades it. */
-int sqlite_recognize(SqliteFile *file, Diag *diag);
+int sqlite_file_hold(SqliteFile **ret_file, const char *path, bool waits, Diag *diag);
 
 /* Run SQL that returns no rows. */
 int sqlite_exec(SqliteFile *file, const char *sql, Diag *diag);

@@ -9,14 +9,11 @@
  */
 
 #include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/system/durable.h"
+#include "lib/base/text.h"
 #include "lib/builtin/sqlite-private.h"
 
 enum {
@@ -28,11 +25,10 @@ enum {
 };
 
 int sqlite_file_copy(const char *path, const char *to, Diag *diag) {
-        SqliteFile *file;
+        _cleanup_(sqlite_file_closep) SqliteFile *file = NULL;
         sqlite3_stmt *s = NULL;
-        int r;
+        int r = sqlite_attach(&file, path, diag);
 
-        r = sqlite_attach(&file, path, diag);
         if (r < 0)
                 return r;
 
@@ -41,7 +37,6 @@ int sqlite_file_copy(const char *path, const char *to, Diag *diag) {
         if (!s || sqlite3_step(s) != SQLITE_DONE)
                 r = sqlite_file_error(file, diag);
         (void)sqlite3_finalize(s);
-        sqlite_file_close(file);
         return r;
 }
 
@@ -78,12 +73,10 @@ static int restore_examine(SqliteFile *held, SqliteRestored *restored, Diag *dia
 /* Links the old file under the first free name. */
 static int restore_put_aside(const SqliteFile *held, SqliteRestored *restored, Diag *diag) {
         for (int n = 1; n <= REPLACED_MAX; n++) {
-                _cleanup_(freep) char *aside = NULL;
-                char suffix[32] = ".replaced";
+                _cleanup_(freep) char *aside = n > 1 ? text_format("%s.replaced%d", held->path, n)
+                                                     : text_format("%s.replaced", held->path);
 
-                if (n > 1)
-                        (void)snprintf(suffix, sizeof(suffix), ".replaced%d", n);
-                if (sqlite_path_with(held->path, suffix, &aside) < 0)
+                if (!aside)
                         return -ENOMEM;
                 if (link(held->path, aside) == 0) {
                         restored->aside = TAKE(aside);
@@ -126,92 +119,71 @@ static int restore_raise(SqliteFile *file, int64_t seen, SqliteRestored *restore
         return r;
 }
 
+static int remove_file(const char *path, const char *suffix, Diag *diag) {
+        _cleanup_(freep) char *name = text_format("%s%s", path, suffix);
+
+        if (!name)
+                return -ENOMEM;
+        if (unlink(name) < 0 && errno != ENOENT)
+                return sqlite_system_error(errno, "remove", name, diag);
+        return 0;
+}
+
 /* Creates the restored file. It is on the disk when this returns. */
 static int restore_make(const char *fresh, const char *from, int64_t seen, SqliteRestored *restored,
                         Diag *diag) {
-        SqliteFile *file;
-        int fd, r;
+        _cleanup_(sqlite_file_closep) SqliteFile *file = NULL;
+        int r = remove_file(fresh, "", diag);
 
-        if (unlink(fresh) < 0 && errno != ENOENT)
-                return sqlite_system_error(errno, "remove", fresh, diag);
-        fd = open(fresh, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (fd < 0)
-                return sqlite_system_error(errno, "make", fresh, diag);
-        (void)close(fd);
-
-        r = sqlite_file_copy(from, fresh, diag);
+        if (r == 0)
+                r = sqlite_create(fresh, diag);
+        if (r == 0)
+                r = sqlite_file_copy(from, fresh, diag);
         if (r == 0)
                 r = sqlite_attach(&file, fresh, diag);
-        if (r < 0)
-                return r;
-        r = sqlite_exec(file, "PRAGMA synchronous = FULL", diag);
         if (r == 0)
-                r = restore_raise(file, seen, restored, diag);
-        sqlite_file_close(file);
-        return r;
+                r = sqlite_exec(file, "PRAGMA synchronous = FULL", diag);
+        return r < 0 ? r : restore_raise(file, seen, restored, diag);
 }
 
 /* Puts the file in place, after removing any leftover log: SQLite must not apply the log of another
  * file to it. */
 static int restore_place(const SqliteFile *held, const char *fresh, Diag *diag) {
-        static const char *const leftovers[] = { "-wal", "-shm" };
-        int r;
+        int r = remove_file(held->path, "-wal", diag);
 
-        for (size_t i = 0; i < ELEMENTSOF(leftovers); i++) {
-                _cleanup_(freep) char *name = NULL;
-
-                if (sqlite_path_with(held->path, leftovers[i], &name) < 0)
-                        return -ENOMEM;
-                if (unlink(name) < 0 && errno != ENOENT)
-                        return sqlite_system_error(errno, "remove", name, diag);
-        }
+        if (r == 0)
+                r = remove_file(held->path, "-shm", diag);
+        if (r < 0)
+                return r;
         r = durable_rename(fresh, held->path, true);
         return r < 0 ? sqlite_system_error(-r, "put in place", held->path, diag) : 0;
 }
 
-static int restore_into(SqliteFile *held, const char *from, int64_t seen, SqliteRestored *restored,
-                        Diag *diag) {
-        _cleanup_(freep) char *fresh = NULL;
-        int r;
+int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool waits,
+                        SqliteRestored *ret_restored, Diag *diag) {
+        _cleanup_(freep) char *fresh = text_format("%s.new", path);
+        _cleanup_(sqlite_file_closep) SqliteFile *held = NULL;
+        SqliteRestored restored = { 0 };
+        int r = fresh ? sqlite_file_hold(&held, path, waits, diag) : -ENOMEM;
 
-        if (sqlite_path_with(held->path, ".new", &fresh) < 0)
-                return -ENOMEM;
-
-        r = restore_examine(held, restored, diag);
+        *ret_restored = restored;
+        if (r == 0)
+                r = restore_examine(held, &restored, diag);
+        if (r == 1)
+                r = restore_put_aside(held, &restored, diag);
         if (r < 0)
                 return r;
-        if (r == 1) {
-                r = restore_put_aside(held, restored, diag);
-                if (r < 0)
-                        return r;
-        }
-        r = restore_make(fresh, from, seen, restored, diag);
+
+        r = restore_make(fresh, from, seen, &restored, diag);
         if (r == 0)
                 r = restore_place(held, fresh, diag);
         if (r < 0) {
                 (void)unlink(fresh);
-                if (restored->aside)
-                        (void)unlink(restored->aside);
+                if (restored.aside)
+                        (void)unlink(restored.aside);
+                free(restored.aside);
+                return r;
         }
-        return r;
-}
-
-int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool waits,
-                        SqliteRestored *ret_restored, Diag *diag) {
-        SqliteFile *held = calloc(1, sizeof(*held));
-        int r;
-
-        *ret_restored = (SqliteRestored){ 0 };
-        if (!held)
-                return -ENOMEM;
-
-        r = sqlite_file_hold(held, path, waits, diag);
-        if (r == 0)
-                r = restore_into(held, from, seen, ret_restored, diag);
-        if (r < 0) {
-                free(ret_restored->aside);
-                *ret_restored = (SqliteRestored){ 0 };
-        }
-        sqlite_file_close(held);
-        return r;
+        *ret_restored = restored;
+        return 0;
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Each row's key and value share one allocation, which starts with the key. */
-
-#include "lib/builtin/sqlite-rows.h"
+/* SqliteRows (command.h). Each row's key and value share one allocation, which starts with the key. */
 
 #include <assert.h>
 #include <errno.h>

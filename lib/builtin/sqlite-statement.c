@@ -94,6 +94,17 @@ static const char *const texts[_STATEMENT_MAX] = {
 
 /* ---- errors */
 
+static int errno_of_system(int error) {
+        if (error == ENOSPC || error == EDQUOT)
+                return -ENOSPC;
+        return error == EROFS || error == EACCES || error == EPERM ? -EROFS : -EIO;
+}
+
+int sqlite_system_error(int error, const char *what, const char *path, Diag *diag) {
+        return diag_set(diag, error == ENOMEM ? -ENOMEM : errno_of_system(error),
+                        "cannot %s %s: %s", what, path, strerror(error));
+}
+
 static int errno_of(int code, int system_error) {
         switch (code & 0xff) {
         case SQLITE_BUSY:
@@ -111,16 +122,8 @@ static int errno_of(int code, int system_error) {
         case SQLITE_NOMEM:
                 return -ENOMEM;
         default:
-                break;
+                return code == SQLITE_IOERR_NOMEM ? -ENOMEM : errno_of_system(system_error);
         }
-
-        if (code == SQLITE_IOERR_NOMEM)
-                return -ENOMEM;
-        if (system_error == ENOSPC || system_error == EDQUOT)
-                return -ENOSPC;
-        if (system_error == EROFS || system_error == EACCES || system_error == EPERM)
-                return -EROFS;
-        return -EIO;
 }
 
 int sqlite_file_error(const SqliteFile *file, Diag *diag) {
@@ -144,66 +147,64 @@ int sqlite_file_error(const SqliteFile *file, Diag *diag) {
 
 /* ---- statements */
 
-sqlite3_stmt *sqlite_statement(SqliteFile *file, Statement statement, int *ret_error, Diag *diag) {
+int sqlite_statement(SqliteFile *file, Statement statement, sqlite3_stmt **ret_s, Diag *diag) {
         sqlite3_stmt **s = &file->statements[statement];
 
         if (!*s && sqlite3_prepare_v3(file->db, texts[statement], -1, SQLITE_PREPARE_PERSISTENT, s,
-                                      NULL) != SQLITE_OK) {
-                *ret_error = sqlite_file_error(file, diag);
-                return NULL;
-        }
-        return *s;
+                                      NULL) != SQLITE_OK)
+                return sqlite_file_error(file, diag);
+        *ret_s = *s;
+        return 0;
+}
+
+void sqlite_resetp(sqlite3_stmt **s) {
+        if (!*s)
+                return;
+        (void)sqlite3_reset(*s);
+        (void)sqlite3_clear_bindings(*s);
+}
+
+void sqlite_bind_number(sqlite3_stmt *s, int parameter, int64_t number) {
+        if (parameter <= sqlite3_bind_parameter_count(s))
+                (void)sqlite3_bind_int64(s, parameter, number);
 }
 
 int sqlite_step(SqliteFile *file, sqlite3_stmt *s, Diag *diag) {
-        int code = sqlite3_step(s), r;
+        int code = sqlite3_step(s);
 
-        if (code == SQLITE_ROW)
-                return 1;
+        if (code != SQLITE_ROW && code != SQLITE_DONE)
+                return sqlite_file_error(file, diag);
+        return code == SQLITE_ROW;
+}
 
-        r = code == SQLITE_DONE ? 0 : sqlite_file_error(file, diag);
-        (void)sqlite3_reset(s);
-        (void)sqlite3_clear_bindings(s);
+static int run(SqliteFile *file, Statement statement, int64_t first, int64_t second,
+               int64_t *ret_value, Diag *diag) {
+        _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
+        int r = sqlite_statement(file, statement, &s, diag);
+
+        if (r < 0)
+                return r;
+
+        sqlite_bind_number(s, 1, first);
+        sqlite_bind_number(s, 2, second);
+        r = sqlite_step(file, s, diag);
+        if (r == 1 && ret_value)
+                *ret_value = sqlite3_column_int64(s, 0);
         return r;
 }
 
 int sqlite_run(SqliteFile *file, Statement statement, Diag *diag) {
-        int r = 0;
-        sqlite3_stmt *s = sqlite_statement(file, statement, &r, diag);
-
-        return s ? sqlite_step(file, s, diag) : r;
+        return run(file, statement, 0, 0, NULL, diag);
 }
 
 int sqlite_run_with(SqliteFile *file, Statement statement, int64_t first, int64_t second,
                     Diag *diag) {
-        int r = 0;
-        sqlite3_stmt *s = sqlite_statement(file, statement, &r, diag);
-
-        if (!s)
-                return r;
-
-        (void)sqlite3_bind_int64(s, 1, first);
-        if (sqlite3_bind_parameter_count(s) > 1)
-                (void)sqlite3_bind_int64(s, 2, second);
-        return sqlite_step(file, s, diag);
+        return run(file, statement, first, second, NULL, diag);
 }
 
 int sqlite_ask(SqliteFile *file, Statement statement, int64_t parameter, int64_t *ret_value,
                Diag *diag) {
-        int r = 0;
-        sqlite3_stmt *s = sqlite_statement(file, statement, &r, diag);
-
-        if (!s)
-                return r;
-
-        if (sqlite3_bind_parameter_count(s) > 0)
-                (void)sqlite3_bind_int64(s, 1, parameter);
-        r = sqlite_step(file, s, diag);
-        if (r == 1) {
-                *ret_value = sqlite3_column_int64(s, 0);
-                (void)sqlite3_reset(s);
-        }
-        return r;
+        return run(file, statement, parameter, 0, ret_value, diag);
 }
 
 /* ---- ranges */
@@ -214,28 +215,27 @@ void sqlite_bind_bytes(sqlite3_stmt *s, int parameter, StoreBytes bytes) {
                                   SQLITE_STATIC);
 }
 
-sqlite3_stmt *sqlite_ranged(SqliteFile *file, Statement statement, StoreBytes key, StoreBytes end,
-                            char *scratch, int *ret_error, Diag *diag) {
+int sqlite_ranged(SqliteFile *file, Statement statement, StoreBytes key, StoreBytes end,
+                  sqlite3_stmt **ret_s, Diag *diag) {
         bool is_open = store_end_is_open(end);
-        sqlite3_stmt *s = sqlite_statement(file, is_open ? statement + 1 : statement, ret_error,
-                                           diag);
+        int r = sqlite_statement(file, is_open ? statement + 1 : statement, ret_s, diag);
 
-        if (!s)
-                return NULL;
+        if (r < 0)
+                return r;
 
-        sqlite_bind_bytes(s, 1, key);
-        if (is_open)
-                return s;
-
+        sqlite_bind_bytes(*ret_s, 1, key);
         if (end.n_bytes == 0) {
-                /* The end is the next possible key in byte order. */
-                if (key.n_bytes > 0)
-                        memcpy(scratch, key.data, key.n_bytes);
-                scratch[key.n_bytes] = '\0';
-                end = (StoreBytes){ .data = scratch, .n_bytes = key.n_bytes + 1 };
+                /* The end is the next possible key in byte order. SQLite frees it with the binding. */
+                char *next = calloc(key.n_bytes + 1, 1);
+
+                if (!next)
+                        return -ENOMEM;
+                (void)store_bytes_copy(next, key);
+                (void)sqlite3_bind_blob64(*ret_s, 2, next, key.n_bytes + 1, free);
+        } else if (!is_open) {
+                sqlite_bind_bytes(*ret_s, 2, end);
         }
-        sqlite_bind_bytes(s, 2, end);
-        return s;
+        return 0;
 }
 
 static StoreBytes sqlite_column(sqlite3_stmt *s, int column) {
@@ -264,10 +264,8 @@ int sqlite_collect(SqliteFile *file, sqlite3_stmt *s, SqliteRows *rows, bool key
 
                 if (keys_only)
                         kv.value = (StoreBytes){ 0 };
-                if (sqlite_rows_add(rows, &kv) < 0) {
-                        (void)sqlite3_reset(s);
+                if (sqlite_rows_add(rows, &kv) < 0)
                         return -ENOMEM;
-                }
         }
         return r;
 }

@@ -10,9 +10,9 @@
 
 #include <errno.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"
 #include "lib/builtin/rules.h"
-#include "lib/builtin/serving.h"
 #include "lib/store/watch.h"
 
 enum {
@@ -147,9 +147,7 @@ void builtin_notify(Builtin *builtin, int64_t from) {
         /* If the changed keys are unknown, schedule every watch: those that are not concerned
          * will find nothing. */
         is_known = sqlite_changed_keys(builtin, from, &rows, &keys) == 0;
-        for (ListNode *n = list_first(&builtin->watches); n; n = list_next(&builtin->watches, n)) {
-                SqliteWatch *w = container_of(n, SqliteWatch, node);
-
+        FOREACH_IN_LIST (SqliteWatch, w, &builtin->watches, node) {
                 if (w->is_pending ||
                     w->watch->next_revision > builtin->engine->revision(builtin->file) ||
                     (is_known && !store_keys_touch(keys, rows.n_kvs, w->key, w->end)))
@@ -162,22 +160,16 @@ void builtin_notify(Builtin *builtin, int64_t from) {
 void builtin_hold_watches(Builtin *builtin) {
         int64_t next = builtin->engine->revision(builtin->file) + 1;
 
-        for (ListNode *n = list_first(&builtin->watches); n; n = list_next(&builtin->watches, n)) {
-                SqliteWatch *w = container_of(n, SqliteWatch, node);
-
+        FOREACH_IN_LIST (SqliteWatch, w, &builtin->watches, node)
                 if (!w->is_pending)
                         sqlite_watch_schedule(
                                 w, next > w->watch->next_revision ? next : w->watch->next_revision);
-        }
 }
 
 void builtin_resume_watches(Builtin *builtin) {
-        for (ListNode *n = list_first(&builtin->watches); n; n = list_next(&builtin->watches, n)) {
-                SqliteWatch *w = container_of(n, SqliteWatch, node);
-
+        FOREACH_IN_LIST (SqliteWatch, w, &builtin->watches, node)
                 if (w->is_pending)
                         loop_defer(builtin->loop, &w->delivery);
-        }
 }
 
 /* ---- starting and stopping */

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 
@@ -48,7 +49,6 @@ typedef struct EtcdCall {
         EtcdStore *etcd;       /* borrowed */
         StoreRequest *request; /* borrowed */
         GrpcCall grpc;
-        GrpcMessage *answer; /* owned; or NULL */
         uint64_t deadline_us;
         uint64_t sent_us;
         unsigned n_attempts;   /* attempts that may have reached a member */
@@ -66,7 +66,6 @@ static void call_drop(EtcdCall *call) {
         list_remove(&request->node);
         request->backend = NULL;
         grpc_call_done(&call->grpc);
-        free(call->answer);
         free(call);
 }
 
@@ -190,7 +189,7 @@ static void call_on_answer(EtcdCall *call) {
         if (is_write || call->method == &method_range)
                 etcd_login_on_token_works(&etcd->login); /* other reads may ignore it */
 
-        r = call->method->decode(call->answer, &reply);
+        r = call->method->decode(call->grpc.answer, &reply);
         if (r == 0 && call->method == &method_grant)
                 etcd_leases_on_granted(etcd, reply.reply.lease_ttl_s, call->sent_us);
         call_drop(call); /* before the callback, to free a large answer early */
@@ -208,13 +207,6 @@ static void call_on_answer(EtcdCall *call) {
         arena_done(&reply.arena);
 }
 
-static void call_on_message(GrpcCall *grpc, GrpcMessage *message) {
-        EtcdCall *call = container_of(grpc, EtcdCall, grpc);
-
-        free(call->answer);
-        call->answer = message;
-}
-
 static void call_on_ended(GrpcCall *grpc, const GrpcStatus *status) {
         EtcdCall *call = container_of(grpc, EtcdCall, grpc);
         EtcdStore *etcd = call->etcd;
@@ -225,22 +217,17 @@ static void call_on_ended(GrpcCall *grpc, const GrpcStatus *status) {
                 .may_have_run = true,
         };
 
-        if (status->code == GRPC_OK && call->answer) {
+        if (status->code == GRPC_OK && grpc->answer)
                 call_on_answer(call);
-        } else {
-                free(TAKE(call->answer));
+        else
                 call_on_failure(call, status->code == GRPC_OK ? &empty : status);
-        }
 
         /* The channel may have room again for calls that it could not take. */
         if (etcd->calls.n_waiting > 0 && etcd_link_is_ready(etcd))
                 etcd_calls_on_ready(etcd);
 }
 
-static const GrpcCallVtable call_vtable = {
-        .message = call_on_message,
-        .ended = call_on_ended,
-};
+static const GrpcCallVtable call_vtable = { .ended = call_on_ended };
 
 static EtcdCall *call_new(EtcdStore *etcd, StoreRequest *request, const EtcdMethod *method,
                           uint64_t timeout_us) {
@@ -294,24 +281,19 @@ int etcd_calls_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uin
 
 int etcd_calls_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
                      uint64_t timeout_us) {
+        const bool is_query = request->kind == STORE_KIND_LEASE_QUERY;
         EtcdStore *etcd = etcd_of(store);
         EtcdCall *call;
 
-        switch (request->kind) {
-        case STORE_KIND_LEASE_GRANT:
+        if (request->kind == STORE_KIND_LEASE_KEEP_ALIVE)
+                return etcd_leases_keep_alive(store, request, lease, timeout_us);
+        if (request->kind == STORE_KIND_LEASE_GRANT) {
                 call = call_new(etcd, request, &method_grant, timeout_us);
                 return call ? call_begin(call, etcd_encode_lease_grant(&call->grpc, lease, ttl_s))
                             : -ENOMEM;
-        case STORE_KIND_LEASE_REVOKE:
-                call = call_new(etcd, request, &method_revoke, timeout_us);
-                return call ? call_begin(call, etcd_encode_lease(&call->grpc, lease)) : -ENOMEM;
-        case STORE_KIND_LEASE_QUERY:
-                call = call_new(etcd, request, &method_query, timeout_us);
-                return call ? call_begin(call, etcd_encode_lease_query(&call->grpc, lease))
-                            : -ENOMEM;
-        default:
-                return etcd_leases_keep_alive(store, request, lease, timeout_us);
         }
+        call = call_new(etcd, request, is_query ? &method_query : &method_revoke, timeout_us);
+        return call ? call_begin(call, etcd_encode_lease(&call->grpc, lease)) : -ENOMEM;
 }
 
 int etcd_calls_status(Store *store, StoreRequest *request, uint64_t timeout_us) {
@@ -332,10 +314,9 @@ void etcd_calls_cancel(StoreRequest *request) {
 }
 
 void etcd_calls_on_ready(EtcdStore *etcd) {
-        for (ListNode *next, *node = list_first(&etcd->calls.waiting); node; node = next) {
-                EtcdCall *call = container_of(node, StoreRequest, node)->backend;
+        FOREACH_IN_LIST_SAFE (StoreRequest, request, &etcd->calls.waiting, node) {
+                EtcdCall *call = request->backend;
 
-                next = list_next(&etcd->calls.waiting, node);
                 if (loop_now_us(etcd->store.loop) + ETCD_LAST_SEND_US < call->deadline_us &&
                     !call_try_send(call))
                         return;

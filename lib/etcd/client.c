@@ -133,28 +133,21 @@ void etcd_access_done(EtcdAccess *access) {
         *access = (EtcdAccess){ 0 };
 }
 
-static int etcd_copy_tls(StreamTls *tls, const StoreEtcdOptions *options) {
-        int r;
+static int etcd_access_init(EtcdAccess *access, const StoreEtcdOptions *options, Env *env,
+                            Diag *diag) {
+        int r = etcd_endpoints_init(&access->endpoints, options->endpoints, env, diag);
 
         assert(!options->cert_path == !options->key_path);
 
-        r = text_copy(options->tls_module, &tls->module);
-        if (r == 0)
-                r = text_copy(options->ca_path, &tls->ca_path);
-        if (r == 0)
-                r = text_copy(options->cert_path, &tls->cert_path);
-        return r < 0 ? r : text_copy(options->key_path, &tls->key_path);
-}
-
-static int etcd_access_init(EtcdAccess *access, const StoreEtcdOptions *options, Env *env,
-                            Diag *diag) {
-        int r;
-
-        r = etcd_endpoints_init(&access->endpoints, options->endpoints, env, diag);
-        if (r == 0)
-                r = etcd_copy_tls(&access->tls, options);
-        if (r < 0 || !options->username)
+        if (r < 0)
                 return r;
+        if (text_copy(options->tls_module, &access->tls.module) < 0 ||
+            text_copy(options->ca_path, &access->tls.ca_path) < 0 ||
+            text_copy(options->cert_path, &access->tls.cert_path) < 0 ||
+            text_copy(options->key_path, &access->tls.key_path) < 0)
+                return -ENOMEM;
+        if (!options->username)
+                return 0;
 
         access->username = strdup(options->username);
         access->password = strdup(options->password ? options->password : "");

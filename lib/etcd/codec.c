@@ -5,6 +5,7 @@
 #include "lib/etcd/codec.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,14 +30,11 @@ static ProtobufCBinaryData range_start(StoreBytes key, StoreBytes end) {
 static int call_add(GrpcCall *call, const ProtobufCMessage *message) {
         size_t n_bytes = protobuf_c_message_get_packed_size(message);
         uint8_t *bytes;
-        int r;
+        int r = grpc_call_add_message(call, n_bytes, &bytes);
 
-        r = grpc_call_add_message(call, n_bytes, &bytes);
-        if (r < 0)
-                return r;
-
-        (void)protobuf_c_message_pack(message, bytes);
-        return 0;
+        if (r == 0)
+                (void)protobuf_c_message_pack(message, bytes);
+        return r;
 }
 
 static int64_t header_revision(const Etcd__Header *header) {
@@ -48,14 +46,15 @@ static bool is_revision(int64_t number) {
         return number > 0 && number < INT64_MAX;
 }
 
-/* Are the revision and the lease times valid, or 0 for none? Callers add 1 to revisions and convert
- * lease times to microseconds. Returns 0 or -EBADMSG. */
-static int reply_check(const StoreReply *reply) {
-        return (reply->revision == 0 || is_revision(reply->revision)) && reply->lease_ttl_s >= 0 &&
-                               reply->lease_ttl_s <= STORE_LEASE_TTL_MAX_S &&
-                               reply->lease_left_s <= STORE_LEASE_TTL_MAX_S
-                       ? 0
-                       : -EBADMSG;
+/* Sets the reply, with the header's revision. Returns -EBADMSG unless that and the lease times are
+ * valid, or 0 for none: callers add 1 to revisions and convert lease times to microseconds. */
+static int reply_make(const Etcd__Header *header, StoreReply reply, EtcdReply *ret_reply) {
+        reply.revision = header_revision(header);
+        *ret_reply = (EtcdReply){ .reply = reply };
+        if ((reply.revision != 0 && !is_revision(reply.revision)) || reply.lease_ttl_s < 0 ||
+            reply.lease_ttl_s > STORE_LEASE_TTL_MAX_S || reply.lease_left_s > STORE_LEASE_TTL_MAX_S)
+                return -EBADMSG;
+        return 0;
 }
 
 /* Requests. */
@@ -91,41 +90,15 @@ int etcd_txn_plan(size_t n_compares, size_t n_ops, size_t *ret_n_groups, size_t 
         return -EMSGSIZE;
 }
 
-/* The messages of a transaction while it is encoded, one array for each type. */
-typedef struct TxnMessages {
-        Etcd__Compare *compares;
-        Etcd__Compare **compare_list;
-        Etcd__RequestOp *ops; /* one per operation, then one per group */
-        Etcd__RequestOp **op_list;
+/* An operation of a transaction, with the request that it points to. */
+typedef struct OpMessage {
+        Etcd__RequestOp op;
         union {
                 Etcd__PutRequest put;
                 Etcd__DeleteRangeRequest delete_range;
-        } * requests;
-        Etcd__TxnRequest *groups;
-} TxnMessages;
-
-static void txn_messages_done(TxnMessages *messages) {
-        free(messages->compares);
-        free(messages->compare_list);
-        free(messages->ops);
-        free(messages->op_list);
-        free(messages->requests);
-        free(messages->groups);
-}
-
-static int txn_messages_init(TxnMessages *messages, size_t n_compares, size_t n_ops,
-                             size_t n_groups) {
-        messages->compares = calloc(n_compares + 1, sizeof *messages->compares);
-        messages->compare_list = calloc(n_compares + 1, sizeof *messages->compare_list);
-        messages->ops = calloc(n_ops + n_groups, sizeof *messages->ops);
-        messages->op_list = calloc(n_ops + n_groups, sizeof *messages->op_list);
-        messages->requests = calloc(n_ops + 1, sizeof *messages->requests);
-        messages->groups = calloc(n_groups, sizeof *messages->groups);
-        return messages->compares && messages->compare_list && messages->ops && messages->op_list &&
-                               messages->requests && messages->groups
-                       ? 0
-                       : -ENOMEM;
-}
+                Etcd__TxnRequest txn;
+        };
+} OpMessage;
 
 static void compare_fill(Etcd__Compare *message, const StoreCompare *compare) {
         static const Etcd__Compare__Result results[] = {
@@ -149,82 +122,71 @@ static void compare_fill(Etcd__Compare *message, const StoreCompare *compare) {
         }
 }
 
-static void op_fill(TxnMessages *messages, size_t i, const StoreOp *op) {
-        Etcd__RequestOp *message = &messages->ops[i];
-
-        etcd__request_op__init(message);
-        messages->op_list[i] = message;
+static Etcd__RequestOp *op_fill(OpMessage *message, const StoreOp *op) {
+        etcd__request_op__init(&message->op);
         if (op->kind == STORE_OP_PUT) {
-                Etcd__PutRequest *put = &messages->requests[i].put;
-
-                etcd__put_request__init(put);
-                put->key = etcd_lend_bytes(op->key);
-                put->value = etcd_lend_bytes(op->value);
-                put->lease = op->lease;
-                message->request_case = ETCD__REQUEST_OP__REQUEST_PUT;
-                message->put = put;
+                etcd__put_request__init(&message->put);
+                message->put.key = etcd_lend_bytes(op->key);
+                message->put.value = etcd_lend_bytes(op->value);
+                message->put.lease = op->lease;
+                message->op.request_case = ETCD__REQUEST_OP__REQUEST_PUT;
+                message->op.put = &message->put;
         } else {
-                Etcd__DeleteRangeRequest *delete = &messages->requests[i].delete_range;
-
-                etcd__delete_range_request__init(delete);
-                delete->key = range_start(op->key, op->end);
-                delete->range_end = etcd_lend_bytes(op->end);
-                message->request_case = ETCD__REQUEST_OP__REQUEST_DELETE_RANGE;
-                message->delete_range = delete;
+                etcd__delete_range_request__init(&message->delete_range);
+                message->delete_range.key = range_start(op->key, op->end);
+                message->delete_range.range_end = etcd_lend_bytes(op->end);
+                message->op.request_case = ETCD__REQUEST_OP__REQUEST_DELETE_RANGE;
+                message->op.delete_range = &message->delete_range;
         }
+        return &message->op;
 }
 
-/* Splits the operations among nested transactions. In `op_list`, the outer transaction's list
- * comes after theirs. */
-static void groups_fill(TxnMessages *messages, Etcd__TxnRequest *outer, size_t n_ops,
-                        size_t n_groups, size_t n_ops_each) {
-        for (size_t i = 0; i < n_groups; i++) {
-                size_t first = i * n_ops_each < n_ops ? i * n_ops_each : n_ops;
-                Etcd__TxnRequest *group = &messages->groups[i];
-                Etcd__RequestOp *op = &messages->ops[n_ops + i];
-
-                etcd__txn_request__init(group);
-                group->success = messages->op_list + first;
-                group->n_success = n_ops - first < n_ops_each ? n_ops - first : n_ops_each;
-                etcd__request_op__init(op);
-                op->request_case = ETCD__REQUEST_OP__REQUEST_TXN;
-                op->txn = group;
-                messages->op_list[n_ops + i] = op;
-        }
-
-        outer->success = messages->op_list + n_ops;
-        outer->n_success = n_groups;
+/* Makes a nested transaction of the operations from `first` on, of which it takes at most `n_each`. */
+static Etcd__RequestOp *group_fill(OpMessage *message, Etcd__RequestOp **ops, size_t n_ops,
+                                   size_t first, size_t n_each) {
+        if (first > n_ops)
+                first = n_ops;
+        etcd__txn_request__init(&message->txn);
+        message->txn.success = ops + first;
+        message->txn.n_success = n_ops - first < n_each ? n_ops - first : n_each;
+        etcd__request_op__init(&message->op);
+        message->op.request_case = ETCD__REQUEST_OP__REQUEST_TXN;
+        message->op.txn = &message->txn;
+        return &message->op;
 }
 
 int etcd_encode_txn(GrpcCall *call, const StoreTxn *txn) {
-        _cleanup_(txn_messages_done) TxnMessages messages = { 0 };
+        _cleanup_(freep) Etcd__Compare *compares = NULL, **compare_list = NULL;
+        _cleanup_(freep) OpMessage *ops = NULL; /* one per operation, then one per group */
+        _cleanup_(freep) Etcd__RequestOp **op_list = NULL;
         Etcd__TxnRequest request = ETCD__TXN_REQUEST__INIT;
-        size_t n_groups, n_ops_each;
-        int r;
+        size_t n_ops = txn->n_ops, n_groups, n_each;
 
-        if (store_txn_is_too_large(txn))
+        if (store_txn_is_too_large(txn) ||
+            etcd_txn_plan(txn->n_compares, n_ops, &n_groups, &n_each) < 0)
                 return -EMSGSIZE;
-        r = etcd_txn_plan(txn->n_compares, txn->n_ops, &n_groups, &n_ops_each);
-        if (r < 0)
-                return r;
-        r = txn_messages_init(&messages, txn->n_compares, txn->n_ops, n_groups);
-        if (r < 0)
-                return r;
+
+        compares = calloc(txn->n_compares + 1, sizeof *compares);
+        compare_list = calloc(txn->n_compares + 1, sizeof *compare_list);
+        ops = calloc(n_ops + n_groups, sizeof *ops);
+        op_list = calloc(n_ops + n_groups, sizeof *op_list);
+        if (!compares || !compare_list || !ops || !op_list)
+                return -ENOMEM;
 
         for (size_t i = 0; i < txn->n_compares; i++) {
-                compare_fill(&messages.compares[i], &txn->compares[i]);
-                messages.compare_list[i] = &messages.compares[i];
+                compare_fill(&compares[i], &txn->compares[i]);
+                compare_list[i] = &compares[i];
         }
-        for (size_t i = 0; i < txn->n_ops; i++)
-                op_fill(&messages, i, &txn->ops[i]);
+        for (size_t i = 0; i < n_ops; i++)
+                op_list[i] = op_fill(&ops[i], &txn->ops[i]);
+        for (size_t i = 0; n_groups > 1 && i < n_groups; i++)
+                op_list[n_ops + i] = group_fill(&ops[n_ops + i], op_list, n_ops, i * n_each,
+                                                n_each);
 
-        request.compare = messages.compare_list;
+        request.compare = compare_list;
         request.n_compare = txn->n_compares;
-        request.success = messages.op_list;
-        request.n_success = txn->n_ops;
-        if (n_groups > 1)
-                groups_fill(&messages, &request, txn->n_ops, n_groups, n_ops_each);
-
+        request.success = n_groups > 1 ? op_list + n_ops : op_list;
+        request.n_success = n_groups > 1 ? n_groups : n_ops;
         if (etcd__txn_request__get_packed_size(&request) > ETCD_REQUEST_MAX_BYTES)
                 return -EMSGSIZE;
         return call_add(call, &request.base);
@@ -240,13 +202,6 @@ int etcd_encode_lease_grant(GrpcCall *call, int64_t lease, int64_t ttl_s) {
 
 int etcd_encode_lease(GrpcCall *call, int64_t lease) {
         Etcd__LeaseRequest request = ETCD__LEASE_REQUEST__INIT;
-
-        request.id = lease;
-        return call_add(call, &request.base);
-}
-
-int etcd_encode_lease_query(GrpcCall *call, int64_t lease) {
-        Etcd__LeaseTimeToLiveRequest request = ETCD__LEASE_TIME_TO_LIVE_REQUEST__INIT;
 
         request.id = lease;
         return call_add(call, &request.base);
@@ -301,16 +256,31 @@ int etcd_encode_status(GrpcCall *call) {
 
 /* Replies. */
 
+static int decode_error(const Arena *arena) {
+        return arena->has_failed ? -ENOMEM : -EBADMSG;
+}
+
+int etcd_message_decode(const ProtobufCMessageDescriptor *type, const GrpcMessage *message,
+                        Arena *arena, ProtobufCMessage **ret_message) {
+        ProtobufCAllocator allocator = {
+                .alloc = arena_allocate,
+                .free = arena_release,
+                .allocator_data = arena,
+        };
+
+        *ret_message = protobuf_c_message_unpack(type, &allocator, message->n_bytes,
+                                                 message->bytes);
+        if (*ret_message)
+                return 0;
+        return arena->is_full ? STORE_E_TOO_LARGE : decode_error(arena);
+}
+
 /* Returns the decoded message, or NULL: then decode_error() says why. */
 static const void *decode(const ProtobufCMessageDescriptor *type, const GrpcMessage *message,
                           Arena *arena) {
         ProtobufCMessage *decoded;
 
         return etcd_message_decode(type, message, arena, &decoded) == 0 ? decoded : NULL;
-}
-
-static int decode_error(const Arena *arena) {
-        return arena->has_failed ? -ENOMEM : -EBADMSG;
 }
 
 static void kv_fill(StoreKv *kv, const Etcd__KeyValue *message) {
@@ -325,42 +295,29 @@ static void kv_fill(StoreKv *kv, const Etcd__KeyValue *message) {
 }
 
 int etcd_decode_range(const GrpcMessage *message, EtcdReply *ret_reply) {
-        Arena arena = { 0 };
-        ProtobufCMessage *base;
-        Etcd__RangeResponse *response;
+        _cleanup_(arena_done) Arena arena = { 0 };
+        const Etcd__RangeResponse *response = decode(&etcd__range_response__descriptor, message,
+                                                     &arena);
+        StoreReply reply;
         StoreKv *kvs;
-        int r;
 
-        r = etcd_message_decode(&etcd__range_response__descriptor, message, &arena, &base);
-        if (r < 0)
-                goto fail;
-
-        response = (Etcd__RangeResponse *)base;
+        if (!response)
+                return decode_error(&arena);
         kvs = arena_allocate(&arena, response->n_kvs * sizeof *kvs);
-        if (!kvs) {
-                r = -ENOMEM;
-                goto fail;
-        }
-
+        if (!kvs)
+                return -ENOMEM;
         for (size_t i = 0; i < response->n_kvs; i++)
                 kv_fill(&kvs[i], response->kvs[i]);
 
-        *ret_reply = (EtcdReply){
-                .arena = arena,
-                .reply = {
-                        .revision = header_revision(response->header),
-                        .kvs = kvs,
-                        .n_kvs = response->n_kvs,
-                        .more = response->more,
-.n_in_range = response->count,
-                },
-        };
-        r = reply_check(&ret_reply->reply);
-        if (r == 0)
-                return 0;
-fail:
-        arena_done(&arena);
-        return r;
+        reply = (StoreReply){ .kvs = kvs,
+                              .n_kvs = response->n_kvs,
+                              .more = response->more,
+                              .n_in_range = response->count };
+        if (reply_make(response->header, reply, ret_reply) < 0)
+                return -EBADMSG;
+        ret_reply->arena = arena;
+        arena = (Arena){ 0 };
+        return 0;
 }
 
 int etcd_decode_txn(const GrpcMessage *message, EtcdReply *ret_reply) {
@@ -369,11 +326,8 @@ int etcd_decode_txn(const GrpcMessage *message, EtcdReply *ret_reply) {
 
         if (!response)
                 return decode_error(&arena);
-        *ret_reply = (EtcdReply){ .reply = {
-                                          .revision = header_revision(response->header),
-                                          .succeeded = response->succeeded,
-                                  } };
-        return reply_check(&ret_reply->reply);
+        return reply_make(response->header, (StoreReply){ .succeeded = response->succeeded },
+                          ret_reply);
 }
 
 int etcd_decode_lease_grant(const GrpcMessage *message, EtcdReply *ret_reply) {
@@ -386,12 +340,9 @@ int etcd_decode_lease_grant(const GrpcMessage *message, EtcdReply *ret_reply) {
         if (response->id == 0 || response->ttl <= 0)
                 return -EBADMSG;
 
-        *ret_reply = (EtcdReply){ .reply = {
-                                          .revision = header_revision(response->header),
-                                          .lease = response->id,
-                                          .lease_ttl_s = response->ttl,
-                                  } };
-        return reply_check(&ret_reply->reply);
+        return reply_make(response->header,
+                          (StoreReply){ .lease = response->id, .lease_ttl_s = response->ttl },
+                          ret_reply);
 }
 
 int etcd_decode_done(const GrpcMessage *message, EtcdReply *ret_reply) {
@@ -400,8 +351,7 @@ int etcd_decode_done(const GrpcMessage *message, EtcdReply *ret_reply) {
 
         if (!response)
                 return decode_error(&arena);
-        *ret_reply = (EtcdReply){ .reply.revision = header_revision(response->header) };
-        return reply_check(&ret_reply->reply);
+        return reply_make(response->header, (StoreReply){ 0 }, ret_reply);
 }
 
 int etcd_decode_lease_query(const GrpcMessage *message, EtcdReply *ret_reply) {
@@ -413,13 +363,11 @@ int etcd_decode_lease_query(const GrpcMessage *message, EtcdReply *ret_reply) {
         if (!response)
                 return decode_error(&arena);
         is_known = response->ttl >= 0 && response->granted_ttl > 0;
-        *ret_reply = (EtcdReply){ .reply = {
-                                          .revision = header_revision(response->header),
-                                          .lease = response->id,
-                                          .lease_ttl_s = is_known ? response->granted_ttl : 0,
-                                          .lease_left_s = is_known ? response->ttl : 0,
-                                  } };
-        return reply_check(&ret_reply->reply);
+        return reply_make(response->header,
+                          (StoreReply){ .lease = response->id,
+                                        .lease_ttl_s = is_known ? response->granted_ttl : 0,
+                                        .lease_left_s = is_known ? response->ttl : 0 },
+                          ret_reply);
 }
 
 int etcd_decode_lease_keep_alive(const GrpcMessage *message, EtcdReply *ret_reply) {
@@ -429,12 +377,10 @@ int etcd_decode_lease_keep_alive(const GrpcMessage *message, EtcdReply *ret_repl
 
         if (!response)
                 return decode_error(&arena);
-        *ret_reply = (EtcdReply){ .reply = {
-                                          .revision = header_revision(response->header),
-                                          .lease = response->id,
-                                          .lease_ttl_s = response->ttl > 0 ? response->ttl : 0,
-                                  } };
-        return reply_check(&ret_reply->reply);
+        return reply_make(response->header,
+                          (StoreReply){ .lease = response->id,
+                                        .lease_ttl_s = response->ttl > 0 ? response->ttl : 0 },
+                          ret_reply);
 }
 
 /* Joins `errors` into one text in the arena. Returns NULL when out of memory. */
@@ -464,23 +410,17 @@ static const char *join_errors(Arena *arena, char *const *errors, size_t n_error
 }
 
 int etcd_decode_status(const GrpcMessage *message, EtcdReply *ret_reply) {
-        Arena arena = { 0 };
-        ProtobufCMessage *base;
-        const Etcd__StatusResponse *response;
-        const char *troubles = NULL;
+        _cleanup_(arena_done) Arena arena = { 0 };
+        const Etcd__StatusResponse *response = decode(&etcd__status_response__descriptor, message,
+                                                      &arena);
+        const char *troubles;
         bool is_ours;
-        int r;
 
-        r = etcd_message_decode(&etcd__status_response__descriptor, message, &arena, &base);
-        response = (const Etcd__StatusResponse *)base;
-        if (r == 0) {
-                troubles = join_errors(&arena, response->errors, response->n_errors);
-                r = troubles ? 0 : -ENOMEM;
-        }
-        if (r < 0) {
-                arena_done(&arena);
-                return r;
-        }
+        if (!response)
+                return decode_error(&arena);
+        troubles = join_errors(&arena, response->errors, response->n_errors);
+        if (!troubles)
+                return -ENOMEM;
 
         /* fleet's built-in store has no alarms: any error means that writes fail. Its version
          * is not shown. */
@@ -501,6 +441,7 @@ int etcd_decode_status(const GrpcMessage *message, EtcdReply *ret_reply) {
                         },
                 },
         };
+        arena = (Arena){ 0 };
         return 0;
 }
 
@@ -521,7 +462,6 @@ int etcd_decode_watch(const GrpcMessage *message, Arena *arena, EtcdWatchReply *
         const Etcd__WatchResponse *response = decode(&etcd__watch_response__descriptor, message,
                                                      arena);
         StoreEvent *events;
-        int r;
 
         if (!response)
                 return decode_error(arena);
@@ -529,15 +469,13 @@ int etcd_decode_watch(const GrpcMessage *message, Arena *arena, EtcdWatchReply *
         if (!events)
                 return -ENOMEM;
 
-        for (size_t i = 0; i < response->n_events; i++) {
-                r = event_fill(&events[i], response->events[i]);
-                if (r < 0)
-                        return r;
-        }
+        for (size_t i = 0; i < response->n_events; i++)
+                if (event_fill(&events[i], response->events[i]) < 0)
+                        return -EBADMSG;
 
         *ret_reply = (EtcdWatchReply){
                 .watch_id = response->watch_id,
-                .revision = response->header ? response->header->revision : 0,
+                .revision = header_revision(response->header),
                 .created = response->created,
                 .canceled = response->canceled,
                 .is_fragment = response->fragment,
@@ -557,4 +495,59 @@ int etcd_decode_authenticate(const GrpcMessage *message, char **ret_token) {
                 return decode_error(&arena);
         *ret_token = strdup(response->token);
         return *ret_token ? 0 : -ENOMEM;
+}
+
+/* Members. */
+
+/* Extracts the address from a URL, if other machines can reach it. */
+static bool take_address(const char *url, char ret_address[static ADDRESS_BYTES]) {
+        const char *host = strstr(url, "://");
+        char address[ADDRESS_BYTES];
+        size_t n_host;
+
+        if (!host)
+                return false;
+        host += strlen("://");
+        host += *host == '[';
+        n_host = strcspn(host, host[-1] == '[' ? "]" : ":/");
+        if (n_host >= sizeof(address))
+                return false;
+
+        (void)snprintf(address, sizeof(address), "%.*s", (int)n_host, host);
+        if (!address_is_reachable(address))
+                return false;
+        memcpy(ret_address, address, sizeof(address));
+        return true;
+}
+
+static bool find_address(const Etcd__Member *member, char ret_address[static ADDRESS_BYTES]) {
+        for (size_t i = 0; i < member->n_peer_urls; i++)
+                if (take_address(member->peer_urls[i], ret_address))
+                        return true;
+        for (size_t i = 0; i < member->n_client_urls; i++)
+                if (take_address(member->client_urls[i], ret_address))
+                        return true;
+        return false;
+}
+
+int etcd_decode_members(const GrpcMessage *message, char ret_address[static ADDRESS_BYTES]) {
+        _cleanup_(arena_done) Arena arena = { 0 };
+        const Etcd__MemberListResponse *response = decode(&etcd__member_list_response__descriptor,
+                                                          message, &arena);
+
+        *ret_address = '\0';
+        if (!response)
+                return -EBADMSG;
+        for (size_t i = 0; i < response->n_members; i++)
+                if (find_address(response->members[i], ret_address))
+                        break;
+        return 0;
+}
+
+bool etcd_decode_is_learner(const GrpcMessage *message) {
+        _cleanup_(arena_done) Arena arena = { 0 };
+        const Etcd__StatusResponse *response = decode(&etcd__status_response__descriptor, message,
+                                                      &arena);
+
+        return response && response->is_learner;
 }

@@ -45,10 +45,9 @@ int etcd_encode_txn(GrpcCall *call, const StoreTxn *txn);
 
 /* LeaseGrantRequest. If `lease` is 0, the store chooses the ID. */
 int etcd_encode_lease_grant(GrpcCall *call, int64_t lease, int64_t ttl_s);
-/* LeaseRequest: for Revoke, or one of many on the stream of KeepAlive. */
+/* LeaseRequest: for Revoke, or one of many on the stream of KeepAlive. A LeaseTimeToLiveRequest without
+ * keys has the same bytes. */
 int etcd_encode_lease(GrpcCall *call, int64_t lease);
-/* LeaseTimeToLiveRequest. */
-int etcd_encode_lease_query(GrpcCall *call, int64_t lease);
 /* WatchRequest that creates a watch, with fragments and progress notifications. */
 int etcd_encode_watch_create(GrpcCall *call, int64_t watch_id, StoreBytes key, StoreBytes end,
                              int64_t start_revision);

@@ -13,16 +13,9 @@
 #include "lib/base/macro.h"
 
 static int port_parse(const char *text, size_t n_bytes, uint16_t *ret_port) {
-        unsigned port = 0;
+        unsigned long port = strtoul(text, NULL, 10);
 
-        if (n_bytes == 0 || n_bytes > 5)
-                return -EINVAL;
-        for (size_t i = 0; i < n_bytes; i++) {
-                if (text[i] < '0' || text[i] > '9')
-                        return -EINVAL;
-                port = port * 10 + (unsigned)(text[i] - '0');
-        }
-        if (port == 0 || port > UINT16_MAX)
+        if (n_bytes > 5 || strspn(text, "0123456789") != n_bytes || port == 0 || port > UINT16_MAX)
                 return -EINVAL;
 
         *ret_port = (uint16_t)port;
@@ -53,9 +46,9 @@ static int endpoint_parse(EtcdEndpoint *endpoint, const char *url, Diag *diag) {
         const char *authority, *host, *colon;
         size_t n_authority, n_host;
 
-        endpoint->is_tls = strncmp(url, tls, strlen(tls)) == 0;
+        endpoint->is_tls = begins_with(url, tls);
         authority = url + strlen(endpoint->is_tls ? tls : plain);
-        if (!endpoint->is_tls && strncmp(url, plain, strlen(plain)) != 0)
+        if (!endpoint->is_tls && !begins_with(url, plain))
                 return diag_set(
                         diag, -EINVAL,
                         "etcd endpoint \"%s\" is not like http://HOST:PORT or https://HOST:PORT",

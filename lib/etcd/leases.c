@@ -21,6 +21,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 
@@ -138,12 +139,9 @@ static void leases_on_deadline(LoopTimer *timer) {
  * without a request. */
 static void leases_requeue(EtcdLeases *leases) {
         List later = { 0 };
-        ListNode *node;
 
         list_splice(&later, &leases->waiting);
-        while ((node = list_first(&leases->sent))) {
-                EtcdKeepAlive *entry = entry_of(node);
-
+        FOREACH_IN_LIST_SAFE (EtcdKeepAlive, entry, &leases->sent, node) {
                 entry_link(entry, false);
                 if (!entry->request) {
                         entry_unlink(entry);
@@ -214,12 +212,9 @@ static void leases_on_message(GrpcCall *call, GrpcMessage *message) {
 /* Marks the sent keep-alives that may be retried with a fresh token: those that have not been yet,
  * or whose token has been replaced or has aged. Returns whether there are any. */
 static bool leases_may_reauthenticate(EtcdStore *etcd, unsigned *ret_token_number) {
-        const EtcdLeases *leases = &etcd->leases;
         bool may = false;
 
-        for (ListNode *n = list_first(&leases->sent); n; n = list_next(&leases->sent, n)) {
-                EtcdKeepAlive *entry = entry_of(n);
-
+        FOREACH_IN_LIST (EtcdKeepAlive, entry, &etcd->leases.sent, node) {
                 if (entry->request && (!entry->has_new_token ||
                                        etcd_login_has_other_token(etcd, entry->token_number))) {
                         entry->has_new_token = may = true;

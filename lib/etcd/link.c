@@ -30,7 +30,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/base/log.h"
@@ -39,15 +38,10 @@
 #include "lib/etcd/private.h"
 #include "lib/store/load.h"
 
-static EtcdStore *etcd_of_link(EtcdLink *link) {
-        return container_of(link, EtcdStore, link);
-}
-
 void etcd_link_done(EtcdLink *link) {
         timer_clear(&link->retry);
         loop_defer_cancel(&link->teardown);
         grpc_call_done(&link->proof);
-        free(TAKE(link->answer));
         link->lookup = lookup_free(link->lookup);
         link->channel = grpc_channel_free(link->channel);
         link->state = ETCD_LINK_OFF;
@@ -128,7 +122,8 @@ static void link_note_steadiness(EtcdStore *etcd) {
 }
 
 /* Drops the connection and moves on to the next member. */
-static void link_tear_down(EtcdStore *etcd) {
+static void link_on_teardown(LoopDeferred *deferred) {
+        EtcdStore *etcd = container_of(deferred, EtcdStore, link.teardown);
         EtcdLink *link = &etcd->link;
         const char *url = etcd_endpoints_current(&etcd->access.endpoints)->url;
         Env *env = loop_env(etcd->store.loop);
@@ -162,10 +157,6 @@ static void link_tear_down(EtcdStore *etcd) {
         if (link_take_access(etcd))
                 delay_us = 0;
         link_retry_in(etcd, delay_us);
-}
-
-static void link_on_teardown(LoopDeferred *deferred) {
-        link_tear_down(etcd_of_link(container_of(deferred, EtcdLink, teardown)));
 }
 
 void etcd_link_suspect(EtcdStore *etcd, const char *reason) {
@@ -213,16 +204,10 @@ static void link_on_lost(GrpcChannel *channel, const char *reason, void *userdat
         etcd_link_suspect(userdata, reason);
 }
 
-static void link_remember_address(EtcdStore *etcd) {
-        EtcdEndpoints *endpoints = &etcd->access.endpoints;
-        Address peer;
-
-        if (grpc_channel_peer(etcd->link.channel, &peer))
-                endpoints->items[endpoints->current].served = peer;
-}
-
 static void link_become_ready(EtcdStore *etcd) {
+        EtcdEndpoints *endpoints = &etcd->access.endpoints;
         EtcdLink *link = &etcd->link;
+        Address peer;
 
         link->state = ETCD_LINK_READY;
         etcd->store.cause = STORE_CAUSE_OTHER;
@@ -231,10 +216,10 @@ static void link_become_ready(EtcdStore *etcd) {
         if (etcd->store.is_closing)
                 return;
 
-        etcd_endpoints_forget_trouble(&etcd->access.endpoints);
-        link_remember_address(etcd);
-        store_set_connected(&etcd->store, true,
-                            etcd_endpoints_current(&etcd->access.endpoints)->url);
+        etcd_endpoints_forget_trouble(endpoints);
+        if (grpc_channel_peer(link->channel, &peer))
+                endpoints->items[endpoints->current].served = peer;
+        store_set_connected(&etcd->store, true, etcd_endpoints_current(endpoints)->url);
         if (etcd->store.is_closing)
                 return;
 
@@ -243,20 +228,12 @@ static void link_become_ready(EtcdStore *etcd) {
         etcd_calls_on_ready(etcd);
 }
 
-static void link_on_proof_message(GrpcCall *call, GrpcMessage *message) {
-        EtcdLink *link = container_of(call, EtcdLink, proof);
-
-        free(link->answer);
-        link->answer = message;
-}
-
 static void link_on_members_ended(GrpcCall *call, const GrpcStatus *status) {
-        EtcdLink *link = container_of(call, EtcdLink, proof);
-        _cleanup_(freep) GrpcMessage *answer = TAKE(link->answer);
-        EtcdStore *etcd = etcd_of_link(link);
+        EtcdStore *etcd = container_of(call, EtcdStore, link.proof);
+        _cleanup_(freep) GrpcMessage *answer = TAKE(call->answer);
 
         grpc_call_done(call);
-        if (link->state != ETCD_LINK_PROVING)
+        if (etcd->link.state != ETCD_LINK_PROVING)
                 return;
 
         if (status->code == GRPC_OK && answer)
@@ -264,10 +241,7 @@ static void link_on_members_ended(GrpcCall *call, const GrpcStatus *status) {
         link_become_ready(etcd);
 }
 
-static const GrpcCallVtable members_vtable = {
-        .message = link_on_proof_message,
-        .ended = link_on_members_ended,
-};
+static const GrpcCallVtable members_vtable = { .ended = link_on_members_ended };
 
 /* Sends a request without fields, which the member answers by itself. */
 static int link_ask(EtcdLink *link, const GrpcCallVtable *vtable, const char *path,
@@ -317,12 +291,11 @@ static void link_log_in(EtcdStore *etcd) {
 }
 
 static void link_on_proof_ended(GrpcCall *call, const GrpcStatus *status) {
-        EtcdLink *link = container_of(call, EtcdLink, proof);
-        _cleanup_(freep) GrpcMessage *answer = TAKE(link->answer);
-        EtcdStore *etcd = etcd_of_link(link);
+        EtcdStore *etcd = container_of(call, EtcdStore, link.proof);
+        _cleanup_(freep) GrpcMessage *answer = TAKE(call->answer);
 
         grpc_call_done(call);
-        if (link->state != ETCD_LINK_PROVING)
+        if (etcd->link.state != ETCD_LINK_PROVING)
                 return;
 
         if (etcd->access.username && link_have_all_failed(etcd))
@@ -340,10 +313,7 @@ static void link_on_proof_ended(GrpcCall *call, const GrpcStatus *status) {
                 link_log_in(etcd);
 }
 
-static const GrpcCallVtable proof_vtable = {
-        .message = link_on_proof_message,
-        .ended = link_on_proof_ended,
-};
+static const GrpcCallVtable proof_vtable = { .ended = link_on_proof_ended };
 
 static void link_connect(EtcdStore *etcd, const AddressList *addresses) {
         EtcdLink *link = &etcd->link;
@@ -431,7 +401,7 @@ static void link_begin(EtcdStore *etcd) {
 }
 
 static void link_on_retry(LoopTimer *timer) {
-        link_begin(etcd_of_link(container_of(timer, EtcdLink, retry)));
+        link_begin(container_of(timer, EtcdStore, link.retry));
 }
 
 void etcd_link_init(EtcdLink *link) {

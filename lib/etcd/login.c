@@ -12,8 +12,6 @@
  * 3.4.42, 3.5.28 and 3.6.9. If it refuses, they wait, and the login skips the rest of its pause.
  */
 
-#include "lib/etcd/login.h"
-
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -26,7 +24,6 @@
 void etcd_login_stop(EtcdLogin *login) {
         timer_clear(&login->pause);
         grpc_call_done(&login->call);
-        free(TAKE(login->answer));
 }
 
 void etcd_login_forget_token(EtcdLogin *login) {
@@ -123,16 +120,9 @@ static void login_succeed(EtcdStore *etcd) {
         etcd_link_on_admitted(etcd);
 }
 
-static void login_on_message(GrpcCall *call, GrpcMessage *message) {
-        EtcdLogin *login = container_of(call, EtcdLogin, call);
-
-        free(login->answer);
-        login->answer = message;
-}
-
 static void login_on_ended(GrpcCall *call, const GrpcStatus *status) {
         EtcdStore *etcd = container_of(call, EtcdStore, login.call);
-        _cleanup_(freep) GrpcMessage *answer = TAKE(etcd->login.answer);
+        _cleanup_(freep) GrpcMessage *answer = TAKE(call->answer);
         bool is_off = status->code == GRPC_FAILED_PRECONDITION &&
                       !etcd_status_blames_member(status, UINT64_MAX);
 
@@ -151,10 +141,7 @@ static void login_on_ended(GrpcCall *call, const GrpcStatus *status) {
 }
 
 static void login_send(LoopTimer *timer) {
-        static const GrpcCallVtable vtable = {
-                .message = login_on_message,
-                .ended = login_on_ended,
-        };
+        static const GrpcCallVtable vtable = { .ended = login_on_ended };
         EtcdStore *etcd = container_of(timer, EtcdStore, login.pause);
         GrpcCall *call = &etcd->login.call;
         int r;

@@ -18,11 +18,11 @@
 
 #include "lib/etcd/codec.h"
 #include "lib/etcd/endpoints.h"
-#include "lib/etcd/login.h"
 #include "lib/grpc/channel.h"
 #include "lib/loop/lookup.h"
 #include "lib/store/backend.h"
 
+typedef struct EtcdStore EtcdStore;
 typedef struct EtcdWatch EtcdWatch;
 
 /* Time limits and other limits of a connection. */
@@ -103,7 +103,6 @@ typedef struct EtcdLink {
         Lookup *lookup;       /* owned; in RESOLVING */
         GrpcChannel *channel; /* owned; from PROVING to SUSPECT */
         GrpcCall proof;
-        GrpcMessage *answer; /* owned; the reply to `proof` */
         LoopTimer retry;
         LoopDeferred teardown;
         char reason[512];        /* why it is suspect */
@@ -112,6 +111,19 @@ typedef struct EtcdLink {
         /* When the first call was sent that has been late since the last answer; or 0. */
         uint64_t calls_late_since_us;
 } EtcdLink;
+
+/* The login and its token, which outlives connections. */
+typedef struct EtcdLogin {
+        GrpcCall call;
+        LoopTimer pause;         /* set while the call waits to be sent */
+        uint64_t not_before_us;  /* our turn after an outage; 0 once a token works */
+        uint64_t timeout_us;     /* for the call */
+        char *token;             /* owned; or NULL */
+        unsigned token_number;   /* counts tokens */
+        uint64_t token_since_us; /* when the last one came */
+        unsigned n_token_tries;  /* connections that have used it since etcd last accepted it */
+        bool holds_renewals;     /* keep-alives wait until a login succeeds */
+} EtcdLogin;
 
 /* All unary calls. */
 typedef struct EtcdCalls {
@@ -199,6 +211,31 @@ void etcd_link_note_denial(EtcdStore *etcd, const char *message); /* etcd denied
 void etcd_link_on_admitted(EtcdStore *etcd); /* it has a token, or needs none */
 void etcd_link_reauthenticate(EtcdStore *etcd,
                               unsigned token_number); /* no-op if a newer token exists */
+
+/* Drop the token and log in on the link's channel. Ends from the loop, with
+ * etcd_link_on_admitted() or etcd_link_suspect(). */
+void etcd_login_start(EtcdStore *etcd, uint64_t timeout_us);
+
+/* Cancel a login, if there is one. A token is kept. */
+void etcd_login_stop(EtcdLogin *login);
+
+/* Drop the token, so that the next connection logs in. */
+void etcd_login_forget_token(EtcdLogin *login);
+
+/* Give the token to a new connection. Returns false if a login is needed. */
+bool etcd_login_reuse_token(EtcdStore *etcd);
+
+/* Is there a newer token than this one, or is it old enough to have expired? */
+bool etcd_login_has_other_token(const EtcdStore *etcd, unsigned token_number);
+
+/* All members had failed: pick a random time before which no login is sent. */
+void etcd_login_on_outage_over(EtcdStore *etcd);
+
+/* etcd has accepted the token. */
+void etcd_login_on_token_works(EtcdLogin *login);
+
+/* etcd wants a token for keep-alives: hold them back, and do not pause. */
+void etcd_login_on_renewal_refused(EtcdStore *etcd);
 
 /* Unary calls. */
 int etcd_calls_range(Store *store, StoreRequest *request, const StoreRange *range,

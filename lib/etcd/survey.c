@@ -83,49 +83,35 @@ static uint64_t survey_time_left_us(const EtcdSurvey *survey) {
 
 /* ---- one member */
 
-static void probe_on_status(GrpcCall *call, GrpcMessage *message) {
+static void probe_on_status(GrpcCall *call, const GrpcStatus *status) {
         Probe *probe = container_of(call, Probe, status);
         ProtobufCMessage *base;
 
-        if (!probe->member->version &&
-            etcd_message_decode(&etcd__status_response__descriptor, message, &probe->survey->arena,
-                                &base) == 0) {
-                const Etcd__StatusResponse *status = (const Etcd__StatusResponse *)base;
+        (void)status;
+        if (call->answer && etcd_message_decode(&etcd__status_response__descriptor, call->answer,
+                                                &probe->survey->arena, &base) == 0) {
+                const Etcd__StatusResponse *response = (const Etcd__StatusResponse *)base;
 
                 /* Its successor may have the same address. */
-                if (status->header && status->header->member_id == probe->id) {
-                        probe->member->version = status->version;
-                        probe->member->is_leader = status->leader == probe->id;
+                if (response->header && response->header->member_id == probe->id) {
+                        probe->member->version = response->version;
+                        probe->member->is_leader = response->leader == probe->id;
                 }
         }
-        free(message);
+        survey_count_end(probe->survey);
 }
 
-static void probe_on_status_ended(GrpcCall *call, const GrpcStatus *status) {
+static void probe_on_read(GrpcCall *call, const GrpcStatus *status) {
+        Probe *probe = container_of(call, Probe, read);
+
         (void)status;
-        survey_count_end(container_of(call, Probe, status)->survey);
-}
-
-static void probe_on_read(GrpcCall *call, GrpcMessage *message) {
-        container_of(call, Probe, read)->member->is_current = true;
-        free(message);
-}
-
-static void probe_on_read_ended(GrpcCall *call, const GrpcStatus *status) {
-        (void)status;
-        survey_count_end(container_of(call, Probe, read)->survey);
-}
-
-/* Its calls have ended already. */
-static void probe_on_lost(GrpcChannel *channel, const char *reason, void *userdata) {
-        (void)channel;
-        (void)reason;
-        (void)userdata;
+        probe->member->is_current = call->answer;
+        survey_count_end(probe->survey);
 }
 
 static int probe_ask(Probe *probe, const GrpcTarget *target) {
-        static const GrpcCallVtable status_vtable = { probe_on_status, probe_on_status_ended },
-                                    read_vtable = { probe_on_read, probe_on_read_ended };
+        static const GrpcCallVtable status_vtable = { .ended = probe_on_status },
+                                    read_vtable = { .ended = probe_on_read };
         EtcdSurvey *survey = probe->survey;
         uint64_t timeout_us = survey_time_left_us(survey);
         int r;
@@ -133,7 +119,7 @@ static int probe_ask(Probe *probe, const GrpcTarget *target) {
         grpc_call_init(&probe->status, &status_vtable, "/etcdserverpb.Maintenance/Status", true);
         grpc_call_init(&probe->read, &read_vtable, "/etcdserverpb.KV/Range", true);
         r = grpc_channel_connect(&probe->channel, survey->etcd->store.loop, target, timeout_us,
-                                 probe_on_lost, NULL)
+                                 NULL, NULL)
                     ?: etcd_encode_status(&probe->status)
                     ?: etcd_encode_range(&probe->read, &(StoreRange){ .key = store_bytes("/"), .keys_only = true })
                     ?: grpc_call_start(probe->channel, &probe->status, timeout_us);

@@ -31,6 +31,7 @@
 #include <string.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/collections/sorted.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
@@ -60,14 +61,6 @@ struct EtcdWatch {
         size_t n_end;            /* length of the end, which follows the key */
         char bytes[];
 };
-
-static StoreBytes watch_key(const EtcdWatch *w) {
-        return (StoreBytes){ .data = w->bytes, .n_bytes = w->n_key };
-}
-
-static StoreBytes watch_end(const EtcdWatch *w) {
-        return (StoreBytes){ .data = w->bytes + w->n_key, .n_bytes = w->n_end };
-}
 
 static size_t fragment_size(const EtcdFragment *fragment) {
         return sizeof *fragment + sizeof *fragment->message + fragment->message->n_bytes;
@@ -158,11 +151,8 @@ static void watches_requeue(EtcdWatches *watches) {
 
 /* Ends a watch with a report. `w` is freed. */
 static void watch_end_with(EtcdWatch *w, int kind, int64_t revision) {
-        StoreWatchReport report = { .revision = revision };
-
-        report.kind = kind;
         w->state = WATCH_UNSENT; /* etcd has ended it: nothing to cancel */
-        store_watch_report(w->watch, &report);
+        store_watch_report(w->watch, &(StoreWatchReport){ .kind = kind, .revision = revision });
 }
 
 static void watch_report(EtcdWatch *w, const StoreEvent *events, size_t n_events) {
@@ -188,29 +178,18 @@ static void reassembly_done(Reassembly *whole) {
         arena_done(&whole->arena);
 }
 
-static int reassembly_add(Reassembly *whole, EtcdFragment *fragment) {
-        EtcdWatchReply reply;
-        int r;
-
-        r = etcd_decode_watch(fragment->message, &whole->arena, &reply);
-        if (r < 0)
-                return r;
-
-        fragment->n_events = reply.n_events;
-        if (ARRAY_RESERVE(whole->events, whole->n_events + reply.n_events) < 0)
-                return -ENOMEM;
-
-        for (size_t i = 0; i < reply.n_events; i++)
-                whole->events[whole->n_events++] = reply.events[i];
-        return 0;
-}
-
 static int watch_reassemble(EtcdWatch *w, Reassembly *whole) {
-        for (ListNode *n = list_first(&w->fragments); n; n = list_next(&w->fragments, n)) {
-                int r = reassembly_add(whole, container_of(n, EtcdFragment, node));
+        FOREACH_IN_LIST (EtcdFragment, fragment, &w->fragments, node) {
+                EtcdWatchReply reply;
+                int r = etcd_decode_watch(fragment->message, &whole->arena, &reply);
 
                 if (r < 0)
                         return r;
+                fragment->n_events = reply.n_events;
+                if (ARRAY_RESERVE(whole->events, whole->n_events + reply.n_events) < 0)
+                        return -ENOMEM;
+                for (size_t i = 0; i < reply.n_events; i++)
+                        whole->events[whole->n_events++] = reply.events[i];
         }
         return 0;
 }
@@ -220,10 +199,8 @@ static int watch_reassemble(EtcdWatch *w, Reassembly *whole) {
 static void watch_drop_reported(EtcdWatch *w, size_t n_events) {
         size_t n_passed = 0;
 
-        while (!list_is_empty(&w->fragments)) {
-                ListNode *node = list_first(&w->fragments);
-
-                n_passed += container_of(node, EtcdFragment, node)->n_events;
+        FOREACH_IN_LIST_SAFE (EtcdFragment, fragment, &w->fragments, node) {
+                n_passed += fragment->n_events;
                 if (n_passed > n_events)
                         break;
                 watch_drop_first_fragment(w);
@@ -259,14 +236,11 @@ static int watch_flush_whole_revisions(EtcdWatch *w) {
 
 static int watch_on_fragment(EtcdWatch *w, GrpcMessage *message) {
         size_t before = w->n_fragment_bytes / ETCD_FRAGMENTS_FLUSH_BYTES;
-        int r;
+        int r = watch_add_fragment(w, message);
 
-        r = watch_add_fragment(w, message);
-        if (r < 0)
-                return r;
-        if (w->n_fragment_bytes / ETCD_FRAGMENTS_FLUSH_BYTES > before)
+        if (r == 0 && w->n_fragment_bytes / ETCD_FRAGMENTS_FLUSH_BYTES > before)
                 return watch_flush_whole_revisions(w);
-        return 0;
+        return r;
 }
 
 static int watch_on_last_fragment(EtcdWatch *w, GrpcMessage *message) {
@@ -406,26 +380,19 @@ static void watches_on_message(GrpcCall *call, GrpcMessage *message) {
         free(message);
 }
 
-static void watches_report_denied(EtcdWatches *watches) {
-        size_t i = 0;
+static void watches_deny(EtcdWatches *watches) {
+        for (size_t i = 0; i < watches->n_items; i++)
+                watches->items[i]->is_denied = watches->items[i]->watch;
 
         /* The callback may change the registry in any way, so start over after each report. */
-        while (i < watches->n_items) {
-                EtcdWatch *w = watches->items[i];
+        for (size_t i = 0; i < watches->n_items;) {
+                EtcdWatch *w = watches->items[i++];
 
                 if (w->is_denied) {
                         watch_end_with(w, STORE_WATCH_DENIED, 0);
                         i = 0;
-                } else {
-                        i++;
                 }
         }
-}
-
-static void watches_deny(EtcdWatches *watches) {
-        for (size_t i = 0; i < watches->n_items; i++)
-                watches->items[i]->is_denied = watches->items[i]->watch;
-        watches_report_denied(watches);
 }
 
 void etcd_watches_on_denied(EtcdStore *etcd) {
@@ -509,8 +476,9 @@ static int watch_send(EtcdWatches *watches, EtcdWatch *w) {
 
         r = watches_open_stream(watches);
         if (r == 0)
-                r = etcd_encode_watch_create(&watches->stream, w->id, watch_key(w), watch_end(w),
-                                             w->watch->next_revision);
+                r = etcd_encode_watch_create(
+                        &watches->stream, w->id, (StoreBytes){ w->bytes, w->n_key },
+                        (StoreBytes){ w->bytes + w->n_key, w->n_end }, w->watch->next_revision);
         if (r < 0)
                 return r;
 

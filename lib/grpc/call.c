@@ -121,14 +121,13 @@ void grpc_call_note_event(GrpcCall *call) {
                 list_append(&call->channel->events, &call->event_node);
 }
 
-void grpc_call_note_end(GrpcCall *call, GrpcCode code, bool is_local, const char *message) {
+void grpc_call_note_end(GrpcCall *call, GrpcCode code, const char *message) {
         call->has_ended = true;
         if (call->code < 0) {
                 call->code = code;
-                call->is_local = is_local;
+                call->is_local = true;
                 free(call->status_message);
-                call->status_message = strdup(
-                        message); /* without memory, only the code is reported */
+                call->status_message = strdup(message); /* NULL: only the code is reported */
         }
         grpc_call_note_event(call);
 }
@@ -136,7 +135,7 @@ void grpc_call_note_end(GrpcCall *call, GrpcCode code, bool is_local, const char
 static void call_on_deadline(LoopTimer *timer) {
         GrpcCall *call = container_of(timer, GrpcCall, deadline);
 
-        grpc_call_note_end(call, GRPC_DEADLINE_EXCEEDED, true, "no answer in time");
+        grpc_call_note_end(call, GRPC_DEADLINE_EXCEEDED, "no answer in time");
         grpc_channel_wake(call->channel);
 }
 
@@ -194,6 +193,7 @@ int grpc_call_start(GrpcChannel *channel, GrpcCall *call, uint64_t timeout_us) {
         if (timeout_us > 0)
                 timer_set_in(channel->loop, &call->deadline, timeout_us);
 
+        free(TAKE(call->answer));
         call->channel = channel;
         call->stream_id = 0;
         call->output.n_taken = 0;
@@ -224,6 +224,7 @@ void grpc_call_reset(GrpcCall *call) {
 
 void grpc_call_done(GrpcCall *call) {
         grpc_call_reset(call);
+        free(TAKE(call->answer));
         grpc_output_done(&call->output);
 }
 

@@ -89,11 +89,11 @@ static int channel_on_data(nghttp2_session *session, uint8_t flags, int32_t stre
 
         r = grpc_frame_reader_feed(&call->reader, bytes, n_bytes);
         if (r == -EMSGSIZE)
-                grpc_call_note_end(call, GRPC_RESOURCE_EXHAUSTED, true, "the reply is too large");
+                grpc_call_note_end(call, GRPC_RESOURCE_EXHAUSTED, "the reply is too large");
         else if (r == -ENOMEM)
-                grpc_call_note_end(call, GRPC_RESOURCE_EXHAUSTED, true, "out of memory");
+                grpc_call_note_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory");
         else if (r < 0)
-                grpc_call_note_end(call, GRPC_INTERNAL, true, "the reply is compressed");
+                grpc_call_note_end(call, GRPC_INTERNAL, "the reply is compressed");
         else if (!list_is_empty(&call->reader.messages))
                 grpc_call_note_event(call);
         return 0;
@@ -106,12 +106,12 @@ static void call_note_stream_end(GrpcCall *call, uint32_t error_code) {
 
         if (error_code == NGHTTP2_REFUSED_STREAM) {
                 call->may_have_run = false; /* RFC 9113, section 8.7 */
-                grpc_call_note_end(call, GRPC_UNAVAILABLE, true, "the server refused the call");
+                grpc_call_note_end(call, GRPC_UNAVAILABLE, "the server refused the call");
         } else if (call->http_status != 0 && call->http_status != 200) {
-                grpc_call_note_end(call, grpc_code_from_http_status(call->http_status), true,
+                grpc_call_note_end(call, grpc_code_from_http_status(call->http_status),
                                    "the server does not speak gRPC");
         } else {
-                grpc_call_note_end(call, GRPC_UNAVAILABLE, true,
+                grpc_call_note_end(call, GRPC_UNAVAILABLE,
                                    "the server ended the call without saying how");
         }
 }
@@ -128,7 +128,23 @@ static void channel_on_go_away(GrpcChannel *channel, const nghttp2_goaway *frame
                 channel->silence_us *= 2;
 }
 
-static void channel_owe_ping(GrpcChannel *channel, const uint8_t *ping);
+static int channel_answer_ping(GrpcChannel *channel) {
+        timer_clear(&channel->ping_answer);
+        return nghttp2_submit_ping(channel->session, NGHTTP2_FLAG_ACK, channel->ping) < 0 ? -ENOMEM
+                                                                                          : 0;
+}
+
+/* A server in Go measures bandwidth: with each message it sends a PING, if its last one was
+ * answered. An idle client that answers at once is therefore woken once more per heartbeat. So the
+ * answer waits for other output, and goes after it. */
+static void channel_owe_ping(GrpcChannel *channel, const uint8_t *ping) {
+        if (timer_is_set(&channel->ping_answer) && channel_answer_ping(channel) < 0)
+                channel->failure = "out of memory";
+
+        memcpy(channel->ping, ping, sizeof channel->ping);
+        channel->ping_due_us = loop_now_us(channel->loop) + PING_OWE_US;
+        timer_set_in(channel->loop, &channel->ping_answer, PING_OWE_MAX_US);
+}
 
 static int channel_on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *userdata) {
         GrpcChannel *channel = userdata;
@@ -169,25 +185,19 @@ static void call_report(GrpcChannel *channel, GrpcCall *call) {
         GrpcMessage *message;
 
         channel->reporting = call;
-        while (channel->reporting == call && (message = grpc_frame_reader_pop(&call->reader)))
-                call->vtable->message(call, message);
+        while (channel->reporting == call && (message = grpc_frame_reader_pop(&call->reader))) {
+                if (call->vtable->message) {
+                        call->vtable->message(call, message);
+                } else {
+                        free(call->answer);
+                        call->answer = message;
+                }
+        }
 
         /* If `reporting` has changed, the callback may have freed `call`. */
         if (channel->reporting == call && call->has_ended)
                 grpc_call_end(call);
         channel->reporting = NULL;
-}
-
-static void channel_end_all(GrpcChannel *channel, const char *reason) {
-        ListNode *node;
-
-        while ((node = list_first(&channel->open)) || (node = list_first(&channel->waiting))) {
-                GrpcCall *call = container_of(node, GrpcCall, node);
-
-                if (!call->has_ended)
-                        grpc_call_note_end(call, GRPC_UNAVAILABLE, true, reason);
-                call_report(channel, call);
-        }
 }
 
 static void channel_stop(GrpcChannel *channel) {
@@ -199,15 +209,35 @@ static void channel_stop(GrpcChannel *channel) {
         channel->stream = stream_free(channel->stream);
 }
 
-/* Ends the connection. Must not run below nghttp2. */
-static void channel_fail(GrpcChannel *channel, const char *reason) {
+void grpc_channel_abort(GrpcChannel *channel, const char *reason) {
+        ListNode *node;
+
+        assert(!channel->is_calling_out);
+
         if (channel->is_lost)
                 return;
 
         channel_stop(channel);
         channel->is_calling_out = true;
-        channel_end_all(channel, reason);
-        channel->lost(channel, reason, channel->userdata);
+        while ((node = list_first(&channel->open)) || (node = list_first(&channel->waiting))) {
+                GrpcCall *call = container_of(node, GrpcCall, node);
+
+                if (!call->has_ended)
+                        grpc_call_note_end(call, GRPC_UNAVAILABLE, reason);
+                call_report(channel, call);
+        }
+        channel->is_calling_out = false;
+}
+
+/* Ends the connection. Must not run below nghttp2. */
+static void channel_fail(GrpcChannel *channel, const char *reason) {
+        if (channel->is_lost)
+                return;
+
+        grpc_channel_abort(channel, reason);
+        channel->is_calling_out = true;
+        if (channel->lost)
+                channel->lost(channel, reason, channel->userdata);
         channel->is_calling_out = false;
 }
 
@@ -248,24 +278,6 @@ static int channel_open_waiting(GrpcChannel *channel) {
                         return r;
         }
         return 0;
-}
-
-static int channel_answer_ping(GrpcChannel *channel) {
-        timer_clear(&channel->ping_answer);
-        return nghttp2_submit_ping(channel->session, NGHTTP2_FLAG_ACK, channel->ping) < 0 ? -ENOMEM
-                                                                                          : 0;
-}
-
-/* A server in Go measures bandwidth: with each message it sends a PING, if its last one was
- * answered. An idle client that answers at once is therefore woken once more per heartbeat. So the
- * answer waits for other output, and goes after it. */
-static void channel_owe_ping(GrpcChannel *channel, const uint8_t *ping) {
-        if (timer_is_set(&channel->ping_answer) && channel_answer_ping(channel) < 0)
-                channel->failure = "out of memory";
-
-        memcpy(channel->ping, ping, sizeof channel->ping);
-        channel->ping_due_us = loop_now_us(channel->loop) + PING_OWE_US;
-        timer_set_in(channel->loop, &channel->ping_answer, PING_OWE_MAX_US);
 }
 
 static void channel_on_ping_answer(LoopTimer *timer) {
@@ -368,16 +380,6 @@ static void channel_note_input(GrpcChannel *channel) {
 
 /* The stream's events. */
 
-static int session_set_up(nghttp2_session *session) {
-        const nghttp2_settings_entry settings[] = {
-                { NGHTTP2_SETTINGS_ENABLE_PUSH, 0 },
-                { NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES },
-        };
-
-        return grpc_session_set_up(session, settings, ELEMENTSOF(settings),
-                                   CONNECTION_WINDOW_BYTES);
-}
-
 static void *session_malloc(size_t n_bytes, void *userdata) {
         (void)userdata;
         return malloc(n_bytes);
@@ -419,16 +421,15 @@ static int channel_begin_session(GrpcChannel *channel) {
                                   .free = session_free,
                                   .calloc = session_calloc,
                                   .realloc = session_realloc };
-        nghttp2_session_callbacks *callbacks;
-        nghttp2_option *option;
-        int r = -ENOMEM;
+        const nghttp2_settings_entry settings[] = {
+                { NGHTTP2_SETTINGS_ENABLE_PUSH, 0 },
+                { NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES },
+        };
+        _cleanup_(nghttp2_session_callbacks_delp) nghttp2_session_callbacks *callbacks = NULL;
+        _cleanup_(nghttp2_option_delp) nghttp2_option *option = NULL;
 
-        if (nghttp2_session_callbacks_new(&callbacks) < 0)
+        if (nghttp2_session_callbacks_new(&callbacks) < 0 || nghttp2_option_new(&option) < 0)
                 return -ENOMEM;
-        if (nghttp2_option_new(&option) < 0) {
-                nghttp2_session_callbacks_del(callbacks);
-                return -ENOMEM;
-        }
 
         nghttp2_session_callbacks_set_on_header_callback(callbacks, channel_on_header);
         nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, channel_on_data);
@@ -436,12 +437,11 @@ static int channel_begin_session(GrpcChannel *channel) {
         nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, channel_on_stream_close);
         nghttp2_option_set_no_closed_streams(option, 1);
         nghttp2_option_set_no_auto_ping_ack(option, 1);
-        if (nghttp2_session_client_new3(&channel->session, callbacks, channel, option,
-                                        &allocator) == 0)
-                r = session_set_up(channel->session);
-        nghttp2_option_del(option);
-        nghttp2_session_callbacks_del(callbacks);
-        return r;
+        if (nghttp2_session_client_new3(&channel->session, callbacks, channel, option, &allocator) <
+            0)
+                return -ENOMEM;
+        return grpc_session_set_up(channel->session, settings, ELEMENTSOF(settings),
+                                   CONNECTION_WINDOW_BYTES);
 }
 
 static void channel_on_readable(GrpcChannel *channel) {
@@ -514,7 +514,8 @@ static void channel_on_event(Stream *stream, StreamEvent event, void *userdata) 
 
 /* Constructors and destructor. */
 
-static GrpcChannel *channel_new(Loop *loop, GrpcChannelLostFn lost, void *userdata) {
+static GrpcChannel *channel_new(Loop *loop, const char *authority, GrpcChannelLostFn lost,
+                                void *userdata) {
         GrpcChannel *channel = calloc(1, sizeof *channel);
 
         if (!channel)
@@ -529,7 +530,8 @@ static GrpcChannel *channel_new(Loop *loop, GrpcChannelLostFn lost, void *userda
         channel->silence.fn = channel_on_silence;
         channel->ping_answer.fn = channel_on_ping_answer;
         loop_hook_add_last(loop, &channel->hook);
-        return channel;
+        channel->authority = strdup(authority);
+        return channel->authority ? channel : grpc_channel_free(channel);
 }
 
 static int channel_dial(GrpcChannel *channel, const GrpcTarget *target, uint64_t timeout_us) {
@@ -548,7 +550,8 @@ static int channel_dial(GrpcChannel *channel, const GrpcTarget *target, uint64_t
 
 int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget *target,
                          uint64_t timeout_us, GrpcChannelLostFn lost, void *userdata) {
-        _cleanup_(grpc_channel_freep) GrpcChannel *channel = channel_new(loop, lost, userdata);
+        _cleanup_(grpc_channel_freep) GrpcChannel *channel = channel_new(
+                loop, address_join_port(target->host, target->port).text, lost, userdata);
         int r;
 
         if (!channel)
@@ -556,16 +559,10 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 
         if (target->silence_us > 0)
                 channel->silence_us = target->silence_us;
-        channel->authority = strdup(address_join_port(target->host, target->port).text);
-        if (!channel->authority)
-                return -ENOMEM;
-
         r = channel_dial(channel, target, timeout_us);
-        if (r < 0)
-                return r;
-
-        *ret_channel = TAKE(channel);
-        return 0;
+        if (r == 0)
+                *ret_channel = TAKE(channel);
+        return r;
 }
 
 bool grpc_channel_peer(const GrpcChannel *channel, Address *ret_address) {
@@ -582,22 +579,19 @@ uint64_t grpc_channel_silence_us(const GrpcChannel *channel) {
 
 int grpc_channel_from_fd(GrpcChannel **ret_channel, Loop *loop, int fd, const char *authority,
                          GrpcChannelLostFn lost, void *userdata) {
-        _cleanup_(grpc_channel_freep) GrpcChannel *channel = channel_new(loop, lost, userdata);
+        _cleanup_(grpc_channel_freep)
+                GrpcChannel *channel = channel_new(loop, authority, lost, userdata);
         int r;
 
-        if (channel)
-                channel->authority = strdup(authority);
-        if (!channel || !channel->authority) {
+        if (!channel) {
                 close(fd);
                 return -ENOMEM;
         }
 
         r = stream_from_fd(&channel->stream, loop, fd, channel_on_event, channel);
-        if (r < 0)
-                return r;
-
-        *ret_channel = TAKE(channel);
-        return 0;
+        if (r == 0)
+                *ret_channel = TAKE(channel);
+        return r;
 }
 
 GrpcChannel *grpc_channel_free(GrpcChannel *channel) {
@@ -619,27 +613,12 @@ GrpcChannel *grpc_channel_free(GrpcChannel *channel) {
         return NULL;
 }
 
-void grpc_channel_abort(GrpcChannel *channel, const char *reason) {
-        assert(!channel->is_calling_out);
-
-        if (channel->is_lost)
-                return;
-
-        channel_stop(channel);
-        channel->is_calling_out = true;
-        channel_end_all(channel, reason);
-        channel->is_calling_out = false;
-}
-
 int grpc_channel_set_metadata(GrpcChannel *channel, const char *name, const char *value) {
-        _cleanup_(freep) char *copy = NULL;
+        _cleanup_(freep) char *copy = value ? strdup(value) : NULL;
         size_t i = 0;
 
-        if (value) {
-                copy = strdup(value);
-                if (!copy)
-                        return -ENOMEM;
-        }
+        if (value && !copy)
+                return -ENOMEM;
 
         while (i < channel->n_metadata && !streq(channel->metadata[i].name, name))
                 i++;

@@ -32,7 +32,7 @@ enum {
 
 /* How a call reports to its owner. */
 typedef struct GrpcCallVtable {
-        /* A message arrived; the owner frees it. */
+        /* A message arrived; the owner frees it. NULL = keep the last one in GrpcCall.answer. */
         void (*message)(GrpcCall *call, GrpcMessage *message);
         /* The call has ended and is idle again; no callback follows. */
         void (*ended)(GrpcCall *call, const GrpcStatus *status);
@@ -55,13 +55,14 @@ struct GrpcCall {
         int code;               /* GRPC_*; -1 until it is known */
         bool is_local;          /* `code` was decided on this side */
         char *status_message;   /* owned; or NULL */
+        GrpcMessage *answer;    /* owned, but `ended` may take it; or NULL */
         GrpcFrameReader reader; /* what arrives */
         LoopTimer deadline;     /* set when the call has one */
 };
 
 /* The channel takes no new calls: it could not connect, was closed by the peer, broke, was silent,
  * or is going away (HTTP/2 GOAWAY). All its calls have ended. Called once, from the loop; `reason`
- * is a phrase for people. The channel may not be freed in here, but any time after. */
+ * is a phrase for people. The channel may not be freed in here, but any time after. May be NULL. */
 typedef void (*GrpcChannelLostFn)(GrpcChannel *channel, const char *reason, void *userdata);
 
 /* Where a server is. Borrowed for the call. */

@@ -44,13 +44,6 @@ static int reader_begin_message(GrpcFrameReader *reader) {
         return 0;
 }
 
-static void reader_end_message(GrpcFrameReader *reader) {
-        list_append(&reader->messages, &reader->partial->node);
-        reader->partial = NULL;
-        reader->n_partial = 0;
-        reader->n_header = 0;
-}
-
 /* Moves as many bytes as fit from the input to `target`, which has room for `n_room`. */
 static size_t take_bytes(void *target, size_t n_room, const uint8_t **bytes, size_t *n_bytes) {
         size_t n = *n_bytes < n_room ? *n_bytes : n_room;
@@ -80,8 +73,10 @@ int grpc_frame_reader_feed(GrpcFrameReader *reader, const uint8_t *bytes, size_t
                 reader->n_partial += take_bytes(reader->partial->bytes + reader->n_partial,
                                                 reader->partial->n_bytes - reader->n_partial,
                                                 &bytes, &n_bytes);
-                if (reader->n_partial == reader->partial->n_bytes)
-                        reader_end_message(reader);
+                if (reader->n_partial == reader->partial->n_bytes) {
+                        list_append(&reader->messages, &TAKE(reader->partial)->node);
+                        reader->n_header = 0;
+                }
         }
 
         return 0;

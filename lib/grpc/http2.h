@@ -8,6 +8,9 @@
 
 #include "lib/loop/stream.h"
 
+DEFINE_CLEANUP(nghttp2_option, nghttp2_option_del)
+DEFINE_CLEANUP(nghttp2_session_callbacks, nghttp2_session_callbacks_del)
+
 /* Do the bytes equal the string? */
 static inline bool grpc_bytes_are(const uint8_t *bytes, size_t n_bytes, const char *wanted) {
         return n_bytes == strlen(wanted) && memcmp(bytes, wanted, n_bytes) == 0;

@@ -56,8 +56,8 @@ int grpc_call_submit(GrpcCall *call);
 /* Queue the call for channel_report(). */
 void grpc_call_note_event(GrpcCall *call);
 
-/* Note how the call ended, unless that is already known. */
-void grpc_call_note_end(GrpcCall *call, GrpcCode code, bool is_local, const char *message);
+/* Note that this side ends the call, unless its status is already known. */
+void grpc_call_note_end(GrpcCall *call, GrpcCode code, const char *message);
 
 /* Detach the call from its channel, and tell its owner that it has ended. */
 void grpc_call_end(GrpcCall *call);

@@ -24,33 +24,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/grpc/http2.h"
 #include "lib/grpc/server-private.h"
 
 enum { HEADER_OVERHEAD_BYTES = 32 /* what a header counts beyond its bytes (RFC 9113, 6.5.2) */ };
-
-static void call_on_timer(LoopTimer *timer);
-
-GrpcServerCall *grpc_server_call_new(GrpcConnection *connection, int32_t stream_id) {
-        GrpcServerCall *call = calloc(1, sizeof *call);
-
-        if (!call)
-                return NULL;
-
-        *call = (GrpcServerCall){
-                .connection = connection,
-                .stream_id = stream_id,
-                .timer.fn = call_on_timer,
-                .deadline_us = UINT64_MAX,
-                .reader.n_max_bytes = GRPC_SERVER_REQUEST_MAX_BYTES,
-                .http_status = 200,
-                .code = -1,
-                .is_open = true,
-        };
-        list_append(&connection->calls, &call->node);
-        connection->server->n_calls++;
-        return call;
-}
 
 /* Updates the totals of the connection and the server to the memory that the call's input takes. */
 static void call_count_input(GrpcServerCall *call) {
@@ -80,7 +58,8 @@ static void call_drop_output(GrpcServerCall *call) {
         call_count_output(call, n_before);
 }
 
-void grpc_server_call_free(GrpcServerCall *call) {
+/* The service must have released the call. */
+static void call_free(GrpcServerCall *call) {
         GrpcConnection *connection = call->connection;
 
         assert(!call->is_held);
@@ -167,12 +146,11 @@ static void call_on_timer(LoopTimer *timer) {
                 (void)nghttp2_submit_rst_stream(connection->session, NGHTTP2_FLAG_NONE,
                                                 call->stream_id, NGHTTP2_CANCEL);
                 grpc_connection_mark(connection);
-        } else if (loop_now_us(connection->server->loop) >= call->deadline_us) {
-                grpc_server_call_lose(call, GRPC_GONE_DEADLINE, GRPC_DEADLINE_EXCEEDED,
-                                      "the deadline of the call has passed");
         } else {
                 grpc_server_call_lose(call, GRPC_GONE_DEADLINE, GRPC_DEADLINE_EXCEEDED,
-                                      "the request took too long to arrive");
+                                      loop_now_us(connection->server->loop) >= call->deadline_us
+                                              ? "the deadline of the call has passed"
+                                              : "the request took too long to arrive");
         }
 }
 
@@ -191,16 +169,36 @@ static void call_set_timer(GrpcServerCall *call) {
 
 /* The request. */
 
-static const GrpcMethod *find_method(const GrpcService *service, nghttp2_vec path) {
-        for (size_t i = 0; i < service->n_methods; i++) {
-                if (grpc_bytes_are(path.base, path.len, service->methods[i].path))
-                        return &service->methods[i];
-        }
-        return NULL;
+GrpcServerCall *grpc_server_call_new(GrpcConnection *connection, int32_t stream_id) {
+        GrpcServerCall *call = calloc(1, sizeof *call);
+
+        if (!call)
+                return NULL;
+
+        *call = (GrpcServerCall){
+                .connection = connection,
+                .stream_id = stream_id,
+                .timer.fn = call_on_timer,
+                .deadline_us = UINT64_MAX,
+                .reader.n_max_bytes = GRPC_SERVER_REQUEST_MAX_BYTES,
+                .http_status = 200,
+                .code = -1,
+                .is_open = true,
+        };
+        list_append(&connection->calls, &call->node);
+        connection->server->n_calls++;
+        return call;
 }
 
 static bool vec_is(nghttp2_vec vec, const char *wanted) {
         return grpc_bytes_are(vec.base, vec.len, wanted);
+}
+
+static const GrpcMethod *find_method(const GrpcService *service, nghttp2_vec path) {
+        FOREACH_IN_ARRAY (const GrpcMethod, method, service->methods, service->n_methods)
+                if (vec_is(path, method->path))
+                        return method;
+        return NULL;
 }
 
 /* "application/grpc", "application/grpc+proto", "application/grpc;..." (doc/PROTOCOL-HTTP2.md of
@@ -309,7 +307,7 @@ void grpc_server_call_on_finished(GrpcServerCall *call) {
 void grpc_server_call_on_closed(GrpcServerCall *call) {
         call->is_open = false;
         if (!call->is_held) {
-                grpc_server_call_free(call);
+                call_free(call);
                 return;
         }
 
@@ -398,7 +396,7 @@ void grpc_server_call_report(GrpcServerCall *call) {
         if (connection->reporting == call && call->is_gone)
                 call_report_gone(call, service);
         if (connection->reporting == call && !call->is_held && !call->is_open)
-                grpc_server_call_free(call);
+                call_free(call);
         connection->reporting = NULL;
 }
 
@@ -490,10 +488,7 @@ static bool call_is_full(const GrpcServerCall *call) {
 }
 
 void grpc_server_check_room(GrpcServer *server) {
-        for (ListNode *next, *n = list_first(&server->full); n; n = next) {
-                GrpcServerCall *call = container_of(n, GrpcServerCall, full_node);
-
-                next = list_next(&server->full, n);
+        FOREACH_IN_LIST_SAFE (GrpcServerCall, call, &server->full, full_node) {
                 if (call_is_full(call) || call->output.n_bytes > GRPC_SERVER_OUTPUT_LOW_BYTES)
                         continue;
                 list_remove(&call->full_node);
@@ -557,7 +552,7 @@ void grpc_server_call_end(GrpcServerCall *call, GrpcCode code, const char *messa
         if (call->code < 0)
                 call_decide(call, code, message);
         if (!call->is_open)
-                grpc_server_call_free(call);
+                call_free(call);
 }
 
 void grpc_server_call_set_data(GrpcServerCall *call, void *data) {

@@ -27,10 +27,10 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/grpc/http2.h"
 #include "lib/grpc/server-private.h"
 
@@ -182,7 +182,7 @@ static int connection_on_stream_close(nghttp2_session *session, int32_t stream_i
 
 /* The session. */
 
-static int session_set_up(nghttp2_session *session) {
+static int connection_begin_session(GrpcConnection *connection) {
         const nghttp2_settings_entry settings[] = {
                 { NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_SERVER_CALLS_MAX },
                 { NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES },
@@ -190,35 +190,10 @@ static int session_set_up(nghttp2_session *session) {
                 { NGHTTP2_SETTINGS_HEADER_TABLE_SIZE, HEADER_TABLE_BYTES },
                 { NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1 },
         };
+        _cleanup_(nghttp2_session_callbacks_delp) nghttp2_session_callbacks *callbacks = NULL;
+        _cleanup_(nghttp2_option_delp) nghttp2_option *option = NULL;
 
-        return grpc_session_set_up(session, settings, ELEMENTSOF(settings),
-                                   CONNECTION_WINDOW_BYTES);
-}
-
-static int connection_make_session(GrpcConnection *connection,
-                                   const nghttp2_session_callbacks *callbacks) {
-        nghttp2_option *option;
-        int r;
-
-        if (nghttp2_option_new(&option) < 0)
-                return -ENOMEM;
-
-        /* server-call.c checks the headers that matter; grpc-go puts whole URLs into :authority,
-         * which nghttp2 would refuse. */
-        nghttp2_option_set_no_http_messaging(option, 1);
-        nghttp2_option_set_no_closed_streams(option, 1);
-        nghttp2_option_set_no_auto_window_update(option, 1);
-        nghttp2_option_set_max_deflate_dynamic_table_size(option, HEADER_TABLE_BYTES);
-        r = nghttp2_session_server_new2(&connection->session, callbacks, connection, option);
-        nghttp2_option_del(option);
-        return r < 0 ? -ENOMEM : session_set_up(connection->session);
-}
-
-static int connection_begin_session(GrpcConnection *connection) {
-        nghttp2_session_callbacks *callbacks;
-        int r;
-
-        if (nghttp2_session_callbacks_new(&callbacks) < 0)
+        if (nghttp2_session_callbacks_new(&callbacks) < 0 || nghttp2_option_new(&option) < 0)
                 return -ENOMEM;
 
         nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, connection_on_begin);
@@ -228,9 +203,16 @@ static int connection_begin_session(GrpcConnection *connection) {
         nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, connection_on_sent);
         nghttp2_session_callbacks_set_on_stream_close_callback(callbacks,
                                                                connection_on_stream_close);
-        r = connection_make_session(connection, callbacks);
-        nghttp2_session_callbacks_del(callbacks);
-        return r;
+        /* server-call.c checks the headers that matter; grpc-go puts whole URLs into :authority,
+         * which nghttp2 would refuse. */
+        nghttp2_option_set_no_http_messaging(option, 1);
+        nghttp2_option_set_no_closed_streams(option, 1);
+        nghttp2_option_set_no_auto_window_update(option, 1);
+        nghttp2_option_set_max_deflate_dynamic_table_size(option, HEADER_TABLE_BYTES);
+        if (nghttp2_session_server_new2(&connection->session, callbacks, connection, option) < 0)
+                return -ENOMEM;
+        return grpc_session_set_up(connection->session, settings, ELEMENTSOF(settings),
+                                   CONNECTION_WINDOW_BYTES);
 }
 
 /* The end. */
@@ -265,6 +247,13 @@ void grpc_connection_drop(GrpcConnection *connection, GrpcGone why) {
         connection_free(connection);
 }
 
+/* Drops the connection, and reports why unless that is NULL or NOTHING. */
+static void connection_give_up(GrpcConnection *connection, const char *why) {
+        if (why && *why)
+                grpc_server_report(connection->server, connection->peer, "%s", why);
+        grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
+}
+
 /* Has the HTTP/2 session ended, by our GOAWAY or an error of the client's, and has everything been
  * sent? */
 static bool connection_is_over(const GrpcConnection *connection) {
@@ -282,14 +271,8 @@ static void connection_report(GrpcConnection *connection) {
                 grpc_server_call_report(container_of(node, GrpcServerCall, event_node));
         connection->server->is_calling_out = false;
 
-        if (connection->failure) {
-                if (*connection->failure)
-                        grpc_server_report(connection->server, connection->peer, "%s",
-                                           connection->failure);
-                grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
-        } else if (connection_is_over(connection)) {
-                grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
-        }
+        if (connection->failure || connection_is_over(connection))
+                connection_give_up(connection, connection->failure);
 }
 
 static void connection_on_pending(LoopDeferred *deferred) {
@@ -327,10 +310,7 @@ static int connection_identify(GrpcConnection *connection) {
 }
 
 void grpc_server_check_clients(GrpcServer *server) {
-        for (ListNode *n = list_first(&server->connections); n;
-             n = list_next(&server->connections, n)) {
-                GrpcConnection *connection = container_of(n, GrpcConnection, node);
-
+        FOREACH_IN_LIST (GrpcConnection, connection, &server->connections, node) {
                 if (connection->refusal)
                         continue;
                 connection->refusal = connection_refusal(connection);
@@ -346,28 +326,21 @@ void grpc_connection_mark(GrpcConnection *connection) {
                 list_append(&connection->server->dirty, &connection->dirty_node);
 }
 
-static int connection_submit_ready(GrpcConnection *connection) {
-        ListNode *node;
-
-        while ((node = list_pop(&connection->ready))) {
-                int r = grpc_server_call_submit(container_of(node, GrpcServerCall, ready_node));
-
-                if (r < 0)
-                        return r;
-        }
-        return 0;
-}
-
 static int connection_send(GrpcConnection *connection) {
-        int r = grpc_session_send(connection->session, connection->stream, OUTPUT_QUEUE_BYTES);
+        ListNode *node;
+        int r = 0;
 
+        while (r == 0 && (node = list_pop(&connection->ready)))
+                r = grpc_server_call_submit(container_of(node, GrpcServerCall, ready_node));
+        if (r == 0)
+                r = grpc_session_send(connection->session, connection->stream, OUTPUT_QUEUE_BYTES);
         return r == -ENOTCONN ? 0 : r; /* the stream reports its end */
 }
 
 void grpc_connection_flush(GrpcConnection *connection) {
         if (connection->failure)
                 return;
-        if (connection_submit_ready(connection) < 0 || connection_send(connection) < 0)
+        if (connection_send(connection) < 0)
                 connection_fail(connection, "out of memory");
         else if (nghttp2_session_get_outbound_queue_size(connection->session) > OUTPUT_FRAMES_MAX)
                 connection_fail(connection, "it keeps sending, but does not read the answers");
@@ -377,14 +350,10 @@ void grpc_connection_flush(GrpcConnection *connection) {
 
 void grpc_connection_close(GrpcConnection *connection) {
         connection->is_closing = true;
-        for (ListNode *n = list_first(&connection->calls); n;
-             n = list_next(&connection->calls, n)) {
-                GrpcServerCall *call = container_of(n, GrpcServerCall, node);
-
+        FOREACH_IN_LIST (GrpcServerCall, call, &connection->calls, node)
                 if (call->code < 0 && !(call->method && call->method->takes_one))
                         grpc_server_call_lose(call, GRPC_GONE_SHUTDOWN, GRPC_UNAVAILABLE,
                                               "the server is shutting down");
-        }
         if (!connection->session ||
             nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,
                                   nghttp2_session_get_last_proc_stream_id(connection->session),
@@ -398,45 +367,39 @@ void grpc_connection_close(GrpcConnection *connection) {
 /* The client has been silent: send a PING, then drop the connection. */
 static void connection_on_silence(LoopTimer *timer) {
         GrpcConnection *connection = container_of(timer, GrpcConnection, silence);
-        Loop *loop = connection->server->loop;
 
-        if (connection->refusal) {
-                grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
-        } else if (!connection->is_greeted) {
-                grpc_server_report(connection->server, connection->peer,
+        if (connection->refusal)
+                connection_give_up(connection, NOTHING);
+        else if (!connection->is_greeted)
+                connection_give_up(connection,
                                    "it connected, but did not start to speak HTTP/2 in time");
-                grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
-        } else if (connection->is_ping_pending) {
-                grpc_server_report(connection->server, connection->peer, "it no longer answers");
-                grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
-        } else if (nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL) < 0) {
-                grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
-        } else {
+        else if (connection->is_ping_pending)
+                connection_give_up(connection, "it no longer answers");
+        else if (nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL) < 0)
+                connection_give_up(connection, NOTHING);
+        else {
                 connection->is_ping_pending = true;
-                timer_set_in(loop, &connection->silence, PING_ANSWER_US);
+                timer_set_in(connection->server->loop, &connection->silence, PING_ANSWER_US);
                 grpc_connection_mark(connection);
         }
-}
-
-static void connection_report_no_http2(GrpcConnection *connection, uint8_t first) {
-        grpc_server_report(connection->server, connection->peer, "it does not speak HTTP/2%s",
-                           first == TLS_HELLO && !connection->is_tls
-                                   ? "; is it https:// in place of http://?"
-                                   : "");
-        grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
 }
 
 static void connection_on_readable(GrpcConnection *connection) {
         const uint8_t *bytes;
         size_t n_bytes = stream_input(connection->stream, &bytes);
-        uint8_t first = n_bytes > 0 ? bytes[0] : 0;
+        bool is_unexpected_tls = !connection->has_heard && !connection->is_tls && n_bytes > 0 &&
+                                 bytes[0] == TLS_HELLO;
         ssize_t n;
 
         connection->is_reading = true;
         n = nghttp2_session_mem_recv(connection->session, bytes, n_bytes);
         connection->is_reading = false;
         if (n == NGHTTP2_ERR_BAD_CLIENT_MAGIC) {
-                connection_report_no_http2(connection, connection->has_heard ? 0 : first);
+                connection_give_up(
+                        connection,
+                        is_unexpected_tls
+                                ? "it does not speak HTTP/2; is it https:// in place of http://?"
+                                : "it does not speak HTTP/2");
                 return;
         }
 
@@ -456,14 +419,6 @@ static void connection_on_readable(GrpcConnection *connection) {
         connection_report(connection);
 }
 
-/* Clients may leave at any time; only one that failed before HTTP/2 began is worth reporting. */
-static void connection_on_closed(GrpcConnection *connection) {
-        if (!connection->session && stream_explanation(connection->stream))
-                grpc_server_report(connection->server, connection->peer, "%s",
-                                   stream_explanation(connection->stream));
-        grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
-}
-
 /* The stream can take more. This may come after the server's hook of this turn: then only the
  * deferred call keeps the loop from waiting with output left to send. */
 static void connection_continue(GrpcConnection *connection) {
@@ -475,12 +430,10 @@ static void connection_continue(GrpcConnection *connection) {
 static void connection_on_event(Stream *stream, StreamEvent event, void *userdata) {
         GrpcConnection *connection = userdata;
 
-        (void)stream;
-
         switch (event) {
         case STREAM_CONNECTED:
                 if (connection_identify(connection) < 0 || connection_begin_session(connection) < 0)
-                        grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
+                        connection_give_up(connection, NOTHING);
                 else {
                         timer_set_in(connection->server->loop, &connection->silence,
                                      GRPC_SERVER_HELLO_US);
@@ -492,12 +445,14 @@ static void connection_on_event(Stream *stream, StreamEvent event, void *userdat
                 return;
         case STREAM_WRITABLE:
                 if (connection_is_over(connection))
-                        grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
+                        connection_give_up(connection, NOTHING);
                 else
                         connection_continue(connection);
                 return;
         case STREAM_CLOSED:
-                connection_on_closed(connection);
+                /* Clients may leave at any time; only a failure before HTTP/2 is worth reporting. */
+                connection_give_up(connection,
+                                   connection->session ? NOTHING : stream_explanation(stream));
                 return;
         }
 }

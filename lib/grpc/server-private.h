@@ -140,9 +140,6 @@ void grpc_connection_mark(GrpcConnection *connection);
 /* Make the call for a stream whose request begins. Returns NULL when out of memory. */
 GrpcServerCall *grpc_server_call_new(GrpcConnection *connection, int32_t stream_id);
 
-/* Free the call; the service must have released it. */
-void grpc_server_call_free(GrpcServerCall *call);
-
 /* What HTTP/2 received: a header of the request, the end of the headers, bytes of the body, the end
  * of the body, and the end of the stream. These functions only record it. */
 void grpc_server_call_on_header(GrpcServerCall *call, nghttp2_vec name, nghttp2_vec value);

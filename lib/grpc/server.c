@@ -12,7 +12,6 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +19,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/grpc/server-private.h"
 
 enum {
@@ -34,9 +34,8 @@ struct GrpcListener {
         int fd;             /* owned */
         LoopIo io;
         bool is_tls;
-        StreamTlsServer tls; /* its strings are in `tls_text`, which is owned */
-        char *tls_text;
-        List silent; /* SilentClient */
+        StreamTlsServer tls; /* its paths are owned */
+        List silent;         /* SilentClient */
         ListNode node;
 };
 
@@ -50,15 +49,13 @@ typedef struct SilentClient {
 } SilentClient;
 
 void grpc_server_report(GrpcServer *server, const char *peer, const char *format, ...) {
-        uint64_t now_us = loop_now_us(server->loop);
         unsigned n_suppressed;
         char words[600];
         va_list arguments;
         int n;
 
-        if (!server->service.trouble)
-                return;
-        if (!rate_limit_pass(&server->troubles, TROUBLES_MAX, now_us, &n_suppressed))
+        if (!server->service.trouble || !rate_limit_pass(&server->troubles, TROUBLES_MAX,
+                                                         loop_now_us(server->loop), &n_suppressed))
                 return;
 
         va_start(arguments, format);
@@ -93,24 +90,22 @@ static void refuse(int fd) {
         (void)close(fd);
 }
 
-static void listener_watch(GrpcListener *listener);
-
 static void server_pause(GrpcServer *server) {
         timer_set_in(server->loop, &server->pause, PAUSE_US);
-        for (ListNode *n = list_first(&server->listeners); n; n = list_next(&server->listeners, n))
-                loop_io_stop(&container_of(n, GrpcListener, node)->io);
-}
-
-static void server_on_pause_end(LoopTimer *timer) {
-        GrpcServer *server = container_of(timer, GrpcServer, pause);
-
-        for (ListNode *n = list_first(&server->listeners); n; n = list_next(&server->listeners, n))
-                listener_watch(container_of(n, GrpcListener, node));
+        FOREACH_IN_LIST (GrpcListener, listener, &server->listeners, node)
+                loop_io_stop(&listener->io);
 }
 
 static void listener_watch(GrpcListener *listener) {
         if (loop_io_watch(listener->server->loop, &listener->io, listener->fd, LOOP_READ) < 0)
                 server_pause(listener->server);
+}
+
+static void server_on_pause_end(LoopTimer *timer) {
+        GrpcServer *server = container_of(timer, GrpcServer, pause);
+
+        FOREACH_IN_LIST (GrpcListener, listener, &server->listeners, node)
+                listener_watch(listener);
 }
 
 /* Frees it, and returns its descriptor. */
@@ -219,66 +214,32 @@ static void listener_on_readable(LoopIo *io, unsigned events) {
 /* Listening. */
 
 static void listener_free(GrpcListener *listener) {
-        ListNode *node;
-
-        while ((node = list_pop(&listener->silent)))
-                (void)close(silent_release(container_of(node, SilentClient, node)));
+        FOREACH_IN_LIST_SAFE (SilentClient, client, &listener->silent, node)
+                (void)close(silent_release(client));
         list_remove(&listener->node);
         loop_io_stop(&listener->io);
         (void)close(listener->fd);
-        free(listener->tls_text);
+        free_text(listener->tls.module);
+        free_text(listener->tls.cert_path);
+        free_text(listener->tls.key_path);
+        free_text(listener->tls.client_ca_path);
         free(listener);
 }
 
-/* Copies a string to `*at`, and moves that past the copy. NULL stays NULL. */
-static const char *keep(char **at, const char *text) {
-        char *copy = *at;
-
-        if (!text)
-                return NULL;
-        *at = stpcpy(copy, text) + 1;
-        return copy;
-}
-
-static size_t size_of(const char *text) {
-        return text ? strlen(text) + 1 : 0;
-}
-
-/* Checks the TLS options, and copies them. */
+/* Copies the TLS options, and checks them. */
 static int listener_take_tls(GrpcListener *listener, const StreamTlsServer *tls, Diag *diag) {
-        StreamTlsServer taken = *tls;
-        char *at;
-        int r;
-
-        taken.protocol = "h2";
-        r = stream_tls_server_check(&taken, diag);
-        if (r < 0)
-                return r;
-
-        at = listener->tls_text = malloc(size_of(tls->module) + size_of(tls->cert_path) +
-                                         size_of(tls->key_path) + size_of(tls->client_ca_path));
-        if (!at)
-                return diag_set(diag, -ENOMEM, "out of memory");
-
-        listener->tls = (StreamTlsServer){
-                .module = keep(&at, tls->module),
-                .cert_path = keep(&at, tls->cert_path),
-                .key_path = keep(&at, tls->key_path),
-                .client_ca_path = keep(&at, tls->client_ca_path),
-                .protocol = "h2",
-        };
         listener->is_tls = true;
-        return 0;
+        listener->tls.protocol = "h2";
+        if (text_copy(tls->module, &listener->tls.module) < 0 ||
+            text_copy(tls->cert_path, &listener->tls.cert_path) < 0 ||
+            text_copy(tls->key_path, &listener->tls.key_path) < 0 ||
+            text_copy(tls->client_ca_path, &listener->tls.client_ca_path) < 0)
+                return diag_set(diag, -ENOMEM, "out of memory");
+        return stream_tls_server_check(&listener->tls, diag);
 }
 
-static int listener_set_up(GrpcListener *listener, const StreamTlsServer *tls, Diag *diag) {
-        if (fcntl(listener->fd, F_SETFL, O_NONBLOCK) < 0)
-                return diag_set(diag, -errno, "cannot listen on this socket: %s", strerror(errno));
-
-        return tls ? listener_take_tls(listener, tls, diag) : 0;
-}
-
-int grpc_server_listen_fd(GrpcServer *server, int fd, const StreamTlsServer *tls, Diag *diag) {
+/* Takes the descriptor, also on error. */
+static int listener_new(GrpcServer *server, int fd, const StreamTlsServer *tls, Diag *diag) {
         GrpcListener *listener = calloc(1, sizeof *listener);
         int r;
 
@@ -289,7 +250,7 @@ int grpc_server_listen_fd(GrpcServer *server, int fd, const StreamTlsServer *tls
 
         *listener = (GrpcListener){ .server = server, .fd = fd, .io.fn = listener_on_readable };
         list_append(&server->listeners, &listener->node);
-        r = listener_set_up(listener, tls, diag);
+        r = tls ? listener_take_tls(listener, tls, diag) : 0;
         if (r < 0) {
                 listener_free(listener);
                 return r;
@@ -298,25 +259,22 @@ int grpc_server_listen_fd(GrpcServer *server, int fd, const StreamTlsServer *tls
         return 0;
 }
 
-/* Parses an address to listen on; "" means IPv6's "::", which also takes IPv4. Returns its size, or
- * 0 if it is invalid. */
-static socklen_t parse_address(const char *host, uint16_t port, Address *ret_address) {
+/* Parses an address to listen on; "" means IPv6's "::", which also takes IPv4. */
+static bool parse_address(const char *host, uint16_t port, Address *ret_address) {
         *ret_address = (Address){ .v6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) } };
         if (!*host || inet_pton(AF_INET6, host, &ret_address->v6.sin6_addr) == 1)
-                return sizeof ret_address->v6;
+                return true;
 
         *ret_address = (Address){ .v4 = { .sin_family = AF_INET, .sin_port = htons(port) } };
-        return inet_pton(AF_INET, host, &ret_address->v4.sin_addr) == 1 ? sizeof ret_address->v4
-                                                                        : 0;
+        return inet_pton(AF_INET, host, &ret_address->v4.sin_addr) == 1;
 }
 
 int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                        const StreamTlsServer *tls, Diag *diag) {
         Address address;
-        socklen_t n_address = parse_address(host, port, &address);
         int fd;
 
-        if (n_address == 0)
+        if (!parse_address(host, port, &address))
                 return diag_set(diag, -EINVAL, "%s is not an address, and names are not looked up",
                                 host);
 
@@ -329,7 +287,7 @@ int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                 return diag_set(diag, fd, "cannot listen on %s port %u: %s",
                                 *host ? host : "any address", (unsigned)port, strerror(-fd));
 
-        return grpc_server_listen_fd(server, fd, tls, diag);
+        return listener_new(server, fd, tls, diag);
 }
 
 uint16_t grpc_server_port(const GrpcServer *server) {
@@ -351,9 +309,8 @@ int grpc_server_add_fd(GrpcServer *server, int fd) {
 bool grpc_server_client(const GrpcServer *server, char ret_address[static ADDRESS_BYTES]) {
         Address peer;
 
-        for (ListNode *n = list_first(&server->connections); n;
-             n = list_next(&server->connections, n))
-                if (stream_peer(container_of(n, GrpcConnection, node)->stream, &peer) &&
+        FOREACH_IN_LIST (GrpcConnection, connection, &server->connections, node)
+                if (stream_peer(connection->stream, &peer) &&
                     address_format(&peer.any, ret_address) && address_is_reachable(ret_address))
                         return true;
         *ret_address = '\0';
@@ -398,11 +355,9 @@ static void server_on_done(LoopDeferred *deferred) {
 }
 
 static void server_stop_listening(GrpcServer *server) {
-        ListNode *node;
-
         timer_clear(&server->pause);
-        while ((node = list_first(&server->listeners)))
-                listener_free(container_of(node, GrpcListener, node));
+        FOREACH_IN_LIST_SAFE (GrpcListener, listener, &server->listeners, node)
+                listener_free(listener);
 }
 
 void grpc_server_close(GrpcServer *server, void (*closed)(GrpcServer *server, void *service)) {
@@ -411,9 +366,8 @@ void grpc_server_close(GrpcServer *server, void (*closed)(GrpcServer *server, vo
         server->is_closing = true;
         server->closed = closed;
         server_stop_listening(server);
-        for (ListNode *n = list_first(&server->connections); n;
-             n = list_next(&server->connections, n))
-                grpc_connection_close(container_of(n, GrpcConnection, node));
+        FOREACH_IN_LIST (GrpcConnection, connection, &server->connections, node)
+                grpc_connection_close(connection);
         if (server->n_connections == 0)
                 loop_defer(server->loop, &server->done);
         else

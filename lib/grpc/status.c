@@ -5,6 +5,7 @@
 
 #include "lib/grpc/status.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,19 +14,23 @@
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 
-GrpcCode grpc_code_from_text(const uint8_t *text, size_t n_bytes) {
-        unsigned code = 0;
-
-        if (n_bytes == 0 || n_bytes > 2)
-                return GRPC_UNKNOWN;
-
+/* Reads a number of 1 to `n_max` decimal digits. */
+static bool parse_digits(const uint8_t *text, size_t n_bytes, size_t n_max, uint64_t *ret_number) {
+        *ret_number = 0;
         for (size_t i = 0; i < n_bytes; i++) {
-                if (text[i] < '0' || text[i] > '9')
-                        return GRPC_UNKNOWN;
-                code = code * 10 + (text[i] - '0');
+                if (i == n_max || !isdigit(text[i]))
+                        return false;
+                *ret_number = *ret_number * 10 + (text[i] - '0');
         }
+        return n_bytes > 0;
+}
 
-        return code <= GRPC_UNAUTHENTICATED ? (GrpcCode)code : GRPC_UNKNOWN;
+GrpcCode grpc_code_from_text(const uint8_t *text, size_t n_bytes) {
+        uint64_t code;
+
+        return parse_digits(text, n_bytes, 2, &code) && code <= GRPC_UNAUTHENTICATED
+                       ? (GrpcCode)code
+                       : GRPC_UNKNOWN;
 }
 
 GrpcCode grpc_code_from_http_status(int http_status) {
@@ -48,16 +53,6 @@ GrpcCode grpc_code_from_http_status(int http_status) {
         }
 }
 
-static int hex_digit(uint8_t c) {
-        if (c >= '0' && c <= '9')
-                return c - '0';
-        if (c >= 'A' && c <= 'F')
-                return c - 'A' + 10;
-        if (c >= 'a' && c <= 'f')
-                return c - 'a' + 10;
-        return -1;
-}
-
 char *grpc_message_decode(const uint8_t *text, size_t n_bytes) {
         size_t n = 0;
         char *decoded;
@@ -70,9 +65,10 @@ char *grpc_message_decode(const uint8_t *text, size_t n_bytes) {
         for (size_t i = 0; i < n_bytes && n < GRPC_STATUS_MESSAGE_MAX; i++) {
                 uint8_t c = text[i];
 
-                if (c == '%' && i + 2 < n_bytes && hex_digit(text[i + 1]) >= 0 &&
-                    hex_digit(text[i + 2]) >= 0) {
-                        c = (uint8_t)(hex_digit(text[i + 1]) << 4 | hex_digit(text[i + 2]));
+                if (c == '%' && i + 2 < n_bytes && isxdigit(text[i + 1]) && isxdigit(text[i + 2])) {
+                        const char digits[] = { (char)text[i + 1], (char)text[i + 2], '\0' };
+
+                        c = (uint8_t)strtoul(digits, NULL, 16);
                         i += 2;
                 }
                 decoded[n++] = c < ' ' || c == 0x7f ? ' ' : (char)c;
@@ -106,16 +102,10 @@ static const struct {
 };
 
 int grpc_timeout_parse(const uint8_t *text, size_t n_bytes, uint64_t *ret_timeout_us) {
-        uint64_t value = 0;
+        uint64_t value;
 
-        if (n_bytes < 2 || n_bytes > 9)
+        if (n_bytes == 0 || !parse_digits(text, n_bytes - 1, 8, &value))
                 return -EINVAL;
-
-        for (size_t i = 0; i < n_bytes - 1; i++) {
-                if (text[i] < '0' || text[i] > '9')
-                        return -EINVAL;
-                value = value * 10 + (text[i] - '0');
-        }
 
         for (size_t i = 0; i < ELEMENTSOF(timeout_units); i++) {
                 if ((char)text[n_bytes - 1] != timeout_units[i].letter)
@@ -127,19 +117,15 @@ int grpc_timeout_parse(const uint8_t *text, size_t n_bytes, uint64_t *ret_timeou
 }
 
 void grpc_message_encode(const char *text, char ret_text[GRPC_STATUS_MESSAGE_TEXT_BYTES]) {
-        static const char digits[] = "0123456789ABCDEF";
         char *out = ret_text;
 
         for (size_t i = 0; text[i] && i < GRPC_STATUS_MESSAGE_MAX; i++) {
                 unsigned char c = (unsigned char)text[i];
 
-                if (c >= ' ' && c <= '~' && c != '%') {
+                if (c >= ' ' && c <= '~' && c != '%')
                         *out++ = (char)c;
-                        continue;
-                }
-                *out++ = '%';
-                *out++ = digits[c >> 4];
-                *out++ = digits[c & 15];
+                else
+                        out += snprintf(out, sizeof("%FF"), "%%%02X", c);
         }
         *out = '\0';
 }

@@ -9,12 +9,10 @@
 static void put_state(JsonOut *out, const DumpUnit *unit, const char *machine) {
         const StateRecord *state = &unit->state;
 
-        json_out_key(out, unit->name);
-        json_out_open(out, '{');
+        json_out_open_member(out, unit->name, '{');
         json_out_any_string(out, "activeState", state->active);
         json_out_any_string(out, "loadState", state->load);
-        json_out_key(out, "machineState");
-        json_out_open(out, '{');
+        json_out_open_member(out, "machineState", '{');
         json_out_any_string(out, "ID", machine);
         json_out_close(out, '}');
         json_out_any_string(out, "subState", state->sub);
@@ -23,12 +21,9 @@ static void put_state(JsonOut *out, const DumpUnit *unit, const char *machine) {
 }
 
 static void put_targets(JsonOut *out, const Dump *dump) {
-        json_out_key(out, "Agent");
-        json_out_open(out, '{');
-        json_out_key(out, "Cache");
-        json_out_open(out, '{');
-        json_out_key(out, "TargetStates");
-        json_out_open(out, '{');
+        json_out_open_member(out, "Agent", '{');
+        json_out_open_member(out, "Cache", '{');
+        json_out_open_member(out, "TargetStates", '{');
         for (size_t i = 0; i < dump->n_units; i++)
                 if (dump->units[i].target)
                         json_out_any_string(out, dump->units[i].name, dump->units[i].target);
@@ -38,8 +33,7 @@ static void put_targets(JsonOut *out, const Dump *dump) {
 }
 
 static void put_values(JsonOut *out, const Dump *dump) {
-        json_out_key(out, "Fleetd");
-        json_out_open(out, '{');
+        json_out_open_member(out, "Fleetd", '{');
         for (size_t i = 0; i < dump->n_values; i++) {
                 const DumpValue *value = &dump->values[i];
 
@@ -52,10 +46,8 @@ static void put_values(JsonOut *out, const Dump *dump) {
 }
 
 static void put_subscribed(JsonOut *out, const Dump *dump) {
-        json_out_key(out, "UnitStateGenerator");
-        json_out_open(out, '{');
-        json_out_key(out, "Subscribed");
-        json_out_open(out, '[');
+        json_out_open_member(out, "UnitStateGenerator", '{');
+        json_out_open_member(out, "Subscribed", '[');
         for (size_t i = 0; i < dump->n_units; i++)
                 if (dump->units[i].is_subscribed)
                         json_out_element(out, dump->units[i].name);
@@ -64,10 +56,8 @@ static void put_subscribed(JsonOut *out, const Dump *dump) {
 }
 
 static void put_states(JsonOut *out, const Dump *dump) {
-        json_out_key(out, "UnitStatePublisher");
-        json_out_open(out, '{');
-        json_out_key(out, "Cache");
-        json_out_open(out, '{');
+        json_out_open_member(out, "UnitStatePublisher", '{');
+        json_out_open_member(out, "Cache", '{');
         for (size_t i = 0; i < dump->n_units; i++) {
                 const DumpUnit *unit = &dump->units[i];
 
@@ -77,8 +67,7 @@ static void put_states(JsonOut *out, const Dump *dump) {
                         json_out_null(out, unit->name);
         }
         json_out_close(out, '}');
-        json_out_key(out, "ToPublish");
-        json_out_open(out, '{');
+        json_out_open_member(out, "ToPublish", '{');
         for (size_t i = 0; i < dump->n_units; i++) {
                 const DumpUnit *unit = &dump->units[i];
 

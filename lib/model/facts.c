@@ -60,7 +60,7 @@ const char *span_format(uint64_t span_ms, char text[static SPAN_TEXT_BYTES]) {
 
 /* Does the end of the main process say more than the result? To systemd, SIGTERM and a few other
  * signals are a success, like the statuses of SuccessExitStatus=. */
-static bool is_told_by_process(const UnitFacts *facts) {
+static bool is_explained_by_process(const UnitFacts *facts) {
         return (facts->exit_status > 0 || facts->signal > 0) &&
                (facts->result == UNIT_RESULT_EXIT_CODE || facts->result == UNIT_RESULT_SIGNAL ||
                 facts->result == UNIT_RESULT_CORE_DUMP ||
@@ -71,7 +71,7 @@ static bool is_told_by_process(const UnitFacts *facts) {
 static void print_cause(const UnitFacts *facts, char *text, size_t n_bytes) {
         const char *name = sigabbrev_np((int)(facts->signal & 0xff));
 
-        if (!is_told_by_process(facts))
+        if (!is_explained_by_process(facts))
                 (void)snprintf(text, n_bytes, "%s", results[facts->result].phrase);
         else if (facts->signal == 0)
                 (void)snprintf(text, n_bytes, "exited with status %" PRIu32, facts->exit_status);
@@ -109,7 +109,7 @@ const char *unit_facts_describe(const UnitFacts *facts, char text[static UNIT_FA
                                                                     : "was ");
                 print_restarts(facts, strchr(text, '\0'), UNIT_FACTS_TEXT_BYTES - strlen(text));
         }
-        if (facts->result == UNIT_RESULT_START_LIMIT_HIT && is_told_by_process(facts))
+        if (facts->result == UNIT_RESULT_START_LIMIT_HIT && is_explained_by_process(facts))
                 append(text, ", then hit its start limit");
         return text;
 }

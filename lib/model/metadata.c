@@ -17,6 +17,7 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/sorted.h"
+#include "lib/base/system/file.h"
 
 static void metadata_entry_done(MetadataEntry *entry) {
         free_text(entry->key);
@@ -46,13 +47,6 @@ static size_t metadata_position(const Metadata *metadata, const char *key, bool 
         return i;
 }
 
-static int metadata_insert(Metadata *metadata, size_t at, MetadataEntry entry) {
-        if (!ARRAY_INSERT(metadata->entries, metadata->n_entries, at))
-                return -ENOMEM;
-        metadata->entries[at] = entry;
-        return 0;
-}
-
 int metadata_set(Metadata *metadata, const char *key, const char *value) {
         MetadataEntry entry = { .value = strdup(value) };
         bool is_there;
@@ -69,10 +63,11 @@ int metadata_set(Metadata *metadata, const char *key, const char *value) {
         }
 
         entry.key = strdup(key);
-        if (!entry.key || metadata_insert(metadata, at, entry) < 0) {
+        if (!entry.key || !ARRAY_INSERT(metadata->entries, metadata->n_entries, at)) {
                 metadata_entry_done(&entry);
                 return -ENOMEM;
         }
+        metadata->entries[at] = entry;
         return 0;
 }
 
@@ -123,15 +118,7 @@ bool metadata_equal(const Metadata *a, const Metadata *b) {
 }
 
 int metadata_copy(const Metadata *metadata, Metadata *ret_copy) {
-        _cleanup_(metadata_done) Metadata copy = { 0 };
-
-        for (size_t i = 0; i < metadata->n_entries; i++)
-                if (metadata_set(&copy, metadata->entries[i].key, metadata->entries[i].value) < 0)
-                        return -ENOMEM;
-
-        *ret_copy = copy;
-        copy = (Metadata){ 0 };
-        return 0;
+        return metadata_merge(metadata, &(Metadata){ 0 }, ret_copy);
 }
 
 static bool is_an_alternative(const Requirements *requirements, const char *key,
@@ -160,59 +147,22 @@ const char *metadata_unmet_key(const Metadata *metadata, const Requirements *req
         return NULL;
 }
 
-/* Removes ASCII white space from both ends. */
-static void trim(const char **start, size_t *n_bytes) {
-        static const char space[] = " \t\n\v\f\r";
-
-        while (*n_bytes > 0 && strchr(space, **start)) {
-                (*start)++;
-                (*n_bytes)--;
-        }
-        while (*n_bytes > 0 && strchr(space, (*start)[*n_bytes - 1]))
-                (*n_bytes)--;
-}
-
-static int parse_pair(const char *pair, size_t n_bytes, Metadata *metadata, Diag *diag) {
-        _cleanup_(freep) char *key = NULL;
-        _cleanup_(freep) char *value = NULL;
-        const char *equals = memchr(pair, '=', n_bytes), *value_start;
-        size_t key_bytes, value_bytes;
-
-        if (!equals)
-                return diag_set(diag, -EINVAL, "metadata \"%.*s\" is not a key=value pair",
-                                (int)(n_bytes < 200 ? n_bytes : 200), pair);
-
-        key_bytes = (size_t)(equals - pair);
-        value_start = equals + 1;
-        value_bytes = n_bytes - key_bytes - 1;
-        trim(&pair, &key_bytes);
-        trim(&value_start, &value_bytes);
-
-        key = strndup(pair, key_bytes);
-        value = strndup(value_start, value_bytes);
-        if (!key || !value)
-                return -ENOMEM;
-        return metadata_set(metadata, key, value);
-}
-
 int metadata_parse(const char *text, Metadata *ret_metadata, Diag *diag) {
         _cleanup_(metadata_done) Metadata metadata = { 0 };
+        _cleanup_(freep) char *copy = strdup(text);
 
-        for (;;) {
-                size_t n_bytes = strcspn(text, ","), pair_bytes = n_bytes;
-                const char *pair = text;
-                int r = 0;
+        if (!copy)
+                return -ENOMEM;
+
+        for (char *rest = copy; rest;) {
+                char *value = text_trim(strsep(&rest, ",")), *key = strsep(&value, "=");
 
                 /* An empty part between two commas, or after the last one, is ignored. */
-                trim(&pair, &pair_bytes);
-                if (pair_bytes > 0)
-                        r = parse_pair(pair, pair_bytes, &metadata, diag);
-                if (r < 0)
-                        return r;
-
-                if (!text[n_bytes])
-                        break;
-                text += n_bytes + 1;
+                if (!value && *key)
+                        return diag_set(diag, -EINVAL,
+                                        "metadata \"%.200s\" is not a key=value pair", key);
+                if (value && metadata_set(&metadata, text_trim(key), text_trim(value)) < 0)
+                        return -ENOMEM;
         }
 
         *ret_metadata = metadata;

@@ -6,47 +6,16 @@
 
 /* ---- JSON */
 
-/* Arrays of characters, because a table of pointers would take private memory in every daemon. */
-typedef char Word[12];
+static const FieldWord healths[_QUORUM_HEALTH_MAX] = { "down", "behind", "healthy" };
+static const FieldWords health_words = { healths, _QUORUM_HEALTH_MAX, .other = QUORUM_DOWN };
 
-static const Word healths[_QUORUM_HEALTH_MAX] = { "down", "behind", "healthy" };
-static const Word absences[_QUORUM_ABSENCE_MAX] = { "", "reboot", "shutdown", "maintenance",
-                                                    "removal" };
-
-/* The index of a member's text, which is "" if absent; `unknown` for a word of a later version. */
-static int word_index(const json_t *object, const char *key, const Word *words, int n_words,
-                      int unknown) {
-        const char *text = json_string_value(json_object_get(object, key)) ?: "";
-
-        for (int i = 0; i < n_words; i++)
-                if (streq(words[i], text))
-                        return i;
-        return unknown;
-}
-
-static int states_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        QuorumMember *member = value;
-
-        (void)diag;
-        member->health = (QuorumHealth)word_index(object, key, healths, _QUORUM_HEALTH_MAX,
-                                                  QUORUM_DOWN);
-        member->absence = (QuorumAbsence)word_index(object, "away", absences, _QUORUM_ABSENCE_MAX,
-                                                    QUORUM_STOPS);
-        return 0;
-}
-
-static void states_write(JsonOut *out, const char *key, const void *value) {
-        const QuorumMember *member = value;
-
-        if (member->absence != QUORUM_STAYS)
-                json_out_string(out, "away", absences[member->absence]);
-        json_out_string(out, key, healths[member->health]);
-}
-
-static const FieldOps states_ops = { states_read, states_write };
+static const FieldWord absences[_QUORUM_ABSENCE_MAX] = { "", "reboot", "shutdown", "maintenance",
+                                                         "removal" };
+static const FieldWords absence_words = { absences, _QUORUM_ABSENCE_MAX, .other = QUORUM_STOPS };
 
 static const Field member_fields[] = {
-        { "health" },
+        { "away", MEMBER_WORD(QuorumMember, absence) },
+        { "health", MEMBER_WORD(QuorumMember, health), FIELD_ALWAYS },
         { "hostname", MEMBER(QuorumMember, hostname) },
         { "leader", MEMBER(QuorumMember, is_leader) },
         { "learner", MEMBER(QuorumMember, is_learner) },
@@ -55,7 +24,8 @@ static const Field member_fields[] = {
         { "version", MEMBER(QuorumMember, version) },
 };
 static const Schema member_schema = { SCHEMA(QuorumMember, member_fields), "a member",
-                                      LINKS({ "health", .ops = &states_ops }) };
+                                      LINKS({ "away", .words = &absence_words },
+                                            { "health", .words = &health_words }) };
 
 static const Field quorum_fields[] = {
         { "members", MEMBER_ARRAY(Quorum, members, n_members), FIELD_ALWAYS },

@@ -5,11 +5,11 @@
  * old copy runs until the new one does. */
 
 #include "lib/model/stays.h"
-#include "lib/base/collections/foreach.h"
 
 #include <errno.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 
 typedef enum NoteKind {
         NOTE_NONE,
@@ -25,7 +25,7 @@ typedef enum NoteKind {
 
 typedef struct StayNote {
         uint64_t at_ms, revision;
-        uint64_t from_ms, to_ms; /* the time that it vouches for */
+        uint64_t from_ms, to_ms; /* the time during which it shows the unit to be there */
         NoteKind kind;
 } StayNote;
 

@@ -2,7 +2,6 @@
 
 #include "lib/model/usage.h"
 
-#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 
 static const Field usage_fields[] = {
@@ -24,12 +23,7 @@ const Schema usages_schema = { SCHEMA(Usages, usages_fields),
                                LINKS({ "memory", .element = &usage_schema }) };
 
 int usages_add(Usages *usages, Usage usage) {
-        if (ARRAY_RESERVE(usages->items, usages->n_items + 1) < 0)
-                return -ENOMEM;
-        if (schema_copy(&usage_schema, &usage, &usages->items[usages->n_items]) < 0)
-                return -ENOMEM;
-        usages->n_items++;
-        return 0;
+        return schema_add_copy(&usage_schema, &usage, &usages->items, &usages->n_items);
 }
 
 /* A key without a machine equals all entries of its unit. */

@@ -4,8 +4,6 @@
  * its old version or in its new one. Anything but a regular file is refused before it can block.
  */
 
-#include "lib/tls/files.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
@@ -16,7 +14,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
-#include "lib/tls/holder.h"
+#include "lib/tls/private.h"
 
 enum { FILE_MAX_BYTES = 1024 * 1024 };
 
@@ -24,25 +22,18 @@ enum { FILE_MAX_BYTES = 1024 * 1024 };
 typedef struct PemFile {
         char *text; /* owned */
         size_t n_bytes;
+        BIO *bio; /* owned; over the text, for the parsers of OpenSSL */
 } PemFile;
 
 static void pem_file_done(PemFile *file) {
+        BIO_free(file->bio);
         if (file->text)
                 explicit_bzero(file->text, file->n_bytes);
         free(file->text);
 }
 
-static void bio_freep(BIO **bio) {
-        BIO_free(*bio);
-}
-
-static void x509_freep(X509 **certificate) {
-        X509_free(*certificate);
-}
-
-static void key_freep(EVP_PKEY **key) {
-        EVP_PKEY_free(*key);
-}
+DEFINE_CLEANUP(X509, X509_free)
+DEFINE_CLEANUP(EVP_PKEY, EVP_PKEY_free)
 
 static void close_fdp(int *fd) {
         if (*fd >= 0)
@@ -92,18 +83,11 @@ static int pem_file_read(PemFile *ret_file, const char *what, const char *path, 
                 return -ENOMEM;
         ret_file->text[ret_file->n_bytes] = '\0';
         error = read_all(fd, ret_file);
-        return error ? refuse(diag, error, what, path) : 0;
-}
+        if (error)
+                return refuse(diag, error, what, path);
 
-/* Reads the file, and opens it for the parsers of OpenSSL; `ret_bio` borrows from `ret_file`. */
-static int pem_file_open(PemFile *ret_file, BIO **ret_bio, const char *what, const char *path,
-                         Diag *diag) {
-        int r = pem_file_read(ret_file, what, path, diag);
-
-        if (r < 0)
-                return r;
-        *ret_bio = BIO_new_mem_buf(ret_file->text, (int)ret_file->n_bytes);
-        if (!*ret_bio)
+        ret_file->bio = BIO_new_mem_buf(ret_file->text, (int)ret_file->n_bytes);
+        if (!ret_file->bio)
                 return -ENOMEM;
 
         ERR_clear_error();
@@ -128,14 +112,14 @@ static int refuse_pem(Diag *diag, bool is_missing, const char *what, const char 
 
 typedef int (*TakeCertificate)(X509 *certificate, int index, void *userdata);
 
-/* Passes the certificates in the file to `take`, one by one. Returns how many there were, -ENOMEM,
- * or another negative errno with a message. */
+/* Passes the certificates in the file to `take`, one by one. Returns 0, -ENOMEM, or another
+ * negative errno with a message. */
 static int parse_certificates(BIO *bio, const char *what, const char *path, TakeCertificate take,
                               void *userdata, Diag *diag) {
         int n = 0, r;
 
         for (;;) {
-                _cleanup_(x509_freep) X509 *certificate = PEM_read_bio_X509(bio, NULL, NULL, NULL);
+                _cleanup_(X509_freep) X509 *certificate = PEM_read_bio_X509(bio, NULL, NULL, NULL);
 
                 if (!certificate)
                         break;
@@ -149,17 +133,16 @@ static int parse_certificates(BIO *bio, const char *what, const char *path, Take
                 return refuse_pem(diag, is_at_end(), what, path, "certificate");
 
         ERR_clear_error();
-        return n;
+        return 0;
 }
 
 /* Reads the file, and continues as parse_certificates(). */
 static int read_certificates(const char *what, const char *path, TakeCertificate take,
                              void *userdata, Diag *diag) {
         _cleanup_(pem_file_done) PemFile file = { 0 };
-        _cleanup_(bio_freep) BIO *bio = NULL;
-        int r = pem_file_open(&file, &bio, what, path, diag);
+        int r = pem_file_read(&file, what, path, diag);
 
-        return r < 0 ? r : parse_certificates(bio, what, path, take, userdata, diag);
+        return r < 0 ? r : parse_certificates(file.bio, what, path, take, userdata, diag);
 }
 
 static int take_authority(X509 *certificate, int index, void *userdata) {
@@ -187,18 +170,17 @@ static int parse_crls(BIO *bio, const char *what, const char *path, STACK_OF(X50
 int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls, Diag *diag) {
         static const char what[] = "CA file";
         _cleanup_(pem_file_done) PemFile file = { 0 };
-        _cleanup_(bio_freep) BIO *bio = NULL;
         int r;
 
-        r = pem_file_open(&file, &bio, what, path, diag);
+        r = pem_file_read(&file, what, path, diag);
         if (r == 0)
-                r = parse_certificates(bio, what, path, take_authority,
+                r = parse_certificates(file.bio, what, path, take_authority,
                                        SSL_CTX_get_cert_store(context), diag);
         if (r < 0)
                 return r;
 
         (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
-        return BIO_reset(bio) == 1 ? parse_crls(bio, what, path, crls, diag) : -ENOMEM;
+        return BIO_reset(file.bio) == 1 ? parse_crls(file.bio, what, path, crls, diag) : -ENOMEM;
 }
 
 static int take_expiry(X509 *certificate, int index, void *userdata) {
@@ -213,9 +195,7 @@ static int take_expiry(X509 *certificate, int index, void *userdata) {
 }
 
 int tls_file_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag) {
-        int r = read_certificates("certificate file", path, take_expiry, ret_expiry, diag);
-
-        return r < 0 ? r : 0;
+        return read_certificates("certificate file", path, take_expiry, ret_expiry, diag);
 }
 
 static int take_own(X509 *certificate, int index, void *userdata) {
@@ -238,16 +218,15 @@ static int refuse_passphrase(char *buffer, int size, int is_writing, void *userd
 static int use_key(SSL *ssl, const char *path, Diag *diag) {
         static const char what[] = "key file";
         _cleanup_(pem_file_done) PemFile file = { 0 };
-        _cleanup_(bio_freep) BIO *bio = NULL;
-        _cleanup_(key_freep) EVP_PKEY *key = NULL;
+        _cleanup_(EVP_PKEY_freep) EVP_PKEY *key = NULL;
         bool was_asked = false;
         int r;
 
-        r = pem_file_open(&file, &bio, what, path, diag);
+        r = pem_file_read(&file, what, path, diag);
         if (r < 0)
                 return r;
 
-        key = PEM_read_bio_PrivateKey(bio, NULL, refuse_passphrase, &was_asked);
+        key = PEM_read_bio_PrivateKey(file.bio, NULL, refuse_passphrase, &was_asked);
         /* OpenSSL does not get as far as asking if the library context lacks the file's cipher. */
         if (was_asked || (!key && strstr(file.text, "ENCRYPTED")))
                 return diag_set(

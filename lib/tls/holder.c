@@ -3,14 +3,13 @@
 /* Names decide what a client may do. So a name is never truncated or repaired, which could turn it into
  * somebody else's, nor left out, which could evade a ban: the certificate is refused. */
 
-#include "lib/tls/holder.h"
-
 #include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <time.h>
 
 #include "lib/base/macro.h"
+#include "lib/tls/private.h"
 
 static bool name_is_valid(const unsigned char *utf8, int n_bytes) {
         for (int i = 0; i < n_bytes; i++) {

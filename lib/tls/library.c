@@ -12,8 +12,6 @@
  * default provider, which takes 0.2 MB more.
  */
 
-#include "lib/tls/library.h"
-
 #include <openssl/core_dispatch.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
@@ -25,6 +23,7 @@
 #include <string.h>
 
 #include "lib/base/macro.h"
+#include "lib/tls/private.h"
 
 /* The beginnings of names, each before a blank. The ciphers are those of OpenSSL's default cipher
  * suites. Of digests and keys, all but some obsolete or special ones stay:

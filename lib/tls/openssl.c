@@ -24,10 +24,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/loop/tls-engine.h"
-#include "lib/tls/explain.h"
-#include "lib/tls/files.h"
-#include "lib/tls/holder.h"
-#include "lib/tls/library.h"
+#include "lib/tls/private.h"
 
 enum { SECURITY_LEVEL = 2 /* at least 112 bits of security, i.e. RSA keys from 2048 */ };
 
@@ -35,17 +32,15 @@ struct TlsSession {
         SSL *ssl; /* owned */
         TlsSink sink;
         TlsInput *input; /* borrowed while a call runs, else NULL */
-        bool is_proven;  /* the handshake is done */
-        bool is_broken;  /* nothing more may be sent */
-        char *name;      /* owned, like the next two; for messages; NULL = we are the server */
-        char *ca_path;   /* or NULL */
-        char *cert_path; /* or NULL */
-        X509 *own;       /* owned; or NULL, as it is once data has come */
-        char *protocol;  /* owned */
-        Diag refusal;    /* why the peer's certificate was refused */
+        TlsSubject subject;
+        bool is_broken;            /* nothing more may be sent */
+        const char *protocol;      /* owned */
+        Diag refusal;              /* why the peer's certificate was refused */
         STACK_OF(X509_CRL) * crls; /* owned: those of the CA file; NULL after the handshake */
         bool is_protocol_implied;
 };
+
+DEFINE_CLEANUP(SSL_CTX, SSL_CTX_free)
 
 static BIO_METHOD *bio_method; /* made once */
 
@@ -126,12 +121,11 @@ static int on_verified(int is_good, X509_STORE_CTX *verification) {
         const SSL *ssl = X509_STORE_CTX_get_ex_data(verification,
                                                     SSL_get_ex_data_X509_STORE_CTX_idx());
         TlsSession *session = SSL_get_app_data(ssl);
-        const TlsSubject subject = { .name = session->name, .ca_path = session->ca_path };
 
         if (is_good && X509_STORE_CTX_get_error_depth(verification) == 0)
                 is_good = check_crls(verification, session->crls);
         if (!is_good && !session->refusal.message[0])
-                tls_explain_refused(verification, &subject, &session->refusal);
+                (void)tls_explain_refused(verification, &session->subject, &session->refusal);
         return is_good;
 }
 
@@ -154,28 +148,8 @@ static int on_offered(SSL *ssl, const unsigned char **ret_protocol, unsigned cha
         return session->is_protocol_implied ? SSL_TLSEXT_ERR_NOACK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-/* Sets whom to trust. A server without certificate authorities asks its clients for no
- * certificate. */
-static int context_set_trust(SSL_CTX *context, const TlsIdentity *identity,
-                             STACK_OF(X509_CRL) * crls, Diag *diag) {
-        if (!identity->name && !identity->ca_path)
-                return 0;
-
-        SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verified);
-        if (identity->ca_path)
-                return tls_trust_file(context, identity->ca_path, crls, diag);
-        return SSL_CTX_set_default_verify_paths(context) == 1 ? 0 : -ENOMEM;
-}
-
-static int make_context(SSL_CTX **ret_context, const TlsSession *session,
-                        const TlsIdentity *identity, Diag *diag) {
-        SSL_CTX *context = SSL_CTX_new_ex(
-                tls_library(), NULL, identity->name ? TLS_client_method() : TLS_server_method());
-        int r;
-
-        if (!context)
-                return -ENOMEM;
-
+static int context_set_up(SSL_CTX *context, const TlsSession *session, const TlsIdentity *identity,
+                          Diag *diag) {
         (void)SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
         SSL_CTX_set_security_level(context, SECURITY_LEVEL);
         (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET |
@@ -184,14 +158,15 @@ static int make_context(SSL_CTX **ret_context, const TlsSession *session,
         (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
         (void)SSL_CTX_set_num_tickets(context, 0);
         SSL_CTX_set_alpn_select_cb(context, on_offered, NULL);
-        r = context_set_trust(context, identity, session->crls, diag);
-        if (r < 0) {
-                SSL_CTX_free(context);
-                return r;
-        }
 
-        *ret_context = context;
-        return 0;
+        /* A server without certificate authorities asks its clients for no certificate. */
+        if (!identity->name && !identity->ca_path)
+                return 0;
+
+        SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verified);
+        if (identity->ca_path)
+                return tls_trust_file(context, identity->ca_path, session->crls, diag);
+        return SSL_CTX_set_default_verify_paths(context) == 1 ? 0 : -ENOMEM;
 }
 
 static bool expect_name(SSL *ssl, const char *name) {
@@ -247,40 +222,28 @@ static int session_use_certificate(TlsSession *session, const TlsIdentity *ident
         r = tls_use_files(session->ssl, identity->cert_path, identity->key_path, diag);
         if (r < 0)
                 return r;
-        session->own = SSL_get_certificate(session->ssl);
-        X509_up_ref(session->own);
+        session->subject.certificate = SSL_get_certificate(session->ssl);
+        X509_up_ref(session->subject.certificate);
         return 0;
 }
 
-static int session_note(TlsSession *session, const TlsIdentity *identity) {
-        session->name = identity->name ? strdup(identity->name) : NULL;
-        session->protocol = strdup(identity->protocol);
-        session->is_protocol_implied = identity->is_protocol_implied;
-        session->ca_path = identity->ca_path ? strdup(identity->ca_path) : NULL;
-        session->cert_path = identity->cert_path ? strdup(identity->cert_path) : NULL;
-        return session->protocol && (session->name || !identity->name) &&
-                               (session->ca_path || !identity->ca_path) &&
-                               (session->cert_path || !identity->cert_path)
-                       ? 0
-                       : -ENOMEM;
-}
-
 static int session_make(TlsSession *session, const TlsIdentity *identity, Diag *diag) {
-        SSL_CTX *context;
+        _cleanup_(SSL_CTX_freep) SSL_CTX *context = SSL_CTX_new_ex(
+                tls_library(), NULL, identity->name ? TLS_client_method() : TLS_server_method());
         int r;
 
-        r = session_note(session, identity);
-        if (r < 0)
-                return r;
+        session->is_protocol_implied = identity->is_protocol_implied;
         session->crls = sk_X509_CRL_new_null();
-        if (!session->crls)
+        if (!context || !session->crls || text_copy(identity->protocol, &session->protocol) < 0 ||
+            text_copy(identity->name, &session->subject.name) < 0 ||
+            text_copy(identity->ca_path, &session->subject.ca_path) < 0 ||
+            text_copy(identity->cert_path, &session->subject.cert_path) < 0)
                 return -ENOMEM;
-        r = make_context(&context, session, identity, diag);
+        r = context_set_up(context, session, identity, diag);
         if (r < 0)
                 return r;
 
-        session->ssl = SSL_new(context);
-        SSL_CTX_free(context); /* the SSL object keeps its own reference */
+        session->ssl = SSL_new(context); /* it keeps its own reference */
         if (!session->ssl)
                 return -ENOMEM;
 
@@ -289,16 +252,16 @@ static int session_make(TlsSession *session, const TlsIdentity *identity, Diag *
 }
 
 static void engine_close(TlsSession *session) {
-        if (session->ssl && session->is_proven && !session->is_broken)
+        if (session->ssl && session->subject.is_proven && !session->is_broken)
                 (void)SSL_shutdown(session->ssl);
         ERR_clear_error();
         SSL_free(session->ssl);
-        X509_free(session->own);
+        X509_free(session->subject.certificate);
         sk_X509_CRL_pop_free(session->crls, X509_CRL_free);
-        free(session->name);
-        free(session->ca_path);
-        free(session->cert_path);
-        free(session->protocol);
+        free_text(session->subject.name);
+        free_text(session->subject.ca_path);
+        free_text(session->subject.cert_path);
+        free_text(session->protocol);
         free(session);
 }
 
@@ -330,22 +293,15 @@ static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, co
 /* Explains the error in OpenSSL's queue. Returns -EPROTO, or -EKEYREVOKED if a server says that our
  * certificate is revoked. */
 static int session_fail(TlsSession *session, Diag *diag) {
-        const TlsSubject subject = {
-                .name = session->name,
-                .ca_path = session->ca_path,
-                .cert_path = session->cert_path,
-                .certificate = session->own,
-                .was_proven = session->is_proven,
-        };
         const unsigned long error = ERR_peek_error();
-        const bool is_revoked = session->name && ERR_GET_LIB(error) == ERR_LIB_SSL &&
+        const bool is_revoked = session->subject.name && ERR_GET_LIB(error) == ERR_LIB_SSL &&
                                 ERR_GET_REASON(error) == SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED;
 
         session->is_broken = true;
         if (session->refusal.message[0])
                 (void)diag_set(diag, 0, "%s", session->refusal.message);
         else
-                tls_explain_error(error, &subject, diag);
+                tls_explain_error(error, &session->subject, diag);
         ERR_clear_error();
         return is_revoked ? -EKEYREVOKED : -EPROTO;
 }
@@ -361,7 +317,7 @@ static int session_settle(TlsSession *session) {
         SSL_certs_clear(session->ssl);
         sk_X509_CRL_pop_free(session->crls, X509_CRL_free);
         session->crls = NULL;
-        session->is_proven = true;
+        session->subject.is_proven = true;
         return 0;
 }
 
@@ -402,7 +358,7 @@ static ssize_t engine_read(TlsSession *session, TlsInput *input, void *buffer, s
         session->input = NULL;
         if (done == 1) {
                 /* A peer that sends data has accepted our certificate: no refusal is left to explain. */
-                X509_free(TAKE(session->own));
+                X509_free(TAKE(session->subject.certificate));
                 return (ssize_t)n_read;
         }
 
@@ -435,7 +391,7 @@ static int engine_holder(TlsSession *session, TlsHolder *ret_holder, Diag *diag)
         if (!former)
                 return -ENOMEM;
 
-        assert(session->is_proven && certificate);
+        assert(session->subject.is_proven && certificate);
 
         r = tls_holder_read(X509_get_subject_name(certificate), ret_holder, diag);
         if (r == 0)
@@ -461,7 +417,7 @@ static bool engine_warning(const TlsSession *session, Diag *diag) {
                 const ASN1_TIME *until = X509_CRL_get0_nextUpdate(crl);
 
                 if (until && X509_cmp_current_time(until) < 0) {
-                        tls_explain_expired_crl(crl, session->ca_path, diag);
+                        tls_explain_expired_crl(crl, session->subject.ca_path, diag);
                         return true;
                 }
         }

@@ -6,7 +6,7 @@
 #include <openssl/err.h>
 
 #include "lib/base/macro.h"
-#include "lib/tls/holder.h"
+#include "lib/tls/private.h"
 #include "lib/unit/utf8.h"
 #include "tests/fuzz/fuzz.h"
 

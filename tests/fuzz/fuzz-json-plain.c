@@ -3,7 +3,7 @@
 /* Whatever the shortcut for plain JSON accepts, jansson accepts too, with the same result. */
 
 #include "lib/base/macro.h"
-#include "lib/model/json/plain.h"
+#include "lib/model/json/in.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

@@ -2,7 +2,6 @@
 
 #include "lib/model/entity/access.h"
 
-#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/record.h"
 
@@ -25,15 +24,15 @@ static int token_request_finish(void *value, Diag *diag) {
 
 static const Field token_request_fields[] = {
         { "hash", MEMBER(TokenRequest, token.hash), FIELD_REQUIRED },
-        { "kind", offsetof(TokenRequest, token.kind) },
+        { "kind", MEMBER_WORD(TokenRequest, token.kind) },
         { "name", MEMBER(TokenRequest, token.name) },
-        { "role", offsetof(TokenRequest, token.role) },
+        { "role", MEMBER_WORD(TokenRequest, token.role) },
         { "store", MEMBER(TokenRequest, token.is_for_store) },
         { "ttl", MEMBER(TokenRequest, ttl_s) },
 };
 const Schema token_request_schema = {
         SCHEMA(TokenRequest, token_request_fields), .finish = token_request_finish,
-        LINKS({ "kind", .ops = &holder_kind_ops }, { "role", .ops = &role_ops })
+        LINKS({ "kind", .words = &holder_kind_words }, { "role", .words = &role_words })
 };
 
 static const Field token_fields[] = {
@@ -42,17 +41,17 @@ static const Field token_fields[] = {
         { "created", MEMBER(TokenEntry, token.created_s) },
         { "expires", MEMBER(TokenEntry, token.expires_s), FIELD_ALWAYS },
         { "id", MEMBER(TokenEntry, id), FIELD_REQUIRED },
-        { "kind", offsetof(TokenEntry, token.kind) },
+        { "kind", MEMBER_WORD(TokenEntry, token.kind) },
         { "name", MEMBER(TokenEntry, token.name) },
         { "pin", MEMBER(TokenEntry, pin) },
         { "revoked", MEMBER(TokenEntry, token.is_revoked) },
-        { "role", offsetof(TokenEntry, token.role) },
+        { "role", MEMBER_WORD(TokenEntry, token.role) },
         { "store", MEMBER(TokenEntry, token.is_for_store) },
         { "usedBy", MEMBER(TokenEntry, token.used_by) },
 };
 const Schema token_entry_schema = { SCHEMA(TokenEntry, token_fields), "a token",
-                                    LINKS({ "kind", .ops = &holder_kind_ops },
-                                          { "role", .ops = &role_ops }) };
+                                    LINKS({ "kind", .words = &holder_kind_words },
+                                          { "role", .words = &role_words }) };
 
 static const Field token_list_fields[] = {
         { "tokens", MEMBER_ARRAY(TokenList, items, n_items) },
@@ -62,13 +61,9 @@ const Schema token_list_schema = { SCHEMA(TokenList, token_list_fields),
 
 int token_list_add(TokenList *list, const TokenEntry *entry) {
         TokenEntry shown = *entry;
-        int r = ARRAY_RESERVE(list->items, list->n_items + 1);
 
         shown.token.hash = NULL;
-        if (r == 0)
-                r = schema_copy(&token_entry_schema, &shown, &list->items[list->n_items]);
-        list->n_items += r == 0;
-        return r;
+        return schema_add_copy(&token_entry_schema, &shown, &list->items, &list->n_items);
 }
 
 static const Field discard_fields[] = { { "keep", MEMBER(DiscardRequest, keep) } };
@@ -81,14 +76,14 @@ static const Field key_fields[] = {
         { "fingerprint", MEMBER(KeyEntry, fingerprint), FIELD_REQUIRED },
         { "hostname", MEMBER(KeyEntry, key.hostname) },
         { "issued", MEMBER(KeyEntry, key.issued_s) },
-        { "kind", offsetof(KeyEntry, key.kind) },
+        { "kind", MEMBER_WORD(KeyEntry, key.kind) },
         { "name", MEMBER(KeyEntry, key.name) },
         { "revoked", MEMBER(KeyEntry, key.revoked_s) },
-        { "role", offsetof(KeyEntry, key.role) },
+        { "role", MEMBER_WORD(KeyEntry, key.role) },
 };
 const Schema key_entry_schema = { SCHEMA(KeyEntry, key_fields), "a key",
-                                  LINKS({ "kind", .ops = &holder_kind_ops },
-                                        { "role", .ops = &role_ops }) };
+                                  LINKS({ "kind", .words = &holder_kind_words },
+                                        { "role", .words = &role_words }) };
 
 static const Field key_list_fields[] = {
         { "invitations", MEMBER(KeyList, n_invitations) },
@@ -98,12 +93,7 @@ const Schema key_list_schema = { SCHEMA(KeyList, key_list_fields),
                                  LINKS({ "keys", .element = &key_entry_schema }) };
 
 int key_list_add(KeyList *list, const KeyEntry *entry) {
-        int r = ARRAY_RESERVE(list->items, list->n_items + 1);
-
-        if (r == 0)
-                r = schema_copy(&key_entry_schema, entry, &list->items[list->n_items]);
-        list->n_items += r == 0;
-        return r;
+        return schema_add_copy(&key_entry_schema, entry, &list->items, &list->n_items);
 }
 
 static int key_request_finish(void *value, Diag *diag) {
@@ -127,14 +117,14 @@ static const Field key_request_fields[] = {
         { "fingerprint", MEMBER(KeyRequest, fingerprint), FIELD_REQUIRED },
         { "hash", MEMBER(KeyRequest, hash) },
         { "hostname", MEMBER(KeyRequest, hostname) },
-        { "kind", offsetof(KeyRequest, kind) },
+        { "kind", MEMBER_WORD(KeyRequest, kind) },
         { "name", MEMBER(KeyRequest, name) },
         { "store", MEMBER(KeyRequest, is_for_store) },
         { "token", MEMBER(KeyRequest, token) },
 };
 const Schema key_request_schema = { SCHEMA(KeyRequest, key_request_fields),
                                     .finish = key_request_finish,
-                                    LINKS({ "kind", .ops = &holder_kind_ops }) };
+                                    LINKS({ "kind", .words = &holder_kind_words }) };
 
 static int revocation_finish(void *value, Diag *diag) {
         const RevocationRequest *request = value;
@@ -163,14 +153,15 @@ static int role_finish(void *value, Diag *diag) {
         return 0;
 }
 
-static const Field role_fields[] = { { "role", offsetof(RoleRequest, role) } };
+static const Field role_fields[] = { { "role", MEMBER_WORD(RoleRequest, role) } };
 const Schema role_request_schema = { SCHEMA(RoleRequest, role_fields), .finish = role_finish,
-                                     LINKS({ "role", .ops = &role_ops }) };
+                                     LINKS({ "role", .words = &role_words }) };
 
 static const Field whoami_fields[] = {
         { "expires", MEMBER(Whoami, expires_s) },
         { "fingerprint", MEMBER(Whoami, fingerprint) },
-        { "role", offsetof(Whoami, role) },
+        { "role", MEMBER_WORD(Whoami, role) },
         { "user", MEMBER(Whoami, user), FIELD_REQUIRED },
 };
-const Schema whoami_schema = { SCHEMA(Whoami, whoami_fields), LINKS({ "role", .ops = &role_ops }) };
+const Schema whoami_schema = { SCHEMA(Whoami, whoami_fields),
+                               LINKS({ "role", .words = &role_words }) };

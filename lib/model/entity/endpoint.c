@@ -2,11 +2,8 @@
 
 #include "lib/model/entity/endpoint.h"
 
-#include <stdio.h>
-
-#include "lib/base/collections/array.h"
+#include "lib/base/address.h"
 #include "lib/model/json/fields.h"
-#include "lib/unit/options/endpoint.h"
 
 static const Field entry_fields[] = {
         { "address", MEMBER(EndpointEntry, record.address), FIELD_REQUIRED },
@@ -29,12 +26,8 @@ const Schema endpoint_list_schema = { SCHEMA(EndpointList, list_fields),
 int endpoint_list_add(EndpointList *list, const Record *record) {
         const EndpointEntry borrowed = { record->key.dns_name, record->key.unit,
                                          record->key.machine, record->endpoint };
-        int r = ARRAY_RESERVE(list->items, list->n_items + 1);
 
-        if (r == 0)
-                r = schema_copy(&entry_schema, &borrowed, &list->items[list->n_items]);
-        list->n_items += r == 0;
-        return r;
+        return schema_add_copy(&entry_schema, &borrowed, &list->items, &list->n_items);
 }
 
 int endpoint_list_encode_array(const EndpointList *list,
@@ -51,24 +44,17 @@ int endpoint_list_encode_array(const EndpointList *list,
 }
 
 static void target_write(const EndpointEntry *entry, const PortRecord *port, JsonOut *out) {
-        const char *address = entry->record.address;
-        const bool is_ipv6 = strchr(address, ':');
-        char target[INET6_ADDRSTRLEN + sizeof("[]:65535")];
-
-        (void)snprintf(target, sizeof(target), "%s%s%s:%u", is_ipv6 ? "[" : "", address,
-                       is_ipv6 ? "]" : "", port->number);
         json_out_open(out, '{');
-        json_out_key(out, "labels");
-        json_out_open(out, '{');
+        json_out_open_member(out, "labels", '{');
         json_out_string(out, "__meta_fleet_hostname", entry->record.hostname);
         json_out_string(out, "__meta_fleet_machine_id", entry->machine_id);
         json_out_string(out, "__meta_fleet_name", entry->name);
         json_out_string(out, "__meta_fleet_port_name", port->name);
         json_out_string(out, "__meta_fleet_unit", entry->unit);
         json_out_close(out, '}');
-        json_out_key(out, "targets");
-        json_out_open(out, '[');
-        json_out_element(out, target);
+        json_out_open_member(out, "targets", '[');
+        json_out_element(out,
+                         address_join_port(entry->record.address, (uint16_t)port->number).text);
         json_out_close(out, ']');
         json_out_close(out, '}');
 }

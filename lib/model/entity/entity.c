@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The fields of the API's entities (sections 4.1 and 4.3 of tests/compatibility.md; docs/api.md).
+ * Those with much code of their own are in the files beside this one.
  *
  * Decoding accepts what other clients of fleet 1.0 may send: any order, unknown members, null. The API
  * checks whether names and states are valid, because it has a status and a message for each case. Only
@@ -8,6 +9,9 @@
 
 #include "lib/model/entity/entity.h"
 
+#include "lib/model/entity/removal.h"
+#include "lib/model/entity/secret.h"
+#include "lib/model/entity/versions.h"
 #include "lib/model/json/fields.h"
 #include "lib/unit/options/update.h"
 
@@ -202,14 +206,88 @@ const Schema doctor_outcome_schema = { SCHEMA(DoctorOutcome, outcome_fields),
                                        LINKS({ "checks", .element = &check_schema },
                                              { "findings", .element = &finding_schema }) };
 
+/* GET and PUT versions */
+
+static const Field version_fields[] = {
+        { "at", MEMBER(UnitVersion, at_s) },           { "by", MEMBER(UnitVersion, by) },
+        { "failed", MEMBER(UnitVersion, has_failed) }, { "hash", MEMBER(UnitVersion, hash) },
+        { "options", offsetof(UnitVersion, options) },
+};
+static const Schema version_schema = { SCHEMA(UnitVersion, version_fields), "a version",
+                                       LINKS({ "options", .ops = &unit_options_ops }) };
+
+static const Field versions_fields[] = {
+        { "askedBy", MEMBER(UnitVersions, asked_by) },
+        { "askedFor", MEMBER(UnitVersions, asked_for) },
+        { "name", MEMBER(UnitVersions, name) },
+        { "set", MEMBER(UnitVersions, set) },
+        { "versions", MEMBER_ARRAY(UnitVersions, versions, n_versions), FIELD_ALWAYS },
+};
+const Schema unit_versions_schema = { SCHEMA(UnitVersions, versions_fields),
+                                      LINKS({ "versions", .element = &version_schema }) };
+
+static const Field verdict_fields[] = {
+        { "failed", MEMBER(VersionVerdict, has_failed) },
+        { "hash", MEMBER(VersionVerdict, hash), FIELD_REQUIRED },
+};
+const Schema version_verdict_schema = { SCHEMA(VersionVerdict, verdict_fields) };
+
+/* Secrets */
+
+static const Field secret_entry_fields[] = {
+        { "at", MEMBER(SecretEntry, at_s) },
+        { "by", MEMBER(SecretEntry, by) },
+        { "former", MEMBER(SecretEntry, current.former) },
+        { "name", MEMBER(SecretEntry, name), FIELD_REQUIRED },
+        { "unchanged", MEMBER(SecretEntry, is_unchanged) },
+        { "units", MEMBER(SecretEntry, units) },
+        { "version", MEMBER(SecretEntry, current.version) },
+        { "versions", MEMBER(SecretEntry, versions) },
+};
+const Schema secret_entry_schema = { SCHEMA(SecretEntry, secret_entry_fields), "a secret" };
+
+static const Field secret_list_fields[] = {
+        { "keys", MEMBER(SecretList, keys) },
+        { "secrets", MEMBER_ARRAY(SecretList, items, n_items), FIELD_ALWAYS },
+};
+const Schema secret_list_schema = { SCHEMA(SecretList, secret_list_fields),
+                                    LINKS({ "secrets", .element = &secret_entry_schema }) };
+
+SecretEntry *secret_list_find(const SecretList *list, const char *name) {
+        for (size_t i = 0; i < list->n_items; i++)
+                if (streq(list->items[i].name, name))
+                        return &list->items[i];
+        return NULL;
+}
+
+static const Field secret_revert_fields[] = {
+        { "replaces", MEMBER(SecretRevert, replaces) },
+        { "version", MEMBER(SecretRevert, version) },
+};
+const Schema secret_revert_schema = { SCHEMA(SecretRevert, secret_revert_fields) };
+
+/* GET removals */
+
+static const Field removal_fields[] = {
+        { "authority", MEMBER(Removal, has_authority) },
+        { "awaited", MEMBER(Removal, n_awaited) },
+        { "builtIn", MEMBER(Removal, is_store_built_in) },
+        { "data", MEMBER(Removal, data) },
+        { "dataCount", MEMBER(Removal, n_data) },
+        { "member", MEMBER(Removal, is_member) },
+        { "replicated", MEMBER(Removal, is_store_replicated) },
+        { "server", MEMBER(Removal, is_server) },
+        { "store", MEMBER(Removal, has_store) },
+};
+const Schema removal_schema = { SCHEMA(Removal, removal_fields) };
+
 /* The error body */
 
 int error_encode(int code, const char *message, Buf *out) {
         JsonOut json = json_out_begin(out);
 
         json_out_open(&json, '{');
-        json_out_key(&json, "error");
-        json_out_open(&json, '{');
+        json_out_open_member(&json, "error", '{');
         json_out_number(&json, "code", code < 0 ? 0 : (uint64_t)code);
         json_out_any_string(&json, "message", message);
         json_out_close(&json, '}');
@@ -219,7 +297,6 @@ int error_encode(int code, const char *message, Buf *out) {
 
 int error_decode(const char *json, size_t n_bytes, int *ret_code, const char **ret_message) {
         json_auto_t *root = NULL;
-        const char *message = NULL;
         uint64_t code = 0;
         json_t *object;
         int r;
@@ -229,18 +306,12 @@ int error_decode(const char *json, size_t n_bytes, int *ret_code, const char **r
                 return r;
 
         object = json_in_get(root, "error");
-        if (!json_is_object(object))
+        if (!json_is_object(object) || json_in_get_number(object, "code", &code, NULL) < 0 ||
+            code > INT32_MAX)
                 return -EBADMSG;
 
-        r = json_in_get_number(object, "code", &code, NULL);
-        if (r == 0 && code > INT32_MAX)
-                r = -EBADMSG;
+        r = json_in_get_any_string(object, "message", ret_message, NULL);
         if (r == 0)
-                r = json_in_get_any_string(object, "message", &message, NULL);
-        if (r < 0)
-                return r;
-
-        *ret_code = (int)code;
-        *ret_message = message;
-        return 0;
+                *ret_code = (int)code;
+        return r;
 }

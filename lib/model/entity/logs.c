@@ -9,15 +9,6 @@
 #include "lib/model/json/fields.h"
 #include "lib/unit/quadlet.h"
 
-/* Adds flag and value as one word, because a value may begin with a dash; nothing for NULL. */
-static int add_flag(StrList *words, const char *flag, const char *value) {
-        _cleanup_(buf_done) Buf word = buf_make(SIZE_MAX / 2);
-
-        if (!value)
-                return 0;
-        return buf_printf(&word, "%s%s", flag, value) < 0 ? -ENOMEM : strlist_add(words, word.data);
-}
-
 enum { STAMP_BYTES = 32 };
 
 static const char *stamp(uint64_t at_ms, char text[static STAMP_BYTES]) {
@@ -51,10 +42,12 @@ static int journal_words(const LogsRequest *logs, StrList *words) {
         int r = strlist_add(words, "journalctl");
 
         for (size_t i = 0; r == 0 && i < logs->units->n_items; i++)
-                r = add_flag(words, logs->is_of_user ? "--user-unit=" : "--unit=",
-                             quadlet_service(logs->units->items[i], &room));
+                r = strlist_addf(words, "%s%s", logs->is_of_user ? "--user-unit=" : "--unit=",
+                                 quadlet_service(logs->units->items[i], &room));
+        /* Flag and value are one word, because a value may begin with a dash. */
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(flags); i++)
-                r = add_flag(words, flags[i][0], flags[i][1]);
+                if (flags[i][1])
+                        r = strlist_addf(words, "%s%s", flags[i][0], flags[i][1]);
         return r;
 }
 

@@ -15,26 +15,13 @@
 #include "lib/model/json/in.h"
 #include "lib/unit/unit-name.h"
 
-static void metadata_change_done(MetadataChange *change) {
-        free_text(change->machine);
-        free_text(change->key);
-        free_text(change->value);
-}
-
 void metadata_changes_free(MetadataChange *changes, size_t n_changes) {
-        for (size_t i = 0; i < n_changes; i++)
-                metadata_change_done(&changes[i]);
+        for (size_t i = 0; i < n_changes; i++) {
+                free_text(changes[i].machine);
+                free_text(changes[i].key);
+                free_text(changes[i].value);
+        }
         free(changes);
-}
-
-static int check_op(const json_t *object, bool *ret_is_remove, Diag *diag) {
-        const char *op = json_string_value(json_in_get(object, "op"));
-
-        if (!op || (!streq(op, "add") && !streq(op, "remove") && !streq(op, "replace")))
-                return diag_set(diag, -EBADMSG, "invalid op: expect add, remove, or replace");
-
-        *ret_is_remove = streq(op, "remove");
-        return 0;
 }
 
 /* Splits "/<machine>/metadata/<key>". */
@@ -42,28 +29,17 @@ static int read_path(const json_t *object, MetadataChange *change, Diag *diag) {
         static const char infix[] = "/metadata/";
         static const char key_characters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
                                              "0123456789_.-";
-        const char *path = json_string_value(json_in_get(object, "path")), *key;
-        size_t machine_bytes;
+        const char *path = json_string_value(json_in_get(object, "path")) ?: "";
+        const char *rest = *path == '/' ? strchr(path + 1, '/') : NULL;
+        const char *key = rest && begins_with(rest, infix) ? rest + strlen(infix) : "";
 
-        if (!path || *path != '/')
-                goto fail;
+        if (!*key || key[strspn(key, key_characters)] || rest == path + 1 ||
+            rest - (path + 1) > UNIT_NAME_MAX_BYTES)
+                return diag_set(diag, -EBADMSG, "machine metadata path invalid");
 
-        machine_bytes = strcspn(path + 1, "/");
-        key = path + 1 + machine_bytes;
-        if (machine_bytes == 0 || machine_bytes > UNIT_NAME_MAX_BYTES ||
-            strncmp(key, infix, sizeof(infix) - 1) != 0)
-                goto fail;
-
-        key += sizeof(infix) - 1;
-        if (!*key || key[strspn(key, key_characters)])
-                goto fail;
-
-        change->machine = strndup(path + 1, machine_bytes);
+        change->machine = strndup(path + 1, (size_t)(rest - (path + 1)));
         change->key = strdup(key);
         return change->machine && change->key ? 0 : -ENOMEM;
-
-fail:
-        return diag_set(diag, -EBADMSG, "machine metadata path invalid");
 }
 
 static int read_value(const json_t *object, MetadataChange *change, Diag *diag) {
@@ -77,20 +53,18 @@ static int read_value(const json_t *object, MetadataChange *change, Diag *diag) 
         if (!value || !*value)
                 return diag_set(diag, -EBADMSG, "invalid value: add and replace require a value");
 
-        change->value = strdup(value);
-        return change->value ? 0 : -ENOMEM;
+        return text_copy(value, &change->value);
 }
 
 static int change_read(const json_t *object, MetadataChange *change, Diag *diag) {
-        bool is_remove = false;
+        const char *op = json_string_value(json_in_get(object, "op"));
         int r;
 
-        r = check_op(object, &is_remove, diag);
-        if (r == 0)
-                r = read_path(object, change, diag);
-        if (r == 0 && !is_remove)
-                r = read_value(object, change, diag);
-        return r;
+        if (!op || (!streq(op, "add") && !streq(op, "remove") && !streq(op, "replace")))
+                return diag_set(diag, -EBADMSG, "invalid op: expect add, remove, or replace");
+
+        r = read_path(object, change, diag);
+        return r < 0 || streq(op, "remove") ? r : read_value(object, change, diag);
 }
 
 int metadata_changes_decode(const char *json, size_t n_bytes, MetadataChange **ret_changes,

@@ -92,8 +92,7 @@ static void states_write(JsonOut *out, const char *key, const void *value) {
         if (page->n_states == 0)
                 return;
 
-        json_out_key(out, key);
-        json_out_open(out, '[');
+        json_out_open_member(out, key, '[');
         for (size_t i = 0; i < page->n_states; i++)
                 state_write(&page->states[i], state_before(page, i), out);
         json_out_close(out, ']');

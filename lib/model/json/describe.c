@@ -17,11 +17,11 @@ static const char *const types[] = {
         [FIELD_HASH] = "{\"type\":\"string\",\"pattern\":\"^[0-9a-f]{40}$\"}",
         [FIELD_STATE] = "{\"type\":\"string\",\"enum\":[\"inactive\",\"loaded\",\"launched\"]}",
         [FIELD_STRINGS] = TEXTS,
+        [FIELD_WORD] = TEXT, /* not enumerated, since later versions add words */
         [FIELD_METADATA] = "{\"type\":\"object\",\"additionalProperties\":" TEXT "}",
 };
 
-/* The members that fields with FieldOps write, by the field's key. Words are not enumerated, since later
- * versions add more. */
+/* The members that fields with FieldOps write, by the field's key. */
 static const struct {
         const char *key, *members;
 } customs[] = {
@@ -30,20 +30,14 @@ static const struct {
                     ",\"copies\":" TEXTS ",\"failure\":" TEXT ",\"machine\":" TEXT "}}}" },
         { "event", "{\"event\":" TEXT "}" },
         { "exit", "{\"exit\":" NUMBER "}" },
-        { "health", "{\"away\":" TEXT ",\"health\":" TEXT "}" },
-        { "kind", "{\"kind\":" TEXT "}" },
         { "level", "{\"level\":" NUMBER "}" },
         { "options",
           "{\"options\":{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":"
           "{\"name\":" TEXT ",\"section\":" TEXT ",\"value\":" TEXT "}}}}" },
-        { "outcome", "{\"outcome\":" TEXT "}" },
-        { "role", "{\"role\":" TEXT "}" },
         { "since", "{\"ended\":" NUMBER ",\"exitStatus\":" NUMBER ",\"lastRun\":" NUMBER
                    ",\"nextRun\":" NUMBER ",\"pullMs\":" NUMBER ",\"restarts\":" NUMBER
                    ",\"restartsSince\":" NUMBER ",\"result\":" TEXT ",\"runMs\":" NUMBER
                    ",\"signal\":" NUMBER ",\"since\":" NUMBER "}" },
-        { "stage", "{\"stage\":" TEXT "}" },
-        { "state", "{\"state\":" TEXT "}" },
         { "states", "{\"states\":{\"type\":\"array\",\"items\":"
                     "{\"$ref\":\"#/components/schemas/UnitState\"}}}" },
 };
@@ -54,7 +48,7 @@ static json_t *describe_field(const Field *field, const FieldLink *link, const N
         if (field->type == FIELD_ARRAY)
                 return json_pack("{s{ssso}}", field->key, "type", "array", "items",
                                  schema_refer(link->element, named, diag));
-        if (field->type != FIELD_CUSTOM)
+        if (!field_has_ops(field))
                 return json_pack("{so}", field->key, json_loads(types[field->type], 0, NULL));
 
         for (size_t i = 0; i < ELEMENTSOF(customs); i++)

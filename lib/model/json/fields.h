@@ -14,10 +14,10 @@
  * types and the few values that code relies on. Checking a value against other records is up to the
  * code that reads it.
  *
- * The rows have no pointers, since a table with pointers is private memory of every daemon. So an array
- * or a custom field also has a link in the schema, in the order of the rows:
+ * The rows have no pointers, since a table with pointers is private memory of every daemon. So a field
+ * that refers to words, a schema or code also has a link in the schema, in the order of the rows:
  *
- *   { SCHEMA(Token, token_fields), LINKS({ "role", .ops = &role_ops }) } */
+ *   { SCHEMA(Token, token_fields), LINKS({ "role", .words = &role_words }) } */
 
 #include <errno.h>
 #include <stdint.h>
@@ -38,16 +38,30 @@ typedef enum FieldType {
         FIELD_STATE,    /* JobState; always required */
         FIELD_STRINGS,  /* StrList */
         FIELD_METADATA,
+        FIELD_WORD,  /* an enum; see FieldWords */
         FIELD_ARRAY, /* of structs; if `max` is set, elements beyond it are not read */
 } FieldType;
 
 /* Flags of a field. Without any, a member that is zero or empty is not written. */
 enum {
         FIELD_REQUIRED = 1 << 0, /* text, hash: it is an error if it is absent or empty */
-        FIELD_ALWAYS = 1 << 1,   /* number, strings, array: written even if it is 0 or empty */
+        FIELD_ALWAYS = 1 << 1,   /* number, strings, word, array: written even if 0 or empty */
         FIELD_NOT_NULL = 1 << 2, /* text: read as empty if it is absent */
         FIELD_NULLABLE = 1 << 3, /* text: an empty one is read and written; only NULL is absent */
+        FIELD_OWN_JSON = 1 << 4, /* read and written by FieldOps; all else follows from its type */
 };
+
+/* The word for a value of an enum. */
+typedef char FieldWord[12];
+
+/* The words of a FIELD_WORD. An absent one is read as 0, but with FIELD_ALWAYS it is an error. Without a
+ * `fault` nothing is an error. */
+typedef struct FieldWords {
+        const FieldWord *words; /* by value */
+        unsigned n_words;
+        const char *fault; /* follows the key in the message about an unknown word */
+        unsigned other;    /* without a `fault`: the value of an unknown word */
+} FieldWords;
 
 /* The code of a custom field. `value` points to its member, or to the whole struct if the row names
  * none. `done` and `copy` are needed if the field owns memory; `copy` finds a shallow copy in
@@ -75,8 +89,9 @@ typedef struct Field {
 typedef struct FieldLink {
         const char *key;
         union {
-                const Schema *element; /* FIELD_ARRAY */
-                const FieldOps *ops;   /* FIELD_CUSTOM */
+                const Schema *element;   /* FIELD_ARRAY */
+                const FieldWords *words; /* FIELD_WORD */
+                const FieldOps *ops;     /* FIELD_CUSTOM, FIELD_OWN_JSON */
         };
 } FieldLink;
 
@@ -93,6 +108,9 @@ typedef struct FieldLink {
         StrList *: FIELD_STRINGS,                                                      \
         Metadata *: FIELD_METADATA)
 /* clang-format on */
+
+/* The same for an enum. */
+#define MEMBER_WORD(Type, member) offsetof(Type, member), 0, FIELD_WORD
 
 /* Offsets and type of an owned array with its number of elements. */
 #define MEMBER_ARRAY(Type, items, count) offsetof(Type, items), offsetof(Type, count), FIELD_ARRAY
@@ -124,6 +142,9 @@ void schema_write(const Schema *schema, const void *value, JsonOut *out);
 /* Read the fields of a zeroed value. After an error, the caller still frees it with schema_done(). */
 int schema_read(const Schema *schema, const json_t *object, void *value, Diag *diag);
 
+/* Append a copy to the array (array.h) that `slot` points to. Returns 0 or -ENOMEM. */
+int schema_add_copy(const Schema *schema, const void *value, void *slot, size_t *n_items);
+
 /* For a walk over a schema's fields: returns the field's link, or NULL if it has none. `*links` begins
  * as Schema.links, and moves on. */
 const FieldLink *field_link(const Field *field, const FieldLink **links);
@@ -134,15 +155,22 @@ int field_read(const Field *field, const FieldLink *link, const json_t *object, 
 void field_write(const Field *field, const FieldLink *link, const void *value, JsonOut *out);
 void field_done(const Field *field, const FieldLink *link, void *value);
 
-/* FieldOps.equals for a member that is an enum. */
-bool field_enum_equals(const void *a, const void *b);
+/* Is it read and written by FieldOps? */
+static inline bool field_has_ops(const Field *field) {
+        return field->type == FIELD_CUSTOM || field->flags & FIELD_OWN_JSON;
+}
+
+/* The index of a word, or `n_words` if it is unknown. */
+unsigned field_word_find(const FieldWord *words, unsigned n_words, const char *word);
 
 /* Schemas and fields that several files use. */
 extern const Schema usage_schema, port_record_schema;
 extern const FieldOps unit_options_ops; /* a UnitFile *, NULL if there are no options */
-extern const FieldOps
-        unit_facts_ops; /* a UnitFacts, as several members; the row's key is "since" */
-extern const FieldOps role_ops, holder_kind_ops;
+extern const FieldOps unit_facts_ops;   /* a UnitFacts, as several members; its key is "since" */
+extern const FieldWords role_words, holder_kind_words;
+
+/* For Schema.finish: check the names of units in the member `key`. */
+int field_check_units(const char *key, const StrList *names, Diag *diag);
 
 /* Schema.finish of a TokenRecord. */
 int token_record_finish(void *value, Diag *diag);

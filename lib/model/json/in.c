@@ -23,7 +23,6 @@
 
 #include "lib/base/collections/arena.h"
 #include "lib/base/collections/array.h"
-#include "lib/model/json/plain.h"
 
 static Arena trees;
 static size_t n_pieces; /* that jansson has not released */
@@ -98,52 +97,40 @@ int json_in_get_array(const json_t *object, const char *key, json_t **ret_array,
         return 0;
 }
 
-/* Gets the member's string, borrowed; NULL if absent or null. */
+/* Gets the member's string, borrowed; empty if absent or null. */
 static int borrow_string(const json_t *object, const char *key, const char **ret_string,
                          Diag *diag) {
         json_t *value = json_in_get(object, key);
 
+        *ret_string = json_string_value(value) ?: "";
         if (value && !json_is_string(value))
                 return diag_set(diag, -EBADMSG, "\"%s\" must be a string", key);
-
-        *ret_string = json_string_value(value);
         return 0;
 }
 
 int json_in_get_string(const json_t *object, const char *key, const char **ret_string, Diag *diag) {
-        const char *string = NULL;
-        int r;
+        const char *string;
+        int r = borrow_string(object, key, &string, diag);
 
-        r = borrow_string(object, key, &string, diag);
-        if (r < 0)
-                return r;
-
-        return text_copy(string && *string ? string : NULL, ret_string);
+        return r < 0 ? r : text_copy(*string ? string : NULL, ret_string);
 }
 
 int json_in_require_string(const json_t *object, const char *key, const char **ret_string,
                            Diag *diag) {
-        const char *string = NULL;
-        int r;
+        const char *string;
+        int r = borrow_string(object, key, &string, diag);
 
-        r = borrow_string(object, key, &string, diag);
-        if (r < 0)
-                return r;
-
-        if (!string || !*string)
+        if (r == 0 && !*string)
                 return diag_set(diag, -EBADMSG, "\"%s\" is missing or empty", key);
-        return text_copy(string, ret_string);
+        return r < 0 ? r : text_copy(string, ret_string);
 }
 
 int json_in_get_any_string(const json_t *object, const char *key, const char **ret_string,
                            Diag *diag) {
-        const char *string = NULL;
-        int r;
+        const char *string;
+        int r = borrow_string(object, key, &string, diag);
 
-        r = borrow_string(object, key, &string, diag);
-        if (r < 0)
-                return r;
-        return text_copy(string ? string : "", ret_string);
+        return r < 0 ? r : text_copy(string, ret_string);
 }
 
 int json_in_get_bool(const json_t *object, const char *key, bool *ret_value, Diag *diag) {
@@ -169,34 +156,25 @@ int json_in_get_number(const json_t *object, const char *key, uint64_t *ret_numb
 
 int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_HASH_BYTES],
                      Diag *diag) {
-        const char *string = NULL;
-        int r;
+        const char *string;
+        int r = borrow_string(object, key, &string, diag);
 
-        r = borrow_string(object, key, &string, diag);
         if (r < 0)
                 return r;
-
-        if (!string || !*string) {
-                ret_hash[0] = '\0';
-                return 0;
-        }
-        if (!unit_hash_is_valid(string))
+        if (*string && !unit_hash_is_valid(string))
                 return diag_set(diag, -EBADMSG, "\"%s\" must be 40 lower-case hex digits", key);
 
-        memcpy(ret_hash, string, UNIT_HASH_BYTES);
+        memcpy(ret_hash, string, strlen(string) + 1);
         return 0;
 }
 
 int json_in_require_state(const json_t *object, const char *key, JobState *ret_state, Diag *diag) {
-        const char *string = NULL;
-        JobState state;
-        int r;
+        const char *string;
+        int r = borrow_string(object, key, &string, diag);
+        const JobState state = job_state_from_string(string);
 
-        r = borrow_string(object, key, &string, diag);
         if (r < 0)
                 return r;
-
-        state = string ? job_state_from_string(string) : _JOB_STATE_INVALID;
         if (state < 0)
                 return diag_set(diag, -EBADMSG, "\"%s\" must be inactive, loaded or launched", key);
 
@@ -210,37 +188,25 @@ static int compare_keys(const void *a, const void *b) {
         return strcmp(x->key, y->key);
 }
 
-/* Copies the members in their order in the object. On error, `metadata` contains those copied so
- * far. */
-static int gather_entries(const json_t *object, Metadata *metadata, Diag *diag) {
+int json_in_read_metadata(const json_t *object, Metadata *ret_metadata, Diag *diag) {
+        _cleanup_(metadata_done) Metadata metadata = { 0 };
         const char *key;
         json_t *value;
 
-        if (ARRAY_RESERVE(metadata->entries, json_object_size(object)) < 0)
+        if (ARRAY_RESERVE(metadata.entries, json_object_size(object)) < 0)
                 return -ENOMEM;
 
         json_object_foreach ((json_t *)object, key, value) {
-                MetadataEntry *entry = &metadata->entries[metadata->n_entries];
+                MetadataEntry *entry = &metadata.entries[metadata.n_entries];
 
                 if (!json_is_string(value))
                         return diag_set(diag, -EBADMSG, "metadata \"%s\" must be a string", key);
 
-                metadata->n_entries++;
-                entry->key = strdup(key);
-                entry->value = strdup(json_string_value(value));
+                metadata.n_entries++;
+                *entry = (MetadataEntry){ strdup(key), strdup(json_string_value(value)) };
                 if (!entry->key || !entry->value)
                         return -ENOMEM;
         }
-        return 0;
-}
-
-int json_in_read_metadata(const json_t *object, Metadata *ret_metadata, Diag *diag) {
-        _cleanup_(metadata_done) Metadata metadata = { 0 };
-        int r;
-
-        r = gather_entries(object, &metadata, diag);
-        if (r < 0)
-                return r;
 
         /* Sorting once at the end is fast for any number and order of members. */
         qsort(metadata.entries, metadata.n_entries, sizeof(*metadata.entries), compare_keys);

@@ -25,6 +25,13 @@
  * tree keeps the memory of all later ones. */
 int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret_root, Diag *diag);
 
+/* A shortcut past jansson's lexer, for the JSON that fleet itself mostly writes (docs/design-notes.md).
+ * A text is plain if it is an object without blanks, escapes or bytes beyond printable ASCII, whose
+ * values are strings, booleans, small integers without a sign, and a few levels of such objects and
+ * arrays. Returns the tree that json_loadb() would, which the caller releases. NULL if the text is not
+ * plain, or if out of memory; it says nothing about whether the text is valid. */
+json_t *json_plain_parse(const char *json, size_t n_bytes);
+
 /* Returns the value of a member, or NULL if it is absent or null. Borrowed from the object. */
 json_t *json_in_get(const json_t *object, const char *key);
 

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/unit/utf8.h"
@@ -59,14 +60,8 @@ static void append_control(JsonOut *out, unsigned char c) {
 
         if (c >= '\b' && c <= '\r' && short_forms[c - '\b'])
                 append(out, (const char[]){ '\\', short_forms[c - '\b'] }, 2);
-        else {
-                static const char digits[] = "0123456789abcdef";
-
-                memcpy(text, "\\u00", 4);
-                text[4] = digits[c >> 4];
-                text[5] = digits[c & 15];
-                append(out, text, 6);
-        }
+        else
+                append(out, text, (size_t)snprintf(text, sizeof(text), "\\u%04x", c));
 }
 
 /* Returns how many bytes at `text` need no escaping. */
@@ -118,16 +113,19 @@ void json_out_key(JsonOut *out, const char *key) {
         append(out, ":", 1);
 }
 
+void json_out_open_member(JsonOut *out, const char *key, char bracket) {
+        json_out_key(out, key);
+        json_out_open(out, bracket);
+}
+
 void json_out_any_string(JsonOut *out, const char *key, const char *value) {
         json_out_key(out, key);
-        append_quoted(out, value);
-        out->needs_comma = true;
+        json_out_element(out, value);
 }
 
 void json_out_null(JsonOut *out, const char *key) {
         json_out_key(out, key);
-        append(out, "null", 4);
-        out->needs_comma = true;
+        json_out_members(out, "null");
 }
 
 void json_out_element(JsonOut *out, const char *value) {
@@ -143,8 +141,7 @@ void json_out_string(JsonOut *out, const char *key, const char *value) {
 
 void json_out_bool(JsonOut *out, const char *key, bool value) {
         json_out_key(out, key);
-        append(out, value ? "true" : "false", value ? 4 : 5);
-        out->needs_comma = true;
+        json_out_members(out, value ? "true" : "false");
 }
 
 void json_out_true(JsonOut *out, const char *key, bool value) {
@@ -169,15 +166,13 @@ void json_out_metadata(JsonOut *out, const char *key, const Metadata *metadata) 
         if (metadata->n_entries == 0)
                 return;
 
-        json_out_key(out, key);
-        json_out_open(out, '{');
+        json_out_open_member(out, key, '{');
         json_out_entries(out, metadata);
         json_out_close(out, '}');
 }
 
 void json_out_strings(JsonOut *out, const char *key, const StrList *strings) {
-        json_out_key(out, key);
-        json_out_open(out, '[');
+        json_out_open_member(out, key, '[');
         for (size_t i = 0; i < strings->n_items; i++)
                 json_out_element(out, strings->items[i]);
         json_out_close(out, ']');

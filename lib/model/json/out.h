@@ -35,6 +35,9 @@ void json_out_close(JsonOut *out, char bracket);
 /* Write a member's key; a value must follow. */
 void json_out_key(JsonOut *out, const char *key);
 
+/* Write the key, and open an object or an array as its value. */
+void json_out_open_member(JsonOut *out, const char *key, char bracket);
+
 /* Write a string member, unless `value` is NULL or empty. */
 void json_out_string(JsonOut *out, const char *key, const char *value);
 
@@ -71,5 +74,5 @@ struct json_t;
 /* Write a member whose value was parsed (in.h). */
 void json_out_tree(JsonOut *out, const char *key, const struct json_t *value);
 
-/* Write members that are JSON already; NULL = none. */
+/* Write members, or a value, that are JSON already; NULL = none. */
 void json_out_members(JsonOut *out, const char *json);

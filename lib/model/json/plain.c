@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/json/plain.h"
+/* The parser for plain JSON: see json_plain_parse(). */
 
 #include <stdbool.h>
 #include <string.h>
 
 #include "lib/base/macro.h"
+#include "lib/model/json/in.h"
 
 enum {
         PLAIN_LEVELS_MAX = 5,  /* a page, its units, a unit, its options, an option */

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdalign.h>
 
+#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 
 /* Room for any struct that has a schema. */
@@ -45,7 +46,7 @@ static void *item_at(const FieldLink *link, Items items, size_t i) {
 }
 
 const FieldLink *field_link(const Field *field, const FieldLink **links) {
-        if (field->type != FIELD_CUSTOM && field->type != FIELD_ARRAY)
+        if (!field_has_ops(field) && field->type != FIELD_WORD && field->type != FIELD_ARRAY)
                 return NULL;
         assert(*links && streq((*links)->key, field->key));
         return (*links)++;
@@ -140,6 +141,15 @@ int schema_copy(const Schema *schema, const void *value, void *ret_copy) {
         return deliver(schema, r, &copy, ret_copy);
 }
 
+int schema_add_copy(const Schema *schema, const void *value, void *slot, size_t *n_items) {
+        void *item = array_insert(slot, n_items, *n_items, schema->n_bytes);
+        int r = item ? schema_copy(schema, value, item) : -ENOMEM;
+
+        if (item && r < 0)
+                (*n_items)--;
+        return r;
+}
+
 /* Comparing */
 
 static bool array_equals(const Field *field, const FieldLink *link, const void *a, const void *b) {
@@ -151,10 +161,6 @@ static bool array_equals(const Field *field, const FieldLink *link, const void *
         return x.n == y.n;
 }
 
-bool field_enum_equals(const void *a, const void *b) {
-        return memcmp(a, b, sizeof(int)) == 0;
-}
-
 static bool field_equals(const Field *field, const FieldLink *link, const void *a, const void *b) {
         const void *x = member_of(field, a), *y = member_of(field, b);
 
@@ -164,6 +170,7 @@ static bool field_equals(const Field *field, const FieldLink *link, const void *
         case FIELD_NUMBER:
                 return *(const uint64_t *)x == *(const uint64_t *)y;
         case FIELD_NUMBER32:
+        case FIELD_WORD:
                 return *(const uint32_t *)x == *(const uint32_t *)y;
         case FIELD_TEXT:
                 return streq_optional(*(const char *const *)x, *(const char *const *)y);
@@ -208,8 +215,7 @@ static void array_write(const Field *field, const FieldLink *link, Items items, 
         if (items.n == 0 && !(field->flags & FIELD_ALWAYS))
                 return;
 
-        json_out_key(out, field->key);
-        json_out_open(out, '[');
+        json_out_open_member(out, field->key, '[');
         for (size_t i = 0; i < items.n; i++)
                 schema_write(link->element, item_at(link, items, i), out);
         json_out_close(out, ']');
@@ -218,7 +224,7 @@ static void array_write(const Field *field, const FieldLink *link, Items items, 
 void field_write(const Field *field, const FieldLink *link, const void *value, JsonOut *out) {
         const void *member = member_of(field, value);
 
-        switch ((FieldType)field->type) {
+        switch (field_has_ops(field) ? FIELD_CUSTOM : (FieldType)field->type) {
         case FIELD_BOOL:
                 json_out_true(out, field->key, *(const bool *)member);
                 break;
@@ -243,6 +249,10 @@ void field_write(const Field *field, const FieldLink *link, const void *value, J
                 break;
         case FIELD_METADATA:
                 json_out_metadata(out, field->key, member);
+                break;
+        case FIELD_WORD:
+                if (*(const unsigned *)member > 0 || field->flags & FIELD_ALWAYS)
+                        text_write(field, link->words->words[*(const unsigned *)member], out);
                 break;
         case FIELD_ARRAY:
                 array_write(field, link, items_get(field, value), out);
@@ -306,6 +316,32 @@ static int hash_read(const Field *field, const json_t *object, char *member, Dia
         return r;
 }
 
+unsigned field_word_find(const FieldWord *words, unsigned n_words, const char *word) {
+        unsigned i = 0;
+
+        while (i < n_words && !streq(words[i], word))
+                i++;
+        return i;
+}
+
+static int word_read(const Field *field, const FieldWords *words, const json_t *object,
+                     unsigned *member, Diag *diag) {
+        const json_t *value = json_in_get(object, field->key);
+        const char *word = json_string_value(value) ?: "";
+        const unsigned i = field_word_find(words->words, words->n_words, word);
+
+        *member = i < words->n_words ? i : words->other;
+        if (!words->fault)
+                return 0;
+        if (value && !json_is_string(value))
+                return diag_set(diag, -EBADMSG, "\"%s\" must be a string", field->key);
+        if (!*word && field->flags & FIELD_ALWAYS)
+                return diag_set(diag, -EBADMSG, "\"%s\" is missing or empty", field->key);
+        if (*word && i == words->n_words)
+                return diag_set(diag, -EBADMSG, "\"%s\" %s", field->key, words->fault);
+        return 0;
+}
+
 static int array_read(const Field *field, const FieldLink *link, const json_t *object, void *value,
                       Diag *diag) {
         json_t *array;
@@ -335,7 +371,7 @@ int field_read(const Field *field, const FieldLink *link, const json_t *object, 
                Diag *diag) {
         void *member = member_of(field, value);
 
-        switch ((FieldType)field->type) {
+        switch (field_has_ops(field) ? FIELD_CUSTOM : (FieldType)field->type) {
         case FIELD_BOOL:
                 return json_in_get_bool(object, field->key, member, diag);
         case FIELD_NUMBER:
@@ -352,6 +388,8 @@ int field_read(const Field *field, const FieldLink *link, const json_t *object, 
                 return json_in_get_strings(object, field->key, member, diag);
         case FIELD_METADATA:
                 return json_in_get_metadata(object, field->key, member, diag);
+        case FIELD_WORD:
+                return word_read(field, link->words, object, member, diag);
         case FIELD_ARRAY:
                 return array_read(field, link, object, value, diag);
         case FIELD_CUSTOM:

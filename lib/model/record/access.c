@@ -10,17 +10,19 @@
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
-static const char roles[_ROLE_MAX][sizeof("operate")] = {
+static const FieldWord roles[_ROLE_MAX] = {
         [ROLE_NONE] = "none",
         [ROLE_VIEW] = "view",
         [ROLE_OPERATE] = "operate",
         [ROLE_ADMIN] = "admin",
 };
+const FieldWords role_words = { roles, _ROLE_MAX, "must be view, operate or admin" };
 
-static const char kinds[_HOLDER_KIND_MAX][sizeof("machine")] = {
+static const FieldWord kinds[_HOLDER_KIND_MAX] = {
         [HOLDER_MACHINE] = "machine",
         [HOLDER_PERSON] = "person",
 };
+const FieldWords holder_kind_words = { kinds, _HOLDER_KIND_MAX, "must be machine or person" };
 
 const char *role_to_string(Role role) {
         assert(role < _ROLE_MAX);
@@ -29,17 +31,7 @@ const char *role_to_string(Role role) {
 }
 
 Role role_from_string(const char *word) {
-        Role role = 0;
-
-        while (role < _ROLE_MAX && !streq(roles[role], word))
-                role++;
-        return role;
-}
-
-const char *holder_kind_to_string(HolderKind kind) {
-        assert(kind < _HOLDER_KIND_MAX);
-
-        return kinds[kind];
+        return field_word_find(roles, _ROLE_MAX, word);
 }
 
 static bool consists_of(const char *text, const char *allowed, size_t n_max_bytes) {
@@ -63,42 +55,6 @@ bool person_name_is_valid(const char *text) {
                !strchr("-_.@", *text);
 }
 
-static int role_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        _cleanup_(freep) const char *word = NULL;
-        int r = json_in_get_string(object, key, &word, diag);
-        Role role = word ? role_from_string(word) : ROLE_NONE;
-
-        if (role == _ROLE_MAX)
-                return diag_set(diag, -EBADMSG, "\"%s\" must be view, operate or admin", key);
-        *(Role *)value = role;
-        return r;
-}
-
-static void role_write(JsonOut *out, const char *key, const void *role) {
-        if (*(const Role *)role != ROLE_NONE)
-                json_out_string(out, key, role_to_string(*(const Role *)role));
-}
-
-const FieldOps role_ops = { role_read, role_write, .equals = field_enum_equals };
-
-static int kind_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        _cleanup_(freep) const char *word = NULL;
-        int r = json_in_get_string(object, key, &word, diag);
-
-        for (HolderKind kind = 0; kind < _HOLDER_KIND_MAX; kind++)
-                if (streq(word ?: "", kinds[kind])) {
-                        *(HolderKind *)value = kind;
-                        return r;
-                }
-        return diag_set(diag, -EBADMSG, "\"%s\" must be machine or person", key);
-}
-
-static void kind_write(JsonOut *out, const char *key, const void *kind) {
-        json_out_string(out, key, holder_kind_to_string(*(const HolderKind *)kind));
-}
-
-const FieldOps holder_kind_ops = { kind_read, kind_write, .equals = field_enum_equals };
-
 int token_record_finish(void *value, Diag *diag) {
         const TokenRecord *token = value;
 
@@ -115,10 +71,10 @@ int token_record_finish(void *value, Diag *diag) {
         if (token->is_for_store)
                 return diag_set(diag, -EBADMSG, "only a join token can have \"store\"");
         if (!token->name || !person_name_is_valid(token->name))
-                return diag_set(diag, -EBADMSG,
-                                "\"name\" must have at most %d letters, digits and \"-_.@\", and "
-                                "begin with a letter or digit",
-                                PERSON_NAME_MAX_BYTES);
+                return diag_set(
+                        diag, -EBADMSG,
+                        "\"name\" must have at most %d letters, digits and \"-_.@\", and begin with a letter or digit",
+                        PERSON_NAME_MAX_BYTES);
         if (token->role == ROLE_NONE)
                 return diag_set(diag, -EBADMSG, "\"role\" must be view, operate or admin");
         return 0;
@@ -129,16 +85,16 @@ static const Field token_fields[] = {
         { "created", MEMBER(TokenRecord, created_s) },
         { "expires", MEMBER(TokenRecord, expires_s), FIELD_ALWAYS },
         { "hash", MEMBER(TokenRecord, hash), FIELD_REQUIRED },
-        { "kind", offsetof(TokenRecord, kind) },
+        { "kind", MEMBER_WORD(TokenRecord, kind) },
         { "name", MEMBER(TokenRecord, name) },
         { "revoked", MEMBER(TokenRecord, is_revoked) },
-        { "role", offsetof(TokenRecord, role) },
+        { "role", MEMBER_WORD(TokenRecord, role) },
         { "store", MEMBER(TokenRecord, is_for_store) },
         { "usedBy", MEMBER(TokenRecord, used_by) },
 };
 const Schema token_record_schema = {
         SCHEMA(TokenRecord, token_fields), .finish = token_record_finish,
-        LINKS({ "kind", .ops = &holder_kind_ops }, { "role", .ops = &role_ops })
+        LINKS({ "kind", .words = &holder_kind_words }, { "role", .words = &role_words })
 };
 
 static int key_finish(void *value, Diag *diag) {
@@ -152,10 +108,10 @@ static int key_finish(void *value, Diag *diag) {
 
 static const Field key_fields[] = {
         { "by", MEMBER(KeyRecord, by) },           { "hostname", MEMBER(KeyRecord, hostname) },
-        { "issued", MEMBER(KeyRecord, issued_s) }, { "kind", offsetof(KeyRecord, kind) },
+        { "issued", MEMBER(KeyRecord, issued_s) }, { "kind", MEMBER_WORD(KeyRecord, kind) },
         { "name", MEMBER(KeyRecord, name) },       { "revoked", MEMBER(KeyRecord, revoked_s) },
-        { "role", offsetof(KeyRecord, role) },
+        { "role", MEMBER_WORD(KeyRecord, role) },
 };
 const Schema key_record_schema = { SCHEMA(KeyRecord, key_fields), .finish = key_finish,
-                                   LINKS({ "kind", .ops = &holder_kind_ops },
-                                         { "role", .ops = &role_ops }) };
+                                   LINKS({ "kind", .words = &holder_kind_words },
+                                         { "role", .words = &role_words }) };

@@ -39,9 +39,6 @@ typedef enum HolderKind {
         _HOLDER_KIND_MAX,
 } HolderKind;
 
-/* "machine", "person", or empty; static. */
-const char *holder_kind_to_string(HolderKind kind);
-
 /* Is it 64 lower-case hexadecimal digits? The hash of a token has the same form. */
 bool fingerprint_is_valid(const char *text);
 

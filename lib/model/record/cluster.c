@@ -4,6 +4,7 @@
 
 #include <strings.h>
 
+#include "lib/base/collections/array.h"
 #include "lib/base/system/state.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/record.h"
@@ -126,17 +127,7 @@ static void unknown_write(JsonOut *out, const char *key, const void *value) {
         json_out_members(out, *(const char *const *)value);
 }
 
-static int unknown_copy(const void *value, void *ret_copy) {
-        *(const char **)ret_copy = NULL;
-        return text_copy(*(const char *const *)value, ret_copy);
-}
-
-static bool unknown_equals(const void *a, const void *b) {
-        return streq_optional(*(const char *const *)a, *(const char *const *)b);
-}
-
-static const FieldOps unknown_ops = { unknown_read, unknown_write, freep, unknown_copy,
-                                      unknown_equals };
+static const FieldOps unknown_ops = { unknown_read, unknown_write };
 
 static const Field cluster_fields[] = {
         { "backup", offsetof(ClusterRecord, backup) },
@@ -145,7 +136,7 @@ static const Field cluster_fields[] = {
         { "members", MEMBER_ARRAY(ClusterRecord, members, n_members), .max = CLUSTER_MEMBERS_MAX },
         { "removed", MEMBER(ClusterRecord, removed) },
         { "revision", MEMBER(ClusterRecord, revision) },
-        { "", offsetof(ClusterRecord, unknown) }, /* must be the last */
+        { "", MEMBER(ClusterRecord, unknown), FIELD_OWN_JSON }, /* must be the last */
 };
 const Schema cluster_record_schema = { SCHEMA(ClusterRecord, cluster_fields),
                                        LINKS({ "backup", .ops = &backup_ops },
@@ -168,22 +159,19 @@ const ClusterMember *cluster_record_member(const ClusterRecord *record, const ch
 
 int cluster_record_add_member(ClusterRecord *record, const ClusterMember *member) {
         size_t i = member_index(record, member->machine);
-        ClusterMember copy, *members;
+        ClusterMember copy;
 
         if (i == CLUSTER_MEMBERS_MAX)
                 return -ENOBUFS;
-        members = reallocarray(record->members, record->n_members + 1, sizeof(copy));
-        if (!members)
-                return -ENOMEM;
-        record->members = members;
-        if (schema_copy(&member_schema, member, &copy) < 0)
+        if (ARRAY_RESERVE(record->members, record->n_members + 1) < 0 ||
+            schema_copy(&member_schema, member, &copy) < 0)
                 return -ENOMEM;
 
         if (i < record->n_members)
-                schema_done(&member_schema, &members[i]);
+                schema_done(&member_schema, &record->members[i]);
         else
                 record->n_members++;
-        members[i] = copy;
+        record->members[i] = copy;
         strlist_remove(&record->removed, copy.machine);
         return 0;
 }
@@ -200,15 +188,10 @@ void cluster_record_delete_member(ClusterRecord *record, const char *machine) {
 }
 
 int cluster_record_mark_removed(ClusterRecord *record, const char *machine) {
-        _cleanup_(freep) char *oldest = NULL;
-        int r = strlist_add_once(&record->removed, machine);
-
-        if (r < 0 || record->removed.n_items <= CLUSTER_REMOVED_MAX)
-                return r < 0 ? r : 0;
-        oldest = strdup(record->removed.items[0]);
-        if (!oldest)
+        if (strlist_add_once(&record->removed, machine) < 0)
                 return -ENOMEM;
-        strlist_remove(&record->removed, oldest);
+        if (record->removed.n_items > CLUSTER_REMOVED_MAX)
+                strlist_remove(&record->removed, record->removed.items[0]);
         return 0;
 }
 

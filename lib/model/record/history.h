@@ -35,7 +35,7 @@ typedef struct HistoryHeadRecord {
         uint64_t revision;      /* all changes up to here are recorded; includes registry_base() */
         uint64_t at_ms;         /* time of that revision, since the epoch */
         uint64_t since_ms;      /* it is complete from this time on, apart from its gaps */
-        uint64_t n_machines;    /* members at that revision */
+        uint64_t n_machines;    /* in the cluster at that revision */
         uint64_t epoch;         /* as in ClusterRecord */
         bool has_failed_backup; /* ClusterBackup.failure was set */
 } HistoryHeadRecord;

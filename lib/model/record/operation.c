@@ -6,17 +6,16 @@
 
 #include <assert.h>
 
-#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 
-static const char verbs[_OPERATION_VERB_MAX][sizeof("rebalance")] = {
+static const FieldWord verbs[_OPERATION_VERB_MAX] = {
         [OPERATION_DRAIN] = "drain",
         [OPERATION_REBALANCE] = "rebalance",
         [OPERATION_PREVIEW] = "preview",
         [OPERATION_AUTO] = "auto",
 };
 
-static const char states[_PROGRESS_STATE_MAX][sizeof("planned")] = {
+static const FieldWord states[_PROGRESS_STATE_MAX] = {
         [PROGRESS_PLANNED] = "planned", [PROGRESS_MOVING] = "moving", [PROGRESS_MOVED] = "moved",
         [PROGRESS_STUCK] = "stuck",     [PROGRESS_PINNED] = "pinned", [PROGRESS_MISFIT] = "misfit",
         [PROGRESS_RESTING] = "resting",
@@ -51,32 +50,17 @@ const char *progress_state_to_string(ProgressState state) {
 }
 
 /* A state that only a newer version knows counts as stuck. */
-static int state_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        const char *word = json_string_value(json_in_get(object, key));
-
-        (void)diag;
-        *(ProgressState *)value = PROGRESS_STUCK;
-        for (ProgressState state = 0; state < _PROGRESS_STATE_MAX; state++)
-                if (streq_optional(states[state], word))
-                        *(ProgressState *)value = state;
-        return 0;
-}
-
-static void state_write(JsonOut *out, const char *key, const void *state) {
-        json_out_string(out, key, progress_state_to_string(*(const ProgressState *)state));
-}
-
-static const FieldOps state_ops = { state_read, state_write, .equals = field_enum_equals };
+static const FieldWords state_words = { states, _PROGRESS_STATE_MAX, .other = PROGRESS_STUCK };
 
 static const Field unit_fields[] = {
         { "from", MEMBER(ProgressUnit, from), FIELD_REQUIRED },
-        { "state", offsetof(ProgressUnit, state) },
+        { "state", MEMBER_WORD(ProgressUnit, state), FIELD_ALWAYS },
         { "to", MEMBER(ProgressUnit, to) },
         { "unit", MEMBER(ProgressUnit, unit), FIELD_REQUIRED },
         { "why", MEMBER(ProgressUnit, why) },
 };
 static const Schema progress_unit_schema = { SCHEMA(ProgressUnit, unit_fields), "a unit",
-                                             LINKS({ "state", .ops = &state_ops }) };
+                                             LINKS({ "state", .words = &state_words }) };
 
 static const Field progress_fields[] = {
         { "done", MEMBER(ProgressRecord, is_done) },
@@ -97,12 +81,7 @@ int progress_list_add(ProgressList *list, ProgressUnit unit) {
                 return 0;
         }
 
-        if (ARRAY_RESERVE(list->items, list->n_items + 1) < 0)
-                return -ENOMEM;
-        if (schema_copy(&progress_unit_schema, &unit, &list->items[list->n_items]) < 0)
-                return -ENOMEM;
-        list->n_items++;
-        return 0;
+        return schema_add_copy(&progress_unit_schema, &unit, &list->items, &list->n_items);
 }
 
 int progress_list_add_all(ProgressList *list, const ProgressList *more) {

@@ -36,68 +36,6 @@ static int check_machines(const char *key, const StrList *ids, Diag *diag) {
                                    SCHEDULE_AFTER_MAX);
 }
 
-/* machine/ */
-
-static const Field refusal_fields[] = {
-        { "generation", MEMBER(Refusal, generation), FIELD_ALWAYS },
-        { "unit", MEMBER(Refusal, unit), FIELD_REQUIRED },
-        { "why", MEMBER(Refusal, why), FIELD_NOT_NULL },
-};
-static const Schema refusal_schema = { SCHEMA(Refusal, refusal_fields), "a refusal" };
-
-/* fleetd 2.0.0 neither writes nor reads "level"; "quadlet" is all it has. */
-static int quadlet_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        FeatureLevel *level = value;
-        bool has_quadlet = false;
-        int r = json_in_get_bool(object, key, &has_quadlet, diag);
-
-        if (has_quadlet && *level == LEVEL_BASE)
-                *level = LEVEL_2_0;
-        return r;
-}
-
-static void quadlet_write(JsonOut *out, const char *key, const void *level) {
-        json_out_true(out, key, *(const FeatureLevel *)level >= LEVEL_2_0);
-}
-
-static const FieldOps quadlet_ops = { quadlet_read, quadlet_write };
-
-static const Field machine_fields[] = {
-        { "address", MEMBER(MachineRecord, address) },
-        { "api", MEMBER(MachineRecord, api) },
-        { "authority", MEMBER(MachineRecord, has_authority) },
-        { "bootID", MEMBER(MachineRecord, boot_id) },
-        { "facts", MEMBER(MachineRecord, facts) },
-        { "found", MEMBER_ARRAY(MachineRecord, found.entries, found.n_entries),
-          .max = REFUSALS_MAX },
-        { "hostname", MEMBER(MachineRecord, hostname) },
-        { "leaving", MEMBER(MachineRecord, is_leaving) },
-        { "level", MEMBER(MachineRecord, level) },
-        { "metadata", MEMBER(MachineRecord, metadata) },
-        { "quadlet", offsetof(MachineRecord, level) },
-        { "refused", MEMBER_ARRAY(MachineRecord, refused.entries, refused.n_entries),
-          .max = REFUSALS_MAX },
-        { "store", MEMBER(MachineRecord, has_store) },
-        { "ttl", MEMBER(MachineRecord, ttl_s), .max = 24 * 60 * 60 },
-        { "ttlAuto", MEMBER(MachineRecord, has_auto_ttl) },
-        { "unhealthy", MEMBER(MachineRecord, unhealthy) },
-        { "unstarted", MEMBER_ARRAY(MachineRecord, unstarted.entries, unstarted.n_entries),
-          .max = REFUSALS_MAX },
-        { "version", MEMBER(MachineRecord, version) },
-};
-const Schema machine_record_schema = { SCHEMA(MachineRecord, machine_fields),
-                                       LINKS({ "found", .element = &refusal_schema },
-                                             { "quadlet", .ops = &quadlet_ops },
-                                             { "refused", .element = &refusal_schema },
-                                             { "unstarted", .element = &refusal_schema }) };
-
-int machine_record_facts(const MachineRecord *record, Metadata *ret_facts) {
-        MetadataEntry name = { .key = "hostname", .value = record->hostname };
-        const Metadata named = { .entries = &name, .n_entries = record->hostname ? 1 : 0 };
-
-        return metadata_merge(&record->facts, &named, ret_facts);
-}
-
 /* metadata/ has no fixed members: its one field stands for all of them. */
 
 static int entries_read(const json_t *object, const char *key, void *metadata, Diag *diag) {
@@ -110,22 +48,8 @@ static void entries_write(JsonOut *out, const char *key, const void *metadata) {
         json_out_entries(out, metadata);
 }
 
-static void entries_done(void *metadata) {
-        metadata_done(metadata);
-}
-
-static int entries_copy(const void *metadata, void *ret_copy) {
-        *(Metadata *)ret_copy = (Metadata){ 0 };
-        return metadata_copy(metadata, ret_copy);
-}
-
-static bool entries_equals(const void *a, const void *b) {
-        return metadata_equal(a, b);
-}
-
-static const FieldOps entries_ops = { entries_read, entries_write, entries_done, entries_copy,
-                                      entries_equals };
-static const Field metadata_fields[] = { { "" } };
+static const FieldOps entries_ops = { entries_read, entries_write };
+static const Field metadata_fields[] = { { "", .type = FIELD_METADATA, FIELD_OWN_JSON } };
 const Schema metadata_record_schema = { SCHEMA(Metadata, metadata_fields),
                                         LINKS({ "", .ops = &entries_ops }) };
 
@@ -343,6 +267,14 @@ static int check_unit(const char *key, const char *name, Diag *diag) {
         return 0;
 }
 
+int field_check_units(const char *key, const StrList *names, Diag *diag) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < names->n_items; i++)
+                r = check_unit(key, names->items[i], diag);
+        return r;
+}
+
 static int set_finish(void *value, Diag *diag) {
         const SetRecord *record = value;
         int r = 0;
@@ -352,11 +284,9 @@ static int set_finish(void *value, Diag *diag) {
                                 VERSION_BY_MAX_BYTES);
         for (size_t i = 0; r == 0 && i < record->n_changed; i++)
                 r = check_unit("changed", record->changed[i].unit, diag);
-        for (size_t i = 0; r == 0 && i < record->created.n_items; i++)
-                r = check_unit("created", record->created.items[i], diag);
-        for (size_t i = 0; r == 0 && i < record->pruned.n_items; i++)
-                r = check_unit("pruned", record->pruned.items[i], diag);
-        return r;
+        if (r == 0)
+                r = field_check_units("created", &record->created, diag);
+        return r < 0 ? r : field_check_units("pruned", &record->pruned, diag);
 }
 
 static const Field change_fields[] = {
@@ -376,6 +306,33 @@ static const Field set_fields[] = {
 };
 const Schema set_record_schema = { SCHEMA(SetRecord, set_fields), .finish = set_finish,
                                    LINKS({ "changed", .element = &change_schema }) };
+
+/* secret/ and current/ */
+
+static const Field secret_fields[] = {
+        { "at", MEMBER(SecretRecord, at_s) },
+        { "by", MEMBER(SecretRecord, by) },
+        { "data", MEMBER(SecretRecord, data), FIELD_REQUIRED },
+        { "key", MEMBER(SecretRecord, key), FIELD_REQUIRED },
+};
+const Schema secret_record_schema = { SCHEMA(SecretRecord, secret_fields) };
+
+bool secret_record_version_is_valid(const char *text) {
+        return secret_version_parse(text) > 0;
+}
+
+static int current_finish(void *value, Diag *diag) {
+        const CurrentRecord *record = value;
+
+        return record->version > 0 ? 0 : diag_set(diag, -EBADMSG, "\"version\" is missing");
+}
+
+static const Field current_fields[] = {
+        { "former", MEMBER(CurrentRecord, former) },
+        { "version", MEMBER(CurrentRecord, version) },
+};
+const Schema current_record_schema = { SCHEMA(CurrentRecord, current_fields),
+                                       .finish = current_finish };
 
 /* engine/leader */
 
@@ -418,30 +375,12 @@ const Schema evict_record_schema = { SCHEMA(EvictRecord, evict_fields) };
 
 /* reboot/ */
 
-static const char stages[_REBOOT_STAGE_MAX][sizeof("refused")] = {
+static const FieldWord stages[_REBOOT_STAGE_MAX] = {
         [REBOOT_NONE] = "none",       [REBOOT_ASKED] = "asked", [REBOOT_READY] = "ready",
         [REBOOT_REFUSED] = "refused", [REBOOT_DUE] = "due",     [REBOOT_DOWN] = "down",
         [REBOOT_BACK] = "back",
 };
-
-static int stage_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        _cleanup_(freep) const char *word = NULL;
-        RebootStage *stage = value;
-        int r = json_in_require_string(object, key, &word, diag);
-
-        if (r < 0)
-                return r;
-        for (*stage = 0; *stage < _REBOOT_STAGE_MAX; (*stage)++)
-                if (streq(word, stages[*stage]))
-                        return 0;
-        return diag_set(diag, -EBADMSG, "\"stage\" is not a stage of a reboot");
-}
-
-static void stage_write(JsonOut *out, const char *key, const void *stage) {
-        json_out_string(out, key, stages[*(const RebootStage *)stage]);
-}
-
-static const FieldOps stage_ops = { stage_read, stage_write, .equals = field_enum_equals };
+static const FieldWords stage_words = { stages, _REBOOT_STAGE_MAX, "is not a stage of a reboot" };
 
 static const Field reboot_fields[] = {
         { "asked", MEMBER(RebootRecord, asked_s) },
@@ -449,13 +388,13 @@ static const Field reboot_fields[] = {
         { "by", MEMBER(RebootRecord, by) },
         { "hostname", MEMBER(RebootRecord, hostname) },
         { "needed", MEMBER(RebootRecord, is_needed) },
-        { "stage", offsetof(RebootRecord, stage) },
+        { "stage", MEMBER_WORD(RebootRecord, stage), FIELD_ALWAYS },
         { "store", MEMBER(RebootRecord, has_store) },
         { "units", MEMBER(RebootRecord, units) },
         { "why", MEMBER(RebootRecord, why) },
 };
 const Schema reboot_record_schema = { SCHEMA(RebootRecord, reboot_fields),
-                                      LINKS({ "stage", .ops = &stage_ops }) };
+                                      LINKS({ "stage", .words = &stage_words }) };
 
 /* checkup/ask and report/ */
 
@@ -496,10 +435,13 @@ static const Field report_fields[] = {
 const Schema report_record_schema = { SCHEMA(ReportRecord, report_fields),
                                       LINKS({ "memory", .element = &usage_schema }) };
 
-/* closed and origin */
+/* closed, awaited/ and origin */
 
 static const Field closed_fields[] = { { "why", MEMBER(ClosedRecord, why), FIELD_REQUIRED } };
 const Schema closed_record_schema = { SCHEMA(ClosedRecord, closed_fields) };
+
+static const Field awaited_fields[] = { { "hostname", MEMBER(AwaitedRecord, hostname) } };
+const Schema awaited_record_schema = { SCHEMA(AwaitedRecord, awaited_fields) };
 
 /* Revisions are added to this number, and the sum must not overflow. */
 static int origin_finish(void *value, Diag *diag) {
@@ -509,9 +451,6 @@ static int origin_finish(void *value, Diag *diag) {
                 return diag_set(diag, -EBADMSG, "\"revision\" is larger than any store's");
         return 0;
 }
-
-static const Field awaited_fields[] = { { "hostname", MEMBER(AwaitedRecord, hostname) } };
-const Schema awaited_record_schema = { SCHEMA(AwaitedRecord, awaited_fields) };
 
 static const Field origin_fields[] = {
         { "revision", MEMBER(OriginRecord, revision), FIELD_ALWAYS },

@@ -23,7 +23,6 @@
 #include "lib/model/record/secret.h"
 #include "lib/model/record/unit.h"
 #include "lib/model/record/versions.h"
-#include "lib/model/refusals.h"
 #include "lib/model/usage.h"
 #include "lib/unit/unit-file.h"
 
@@ -417,8 +416,8 @@ bool record_machine_id_is_valid(const char *text);
  * Strings are borrowed. */
 typedef struct RecordKey {
         RecordKind kind;
-        const char *
-                machine; /* with RECORD_HAS_MACHINE; SECRET, IN_SET, RELEASE: their name; or NULL */
+        /* With RECORD_HAS_MACHINE, its ID; SECRET, IN_SET, RELEASE: their name; or NULL. */
+        const char *machine;
         /* Unit name; FILE, BLOB: the hash; REMOVED: the slot; REPORT: the lease in hexadecimal;
          * OPERATION, PROGRESS: the verb; SET, RELEASES: the set's name; RELEASE: the number; or NULL. */
         const char *unit;

@@ -5,47 +5,25 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
-#include "lib/unit/unit-name.h"
 
 /* --- JSON --- */
 
+static const FieldWord outcomes[_RELEASE_OUTCOME_MAX] = {
+        [RELEASE_IN_PROGRESS] = "in progress", [RELEASE_CANARY] = "canary",
+        [RELEASE_INTERRUPTED] = "interrupted", [RELEASE_FAILED] = "failed",
+        [RELEASE_COMPLETE] = "complete",       [RELEASE_ROLLED_BACK] = "rolled back",
+};
+static const FieldWords outcome_words = { outcomes, _RELEASE_OUTCOME_MAX,
+                                          "is not the outcome of a release" };
+
 const char *release_outcome_to_string(ReleaseOutcome outcome) {
-        static const char words[_RELEASE_OUTCOME_MAX][sizeof("interrupted")] = {
-                [RELEASE_IN_PROGRESS] = "in progress", [RELEASE_CANARY] = "canary",
-                [RELEASE_INTERRUPTED] = "interrupted", [RELEASE_FAILED] = "failed",
-                [RELEASE_COMPLETE] = "complete",       [RELEASE_ROLLED_BACK] = "rolled back",
-        };
-
-        return words[outcome];
-}
-
-static int outcome_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        _cleanup_(freep) const char *word = NULL;
-        ReleaseOutcome *outcome = value;
-        int r = json_in_require_string(object, key, &word, diag);
-
-        for (*outcome = 0; r == 0 && *outcome < _RELEASE_OUTCOME_MAX; (*outcome)++)
-                if (streq(word, release_outcome_to_string(*outcome)))
-                        return 0;
-        return r ?: diag_set(diag, -EBADMSG, "\"outcome\" is not the outcome of a release");
-}
-
-static void outcome_write(JsonOut *out, const char *key, const void *outcome) {
-        json_out_string(out, key, release_outcome_to_string(*(const ReleaseOutcome *)outcome));
-}
-
-static const FieldOps outcome_ops = { outcome_read, outcome_write, .equals = field_enum_equals };
-
-static int check_names(const char *key, const StrList *names, Diag *diag) {
-        for (size_t i = 0; i < names->n_items; i++)
-                if (unit_name_check(names->items[i], NULL) < 0)
-                        return diag_set(diag, -EBADMSG, "\"%s\" has an invalid unit name", key);
-        return 0;
+        return outcomes[outcome];
 }
 
 static int content_finish(void *value, Diag *diag) {
-        return check_names("units", &((const ReleaseContent *)value)->units, diag);
+        return field_check_units("units", &((const ReleaseContent *)value)->units, diag);
 }
 
 static const Field content_fields[] = {
@@ -65,12 +43,14 @@ const Schema release_record_schema = { SCHEMA(ReleaseRecord, contents_fields),
                                        LINKS({ "contents", .element = &content_schema }) };
 
 static const Field release_fields[] = {
-        { "at", MEMBER(Release, at_s) },           { "by", MEMBER(Release, by) },
-        { "commit", MEMBER(Release, commit) },     { "number", MEMBER(Release, number) },
-        { "outcome", offsetof(Release, outcome) },
+        { "at", MEMBER(Release, at_s) },
+        { "by", MEMBER(Release, by) },
+        { "commit", MEMBER(Release, commit) },
+        { "number", MEMBER(Release, number) },
+        { "outcome", MEMBER_WORD(Release, outcome), FIELD_ALWAYS },
 };
 static const Schema release_schema = { SCHEMA(Release, release_fields), "a release",
-                                       LINKS({ "outcome", .ops = &outcome_ops }) };
+                                       LINKS({ "outcome", .words = &outcome_words }) };
 
 static int releases_finish(void *value, Diag *diag) {
         const ReleasesRecord *record = value;
@@ -82,14 +62,14 @@ static int releases_finish(void *value, Diag *diag) {
                 if (record->releases[i].number == 0 || record->releases[i].number >= above)
                         return diag_set(diag, -EBADMSG,
                                         "releases must have numbers from 1, the highest first");
-        return check_names("services", &record->services, diag);
+        return field_check_units("services", &record->services, diag);
 }
 
 static const Field releases_fields[] = {
         { "at", MEMBER(ReleasesRecord, at_s) },
         { "command", MEMBER(ReleasesRecord, command) },
         { "contents", MEMBER_ARRAY(ReleasesRecord, of_one.contents, of_one.n_contents) },
-        { "outcome", offsetof(ReleasesRecord, outcome) },
+        { "outcome", MEMBER_WORD(ReleasesRecord, outcome), FIELD_ALWAYS },
         { "releases", MEMBER_ARRAY(ReleasesRecord, releases, n_releases), FIELD_ALWAYS },
         { "serial", MEMBER(ReleasesRecord, serial), FIELD_ALWAYS },
         { "services", MEMBER(ReleasesRecord, services) },
@@ -98,7 +78,7 @@ static const Field releases_fields[] = {
 const Schema releases_record_schema = { SCHEMA(ReleasesRecord, releases_fields),
                                         .finish = releases_finish,
                                         LINKS({ "contents", .element = &content_schema },
-                                              { "outcome", .ops = &outcome_ops },
+                                              { "outcome", .words = &outcome_words },
                                               { "releases", .element = &release_schema }) };
 
 /* --- the list --- */
@@ -136,18 +116,16 @@ const Release *releases_complete(const ReleasesRecord *record, size_t first) {
 }
 
 int releases_add(ReleasesRecord *record, const Release *release) {
-        Release *releases = calloc(record->n_releases + 1, sizeof(Release));
+        Release copy;
 
-        if (!releases || schema_copy(&release_schema, release, releases) < 0) {
-                free(releases);
+        if (schema_copy(&release_schema, release, &copy) < 0)
+                return -ENOMEM;
+        copy.number = record->n_releases > 0 ? record->releases->number + 1 : 1;
+        if (!ARRAY_INSERT(record->releases, record->n_releases, 0)) {
+                schema_done(&release_schema, &copy);
                 return -ENOMEM;
         }
-        for (size_t i = 0; i < record->n_releases; i++)
-                releases[i + 1] = record->releases[i];
-        releases->number = record->n_releases > 0 ? releases[1].number + 1 : 1;
-        free(record->releases);
-        record->releases = releases;
-        record->n_releases++;
+        record->releases[0] = copy;
         return 0;
 }
 

@@ -5,6 +5,9 @@
 
 #include "lib/model/record/unit.h"
 
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/model/json/fields.h"
 #include "lib/unit/options/update.h"
 
@@ -140,14 +143,14 @@ static const FieldOps scope_ops = { scope_read, scope_write, .equals = scope_equ
 
 /* "change" is a word; an unknown one counts as none. */
 
-const char *unit_edit_to_string(UnitEdit edit) {
-        static const char words[_UNIT_EDIT_MAX][sizeof("reverted")] = {
-                [UNIT_EDIT_CREATED] = "created",   [UNIT_EDIT_UPDATED] = "updated",
-                [UNIT_EDIT_REVERTED] = "reverted", [UNIT_EDIT_STOPPED] = "stopped",
-                [UNIT_EDIT_UNLOADED] = "unloaded",
-        };
+static const FieldWord edits[_UNIT_EDIT_MAX] = {
+        [UNIT_EDIT_CREATED] = "created",   [UNIT_EDIT_UPDATED] = "updated",
+        [UNIT_EDIT_REVERTED] = "reverted", [UNIT_EDIT_STOPPED] = "stopped",
+        [UNIT_EDIT_UNLOADED] = "unloaded",
+};
 
-        return edit == UNIT_EDIT_NONE ? NULL : words[edit];
+const char *unit_edit_to_string(UnitEdit edit) {
+        return edit == UNIT_EDIT_NONE ? NULL : edits[edit];
 }
 
 static int edit_read(const json_t *object, const char *key, void *value, Diag *diag) {
@@ -185,18 +188,79 @@ static void author_write(JsonOut *out, const char *key, const void *by) {
         json_out_string(out, record->is_claimed ? "byClaim" : key, record->by);
 }
 
-static int author_copy(const void *by, void *ret_copy) {
-        *(const char **)ret_copy = NULL;
-        return text_copy(*(const char *const *)by, ret_copy);
+static const FieldOps author_ops = { author_read, author_write };
+
+/* "restarts" is an object of generations by machine. In memory it is a sorted array, because the engine
+ * does one lookup per machine of a global unit. */
+
+void restarts_done(Restarts *restarts) {
+        for (size_t i = 0; i < restarts->n_entries; i++)
+                free_text(restarts->entries[i].machine);
+        free(restarts->entries);
+        *restarts = (Restarts){ 0 };
 }
 
-static bool author_equals(const void *a, const void *b) {
-        return streq_optional(*(const char *const *)a, *(const char *const *)b);
+static bool is_before(const void *item, const void *machine) {
+        return strcmp(((const Restart *)item)->machine, machine) < 0;
 }
 
-static const FieldOps author_ops = { author_read, author_write, freep, author_copy, author_equals };
+/* Returns the position of the machine, or where to insert it. */
+static size_t find_place(const Restarts *restarts, const char *machine) {
+        return sorted_position(machine, restarts->entries, restarts->n_entries, sizeof(Restart),
+                               is_before);
+}
 
-/* "restarts" is an object of generations by machine. */
+static bool is_at(const Restarts *restarts, size_t i, const char *machine) {
+        return i < restarts->n_entries && streq(restarts->entries[i].machine, machine);
+}
+
+static void drop_smallest(Restarts *restarts) {
+        Restart *smallest = restarts->entries, *last = &restarts->entries[--restarts->n_entries];
+
+        for (Restart *entry = smallest; entry <= last; entry++)
+                if (entry->generation < smallest->generation)
+                        smallest = entry;
+        free_text(smallest->machine);
+        memmove(smallest, smallest + 1, (size_t)(last - smallest) * sizeof(Restart));
+}
+
+int restarts_set(Restarts *restarts, const char *machine, uint64_t generation) {
+        size_t i = find_place(restarts, machine);
+        _cleanup_(freep) char *copy = NULL;
+
+        if (is_at(restarts, i, machine)) {
+                restarts->entries[i].generation = generation;
+                return 0;
+        }
+
+        copy = strdup(machine);
+        if (!copy || !ARRAY_INSERT(restarts->entries, restarts->n_entries, i))
+                return -ENOMEM;
+
+        restarts->entries[i] = (Restart){ .machine = TAKE(copy), .generation = generation };
+        if (restarts->n_entries > RESTARTS_MAX)
+                drop_smallest(restarts);
+        return 0;
+}
+
+uint64_t restarts_get(const Restarts *restarts, const char *machine) {
+        size_t i = find_place(restarts, machine);
+
+        return is_at(restarts, i, machine) ? restarts->entries[i].generation : 0;
+}
+
+int restarts_copy(const Restarts *restarts, Restarts *ret_copy) {
+        Restarts copy = { 0 };
+
+        FOREACH_IN_ARRAY (const Restart, from, restarts->entries, restarts->n_entries)
+                if (restarts_set(&copy, from->machine, from->generation) < 0) {
+                        restarts_done(&copy);
+                        return -ENOMEM;
+                }
+
+        *ret_copy = copy;
+        return 0;
+}
 
 static int restarts_read(const json_t *object, const char *key, void *restarts, Diag *diag) {
         json_t *members = json_in_get(object, key), *value;
@@ -222,8 +286,7 @@ static void restarts_write(JsonOut *out, const char *key, const void *value) {
         if (restarts->n_entries == 0)
                 return;
 
-        json_out_key(out, key);
-        json_out_open(out, '{');
+        json_out_open_member(out, key, '{');
         for (size_t i = 0; i < restarts->n_entries; i++)
                 json_out_number(out, restarts->entries[i].machine, restarts->entries[i].generation);
         json_out_close(out, '}');
@@ -253,7 +316,7 @@ static const FieldOps restarts_ops = { restarts_read, restarts_write, restarts_f
 
 static const Field unit_fields[] = {
         { "at", MEMBER(UnitRecord, at_s) },
-        { "by", offsetof(UnitRecord, by) },
+        { "by", MEMBER(UnitRecord, by), FIELD_OWN_JSON },
         { "change" },
         { "desired", MEMBER(UnitRecord, desired) },
         { "file", MEMBER(UnitRecord, file), FIELD_REQUIRED },

@@ -9,7 +9,6 @@
 
 #include "lib/model/job-state.h"
 #include "lib/model/json/schema.h"
-#include "lib/model/restarts.h"
 #include "lib/unit/unit-file.h"
 
 /* Whether a unit runs on one machine or on many. */
@@ -46,6 +45,35 @@ UnitRollout *unit_rollout_new(const char *former, const char *upto, uint64_t gen
 
 /* Does this machine have the new content? Every machine has it if `rollout` is NULL. */
 bool unit_rollout_reaches(const UnitRollout *rollout, const char *machine);
+
+enum { RESTARTS_MAX = 64 }; /* most machines in a list; a full one drops the smallest generation */
+
+/* A restart on one machine. */
+typedef struct Restart {
+        const char *machine; /* owned: its ID */
+        uint64_t generation;
+} Restart;
+
+/* For each machine, the last restart requested there, in byte order of the machines; zeroed is empty.
+ * A rolling restart waits for each machine before it requests the next, so only the newest few entries
+ * matter, and the list is short. */
+typedef struct Restarts {
+        Restart *entries; /* owned array */
+        size_t n_entries; /* at most RESTARTS_MAX */
+} Restarts;
+
+/* Free everything; the list is empty afterwards. */
+void restarts_done(Restarts *restarts);
+
+/* Record a restart with this generation on the machine. If the list is full, the entry with the
+ * smallest generation is dropped, which may be this one. Returns 0 or -ENOMEM. */
+int restarts_set(Restarts *restarts, const char *machine, uint64_t generation);
+
+/* Returns the generation of the last restart on the machine; 0 = none. */
+uint64_t restarts_get(const Restarts *restarts, const char *machine);
+
+/* Copy. Returns 0 or -ENOMEM. */
+int restarts_copy(const Restarts *restarts, Restarts *ret_copy);
 
 /* The record. */
 typedef struct UnitRecord {

@@ -355,7 +355,7 @@ START_TEST(test_codec_out_of_memory) {
 
         message->n_bytes = sizeof range - 1;
         memcpy(message->bytes, range, message->n_bytes);
-        ck_assert_uint_gt(fault_sweep(encode_nested, NULL), 5);
+        ck_assert_uint_gt(fault_sweep(encode_nested, NULL), 4);
         ck_assert_uint_gt(fault_sweep(decode_one, message), 0);
         ck_assert_uint_gt(fault_sweep(decode_one_status, status), 0);
 }

@@ -94,7 +94,7 @@ START_TEST(test_requests_leases) {
         Etcd__LeaseRequest *revoke = asked(&etcd__lease_request__descriptor,
                                            etcd_encode_lease(&call, 8));
         Etcd__LeaseTimeToLiveRequest *look = asked(&etcd__lease_time_to_live_request__descriptor,
-                                                   etcd_encode_lease_query(&call, 8));
+                                                   etcd_encode_lease(&call, 8));
         Etcd__LeaseRequest *keep = asked(&etcd__lease_request__descriptor,
                                          etcd_encode_lease(&call, 8));
 

@@ -10,7 +10,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/loop/tls-engine.h"
-#include "lib/tls/library.h"
+#include "lib/tls/private.h"
 #include "tests/unit/fault.h"
 
 extern const TlsEngine fleet_tls_engine;

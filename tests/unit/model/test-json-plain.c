@@ -3,7 +3,7 @@
 /* The shortcut past jansson's lexer: what it takes, and what it leaves to jansson. */
 
 #include "lib/base/macro.h"
-#include "lib/model/json/plain.h"
+#include "lib/model/json/in.h"
 #include "tests/unit/fault.h"
 
 #define KEY_63 "012345678901234567890123456789012345678901234567890123456789012"

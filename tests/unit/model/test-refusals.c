@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/refusals.h"
+#include "lib/model/record/machine.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/model/restarts.h"
+#include "lib/model/record/unit.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/record/machine.h"
+
+#include "lib/base/collections/array.h"
+#include "lib/model/json/fields.h"
+
+static const Field refusal_fields[] = {
+        { "generation", MEMBER(Refusal, generation), FIELD_ALWAYS },
+        { "unit", MEMBER(Refusal, unit), FIELD_REQUIRED },
+        { "why", MEMBER(Refusal, why), FIELD_NOT_NULL },
+};
+static const Schema refusal_schema = { SCHEMA(Refusal, refusal_fields), "a refusal" };
+
+/* fleetd 2.0.0 neither writes nor reads "level"; "quadlet" is all it has. */
+static int quadlet_read(const json_t *object, const char *key, void *value, Diag *diag) {
+        FeatureLevel *level = value;
+        bool has_quadlet = false;
+        int r = json_in_get_bool(object, key, &has_quadlet, diag);
+
+        if (has_quadlet && *level == LEVEL_BASE)
+                *level = LEVEL_2_0;
+        return r;
+}
+
+static void quadlet_write(JsonOut *out, const char *key, const void *level) {
+        json_out_true(out, key, *(const FeatureLevel *)level >= LEVEL_2_0);
+}
+
+static const FieldOps quadlet_ops = { quadlet_read, quadlet_write };
+
+static const Field machine_fields[] = {
+        { "address", MEMBER(MachineRecord, address) },
+        { "api", MEMBER(MachineRecord, api) },
+        { "authority", MEMBER(MachineRecord, has_authority) },
+        { "bootID", MEMBER(MachineRecord, boot_id) },
+        { "facts", MEMBER(MachineRecord, facts) },
+        { "found", MEMBER_ARRAY(MachineRecord, found.entries, found.n_entries),
+          .max = REFUSALS_MAX },
+        { "hostname", MEMBER(MachineRecord, hostname) },
+        { "leaving", MEMBER(MachineRecord, is_leaving) },
+        { "level", MEMBER(MachineRecord, level) },
+        { "metadata", MEMBER(MachineRecord, metadata) },
+        { "quadlet", offsetof(MachineRecord, level) },
+        { "refused", MEMBER_ARRAY(MachineRecord, refused.entries, refused.n_entries),
+          .max = REFUSALS_MAX },
+        { "store", MEMBER(MachineRecord, has_store) },
+        { "ttl", MEMBER(MachineRecord, ttl_s), .max = 24 * 60 * 60 },
+        { "ttlAuto", MEMBER(MachineRecord, has_auto_ttl) },
+        { "unhealthy", MEMBER(MachineRecord, unhealthy) },
+        { "unstarted", MEMBER_ARRAY(MachineRecord, unstarted.entries, unstarted.n_entries),
+          .max = REFUSALS_MAX },
+        { "version", MEMBER(MachineRecord, version) },
+};
+const Schema machine_record_schema = { SCHEMA(MachineRecord, machine_fields),
+                                       LINKS({ "found", .element = &refusal_schema },
+                                             { "quadlet", .ops = &quadlet_ops },
+                                             { "refused", .element = &refusal_schema },
+                                             { "unstarted", .element = &refusal_schema }) };
+
+int machine_record_facts(const MachineRecord *record, Metadata *ret_facts) {
+        MetadataEntry name = { .key = "hostname", .value = record->hostname };
+        const Metadata named = { .entries = &name, .n_entries = record->hostname ? 1 : 0 };
+
+        return metadata_merge(&record->facts, &named, ret_facts);
+}
+
+/* Refusals are rare, so they are an unsorted array. An entry is never dropped for another one, because
+ * the unit would then be tried here again, and again push out another. */
+
+void refusals_done(Refusals *refusals) {
+        for (size_t i = 0; i < refusals->n_entries; i++)
+                schema_done(&refusal_schema, &refusals->entries[i]);
+        free(refusals->entries);
+        *refusals = (Refusals){ 0 };
+}
+
+static Refusal *find(const Refusals *refusals, const char *unit) {
+        for (size_t i = 0; i < refusals->n_entries; i++)
+                if (streq(refusals->entries[i].unit, unit))
+                        return &refusals->entries[i];
+        return NULL;
+}
+
+int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, const char *why) {
+        Refusal refusal = { .unit = strdup(unit), .why = strdup(why), .generation = generation };
+        Refusal *place = find(refusals, unit);
+        int r = refusal.unit && refusal.why ? 0 : -ENOMEM;
+
+        if (r == 0 && !place && refusals->n_entries >= REFUSALS_MAX)
+                r = -ENOSPC;
+        if (r == 0 && !place && !(place = ARRAY_APPEND(refusals->entries, refusals->n_entries)))
+                r = -ENOMEM;
+        if (r < 0) {
+                schema_done(&refusal_schema, &refusal);
+                return r;
+        }
+
+        schema_done(&refusal_schema, place);
+        *place = refusal;
+        return 0;
+}
+
+const char *refusals_get(const Refusals *refusals, const char *unit, uint64_t generation) {
+        const Refusal *refusal = find(refusals, unit);
+
+        return refusal && refusal->generation == generation ? refusal->why : NULL;
+}
+
+int refusals_copy(const Refusals *refusals, Refusals *ret_copy) {
+        Refusals copy = { 0 };
+
+        for (size_t i = 0; i < refusals->n_entries; i++) {
+                const Refusal *from = &refusals->entries[i];
+                int r = refusals_set(&copy, from->unit, from->generation, from->why);
+
+                if (r < 0) {
+                        refusals_done(&copy);
+                        return r;
+                }
+        }
+
+        *ret_copy = copy;
+        return 0;
+}
