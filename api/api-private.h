@@ -7,10 +7,10 @@
  * The router makes the call as the route's ApiHandler describes it, and runs its first step.
  *
  * A call is a plain sequence of steps. Each step starts one thing (a read, a fetch of many records,
- * a write) and names the next step. Every step ends by starting the next one or by replying, and
- * either may free the call. So each function below that does this must be the last statement of its
- * step. If the client disconnects or the API closes, whatever is in flight is cancelled, and the
- * call frees itself once that has ended.
+ * a write) and names the next step, or it replies. Either may free the call, so a step ends with
+ * `return api_call_...()`, and then returns 0. A step that fails instead returns a REGISTRY_E_* or a
+ * negative errno, which api_call_proceed() answers. If the client disconnects or the API closes,
+ * whatever is in flight is cancelled, and the call frees itself once that has ended.
  */
 
 #include "api/api.h"
@@ -18,6 +18,7 @@
 #include "lib/base/log.h"
 #include "lib/base/rate-limit.h"
 #include "lib/loop/cipher.h"
+#include "lib/model/level.h"
 #include "lib/registry/write.h"
 
 typedef struct ApiCall ApiCall;
@@ -36,6 +37,7 @@ enum {
         API_WAIT_SPARE_MAX = 256,
         API_EVENT_STREAMS_MAX = 16, /* clients that read events at a time */
         API_BATCH_MAX = 4096, /* units of one batch: as many operations as a transaction can hold */
+        OPERATION_BODY_MAX_BYTES = 256 * 1024, /* of a request to drain, rebalance or reboot */
 
         /* Deliberately too small for a page of the largest files at the largest token_limit: such a
          * request must fail rather than exhaust memory. */
@@ -94,7 +96,7 @@ struct Api {
 };
 
 /* A step that is not given a result, unlike those below. */
-typedef void (*ApiStep)(ApiCall *call);
+typedef int (*ApiStep)(ApiCall *call);
 
 /* A kind of call: what answers the requests of a route. */
 typedef struct ApiHandler {
@@ -102,12 +104,14 @@ typedef struct ApiHandler {
         ApiStep start;
         /* The size of the zeroed object that begins with the ApiCall; 0 = there is only that. */
         size_t size;
+        /* The first step of each attempt (api_call_attempt()); or NULL. */
+        ApiStep attempt;
         /* Stop anything other than the call's own reads, fetches and writes; or NULL. */
         void (*cancel)(ApiCall *call);
         /* Free the members of the object, except its ApiCall, also after a refusal; or NULL. */
         void (*done)(ApiCall *call);
-        /* Called if a step fails, instead of answering and ending the call; or NULL. */
-        void (*fail)(ApiCall *call, int status);
+        /* The step that follows a failure, in place of api_call_give_up(); or NULL. */
+        int (*fail)(ApiCall *call, int status);
         /* Log with api_call_log() what the call has written; NULL if ApiCall.logged is enough. */
         void (*audit)(ApiCall *call);
         /* It keeps the store busy itself, and clients expect that: its timeouts follow the load. */
@@ -125,17 +129,20 @@ typedef enum ApiChange {
 } ApiChange;
 
 /* A step that follows a read. */
-typedef void (*ApiReadStep)(ApiCall *call, const RegistryPage *page);
+typedef int (*ApiReadStep)(ApiCall *call, const RegistryPage *page);
+
+/* A step that follows the read of one record. `record` is borrowed; NULL if there is none. */
+typedef int (*ApiRecordStep)(ApiCall *call, const Record *record);
 
 /* Takes a record of a scan. Returns 0, or an error that ends the call. */
 typedef int (*ApiScanTake)(ApiCall *call, const Record *record);
 
 /* A step that follows a write: 0, REGISTRY_E_CONFLICT or REGISTRY_E_UNKNOWN. */
-typedef void (*ApiWriteStep)(ApiCall *call, int status);
+typedef int (*ApiWriteStep)(ApiCall *call, int status);
 
 /* A step that follows a status request to the store: 0, or a STORE_E_* or negative errno. `reply`
  * is borrowed, and set if the status is 0. */
-typedef void (*ApiStatusStep)(ApiCall *call, int status, const StoreStatus *reply);
+typedef int (*ApiStatusStep)(ApiCall *call, int status, const StoreStatus *reply);
 
 /* Sets what the i-th item of a fetch reads. It may be asked several times. */
 typedef void (*ApiFetchRange)(ApiCall *call, size_t i, RegistryRange *range);
@@ -157,7 +164,7 @@ typedef struct ApiFetch {
 
 /* A read of many records, page by page. */
 typedef struct ApiScan {
-        RegistryRange range; /* with a limit */
+        RegistryRange range; /* its limit is that of a page */
         ApiScanTake take;
         ApiStep then;
         bool is_stopped; /* `take` may set it: no more records are wanted */
@@ -175,17 +182,19 @@ struct ApiCall {
         char address[ADDRESS_BYTES];
         ApiChange change;
         LogSubject logged;  /* logged with `name` after a write, if it has an action */
-        ApiStep attempt;    /* the first step of each attempt; see api_call_attempt() */
         unsigned n_retries; /* attempts that have ended without success */
         int64_t revision;   /* with is_consistent: at which it reads; 0 before the first read */
         RegistryRead read;
         ApiReadStep read_then;
+        ApiRecordStep get_then;
         ApiScan scan;
+        StrList machines; /* owned; see api_call_read_machines() */
         ApiFetch fetch;
-        LevelCheck *level_check; /* owned, or NULL (level-check.h) */
+        LevelCheck *level_check; /* owned, or NULL (level-check.c) */
         MembersCheck *members;   /* owned, or NULL (maintenance/members.h) */
         RegistryWrite write;
         ApiWriteStep write_then;
+        ApiStep save_then;
         int64_t written; /* revision of the last write's commit; 0 unless that succeeded */
         StoreRequest status;
         ApiStatusStep status_then;
@@ -194,8 +203,7 @@ struct ApiCall {
 
 /* Count an answer with this status. The functions below do that themselves. */
 void api_count_reply(Api *api, const HttpExchange *exchange, int status);
-/* Replies that need no call. Each consumes the exchange. */
-void api_reply_empty(Api *api, HttpExchange *exchange, int status);
+/* Replies that need no call. Each consumes the exchange. `content_type` and `body` may be NULL. */
 void api_reply_bytes(Api *api, HttpExchange *exchange, int status, const char *content_type,
                      const Buf *body);
 void api_reply_error(Api *api, HttpExchange *exchange, int status, const char *format, ...)
@@ -218,6 +226,8 @@ bool api_call_check_machine(ApiCall *call);
 bool api_call_check_set(ApiCall *call);
 /* The body must be a value of this schema. */
 bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value);
+/* api_call_check_type(), then api_call_decode(). */
+bool api_call_decode_json(ApiCall *call, const Schema *schema, void *ret_value);
 /* No other call may be asking all daemons. This one then counts as doing so until it ends. */
 bool api_call_claim_doctor(ApiCall *call);
 
@@ -232,54 +242,69 @@ static inline uint64_t api_call_wall_s(const ApiCall *call) {
         return api_call_wall_us(call) / US_PER_S;
 }
 
+/* The size of the request's body. */
+size_t api_call_body_bytes(const ApiCall *call);
+
 /* End the call without answering. Frees it. */
 void api_call_end(ApiCall *call);
-/* Answer and end the call. `body` may be NULL. */
-void api_call_reply(ApiCall *call, int status, const Buf *body);
-void api_call_reply_as(ApiCall *call, int status, const char *content_type, const Buf *body);
-void api_call_error(ApiCall *call, int status, const char *format, ...)
+/* Answer and end the call. `body` may be NULL. These cannot fail, and return 0. */
+int api_call_reply(ApiCall *call, int status, const Buf *body);
+int api_call_reply_as(ApiCall *call, int status, const char *content_type, const Buf *body);
+int api_call_error(ApiCall *call, int status, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
-void api_call_fail(ApiCall *call, int status);
 /* Answer 200 with this JSON, or with a value of this schema, and end the call. */
-void api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes);
-void api_call_reply_value(ApiCall *call, const Schema *schema, const void *value);
-/* What api_call_fail() does for calls without a `fail` of their own: answer the failure and end the
- * call. */
-void api_call_give_up(ApiCall *call, int status);
+int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes);
+int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value);
+/* Answer a failure, without asking ApiHandler.fail, and end the call. */
+int api_call_give_up(ApiCall *call, int status);
+
+/* For callbacks that run a step: act on what it has returned. With 0 the call is not touched; a failure
+ * goes to ApiHandler.fail, or is answered. */
+void api_call_proceed(ApiCall *call, int status);
 
 /* Steps. Read, then run `then`. A failure answers and ends the call. */
-void api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then);
+int api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then);
+/* The same for the one record with this key. */
+int api_call_get(ApiCall *call, RecordKey key, ApiRecordStep then);
 /* Read all pages of a range, whose strings except `after` must outlive the scan, then run `then`. */
-void api_call_scan(ApiCall *call, ApiScan scan);
+int api_call_scan(ApiCall *call, ApiScan scan);
+/* Read the IDs of all machines into call->machines, then run `then`. Once per call. */
+int api_call_read_machines(ApiCall *call, ApiStep then);
 /* Read `n_items` items, then run `then`; at once if there are no items. */
-void api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetchTake take,
-                    ApiStep then);
+int api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetchTake take,
+                   ApiStep then);
 /* Commit call->write, then run `then`. Failures other than those of ApiWriteStep answer and end the
  * call. */
-void api_call_write(ApiCall *call, ApiWriteStep then);
+int api_call_write(ApiCall *call, ApiWriteStep then);
 
 /* A key in the form of tokens and RegistryRange.after: "UNIT", "MACHINE" or "MACHINE/UNIT". The caller
  * frees it; NULL = out of memory. */
 char *api_key_text(const RecordKey *key);
 
+/* Parse the unit file in the record that was read. `*file` stays as it is if the record is missing or
+ * damaged, or is not a unit file. Returns 0 or -ENOMEM. */
+int api_page_parse(const RegistryPage *page, UnitFile **file);
+
 /* Ask the store for its status. `then` gets every outcome. */
-void api_call_status(ApiCall *call, ApiStatusStep then);
+int api_call_status(ApiCall *call, ApiStatusStep then);
 
 /* Changes by compare-and-swap. An attempt reads, decides, and writes on the condition that nothing it
  * has read has changed. After a conflict, or if the outcome of the write is unknown, the next attempt
  * starts by reading again, so it must cope with finding its own change.
  *
- * Run `attempt` as the first of up to API_ATTEMPTS_MAX attempts. */
-void api_call_attempt(ApiCall *call, ApiStep attempt);
+ * Run the first of up to API_ATTEMPTS_MAX attempts. */
+int api_call_attempt(ApiCall *call);
 /* Begin call->write, on the condition that the store is not closed. Not a step. */
 void api_call_begin_write(ApiCall *call);
+/* Commit call->write, and run `then` if that succeeds; or retry. */
+int api_call_save(ApiCall *call, ApiStep then);
 /* Commit call->write, unless it is empty, and answer 204; or retry. */
-void api_call_commit(ApiCall *call);
+int api_call_commit(ApiCall *call);
 /* Run the next attempt. If none is left, answer `status` as the failure. */
-void api_call_retry(ApiCall *call, int status);
+int api_call_retry(ApiCall *call, int status);
 /* An ApiHandler.fail for attempts that make several reads at one revision: retries if that revision
  * was compacted in the meantime. */
-void api_call_retry_if_compacted(ApiCall *call, int status);
+int api_call_retry_if_compacted(ApiCall *call, int status);
 
 /* For the steps themselves: a read has returned this page. Sets call->revision if it is the first. */
 void api_call_note_page(ApiCall *call, const RegistryPage *page);
@@ -297,31 +322,69 @@ bool api_type_is_json(const char *content_type);
 /* Answer GET /metrics, which needs no call. */
 void api_metrics(Api *api, HttpExchange *exchange);
 
-/* Handlers, for the table in routes.c */
-extern const ApiHandler api_doctor;
-extern const ApiHandler api_endpoints;
-extern const ApiHandler api_events;
-extern const ApiHandler api_evictions_list;
-extern const ApiHandler api_eviction_put;
-extern const ApiHandler api_discovery;
-extern const ApiHandler api_openapi;
-extern const ApiHandler api_memory;
-extern const ApiHandler api_file_get;
-extern const ApiHandler api_file_put;
-extern const ApiHandler api_journal;
-extern const ApiHandler api_status;
-extern const ApiHandler api_machines_list;
-extern const ApiHandler api_machines_patch;
-extern const ApiHandler api_units_get;
-extern const ApiHandler api_units_write;
-extern const ApiHandler api_unit_delete;
-extern const ApiHandler api_selection;
-extern const ApiHandler api_releases_get;
-extern const ApiHandler api_releases_put;
-extern const ApiHandler api_services;
-extern const ApiHandler api_set;
-extern const ApiHandler api_states_list;
-extern const ApiHandler api_state_get;
-extern const ApiHandler api_versions_get;
-extern const ApiHandler api_versions_put;
-extern const ApiHandler api_wait;
+/* gate.c: what the client may do, and the log of who did what */
+
+/* The client's role. */
+Role api_role(const Api *api, const HttpExchange *exchange);
+
+/* How many of `n_max` slots are open to this client. The last few are reserved for clients without
+ * TLS. */
+unsigned api_share(const HttpExchange *exchange, unsigned n_max);
+
+/* Answer 403, "<what> needs the role...", and log that. `unit` may be NULL, or an invalid name. */
+void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what);
+
+/* The same for what only root on the socket may do. */
+void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what);
+
+/* Answer with this status and message, log that as a refusal, and end the call. */
+int api_call_refuse(ApiCall *call, int status, const char *why);
+
+/* Is the client's name verified, so that records name it as their author? With access.conf or a
+ * certificate it is. */
+bool api_names_author(const Api *api, const HttpExchange *exchange);
+
+/* In that case, replace the author that the client claims with its authenticated name. `*by` is
+ * owned, or NULL. The call must still have its exchange. Returns 0 or -ENOMEM. */
+int api_call_name_author(const ApiCall *call, const char **by);
+
+/* Who makes the request, for the history: the caller or, unless api_names_author(), whom the header
+ * Fleet-Author names. */
+void api_call_author(const ApiCall *call, char ret_author[static ACCESS_USER_BYTES]);
+
+/* Log what the call has written since the last audit. Ending a call does this too. */
+void api_call_audit(ApiCall *call, bool is_made);
+
+/* Log the subject's action on `object` (may be NULL) and on the subject's `units`. */
+void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
+
+/* level-check.c: refuses a request that needs a higher feature level than some machines have */
+
+/* Who must have the level. */
+typedef enum LevelScope {
+        LEVEL_OF_LEADER,
+        LEVEL_OF_ALL,
+} LevelScope;
+
+/* What a request needs. */
+typedef struct LevelNeed {
+        Feature feature;
+        LevelScope scope;
+        const char *subject; /* begins the refusal; borrowed while the call lasts; or NULL */
+} LevelNeed;
+
+/* A step: run `then` if the machines have the level, at once for FEATURE_NONE. Otherwise answer 409
+ * with the machines to upgrade, and end the call. Records that cannot be read do not count. */
+int api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then);
+
+/* state/local.c: what this machine knows of its units without the store */
+
+/* Does the request have local=true? */
+bool api_local_is_asked(const HttpExchange *exchange);
+
+/* Find a unit among `names` that fleet has neither scheduled here nor installed; borrowed, NULL = there
+ * is none. Returns 0, or an error for api_local_fail(). */
+int api_local_find_foreign(const Api *api, const StrList *names, const char **ret_name);
+
+/* Answer such an error, and end the call. */
+int api_local_fail(ApiCall *call, int error);

@@ -10,7 +10,7 @@
 #include <errno.h>
 
 #include "api/api-private.h"
-#include "api/routes.h"
+#include "lib/base/collections/foreach.h"
 
 static void api_on_closing(LoopDeferred *deferred) {
         Api *api = container_of(deferred, Api, closing);
@@ -70,47 +70,18 @@ ApiObstacle api_obstacle(const Api *api) {
                                      : (ApiObstacle){ 0 };
 }
 
-void api_handle(HttpExchange *exchange, void *userdata) {
-        Api *api = userdata;
-
-        if (!api_route_admit(api, exchange))
-                return;
-        if ((!api->is_available && !api_route_is_local(exchange)) || api->is_closing) {
-                const ApiObstacle obstacle = api_obstacle(api);
-
-                /* Retry-After tells the client that nothing was done. A 503 without it may follow a
-                 * write. */
-                (void)http_exchange_add_header(exchange, "Retry-After", "1");
-                if (obstacle.why)
-                        api_reply_error(api, exchange, 503,
-                                        "this machine is not in the cluster: %s; %s", obstacle.why,
-                                        obstacle.remedy);
-                else if (api->why_closed)
-                        api_reply_error(api, exchange, 503, "the store is closed: %s",
-                                        api->why_closed);
-                else
-                        api_reply_unavailable(api, exchange);
-                return;
-        }
-        api_route(api, exchange);
-}
-
 bool api_is_followed(const Api *api) {
         return api->n_waits > 0 || api->n_event_streams > 0;
 }
 
 void api_close(Api *api, void (*closed)(void *userdata), void *userdata) {
-        ListNode *next;
-
         assert(closed);
         assert(!api->is_closing);
 
         api->is_closing = true;
         api->closed = closed;
         api->closed_userdata = userdata;
-        for (ListNode *node = list_first(&api->calls); node; node = next) {
-                next = list_next(&api->calls, node);
-                api_call_cancel(container_of(node, ApiCall, node));
-        }
+        FOREACH_IN_LIST_SAFE (ApiCall, call, &api->calls, node)
+                api_call_cancel(call);
         loop_defer(registry_loop(api->registry), &api->closing);
 }

@@ -57,9 +57,9 @@ typedef struct ApiOptions {
         ApiObstacleFn obstacle; /* or NULL */
         /* Fills a zeroed ApiLocal. Returns 0, -ENOMEM, or -EAGAIN without systemd. Or NULL. */
         int (*local)(ApiLocal *ret_local, void *userdata);
-        int (*measure)(Usages *ret_usages,
-                       void *userdata); /* this machine's memory; with `local` */
-        void *report_userdata;          /* for all callbacks but `metrics` */
+        /* Measures this machine's memory. Set together with `local`. */
+        int (*measure)(Usages *ret_usages, void *userdata);
+        void *report_userdata;      /* for all callbacks but `metrics` */
         unsigned max_logs_requests; /* programs that run at a time for GET journal and GET status */
         bool has_user_manager;      /* units run in the user's systemd */
         const Access *access;       /* borrowed, and may change; NULL = as without access.conf */

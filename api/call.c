@@ -13,7 +13,6 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
-#include "api/gate.h"
 #include "api/maintenance/members.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/entity.h"
@@ -32,11 +31,6 @@ void api_count_reply(Api *api, const HttpExchange *exchange, int status) {
                 api->n_replies[http_exchange_tag(exchange)][class]++;
 }
 
-void api_reply_empty(Api *api, HttpExchange *exchange, int status) {
-        api_count_reply(api, exchange, status);
-        http_reply(exchange, status, NULL, NULL);
-}
-
 void api_reply_bytes(Api *api, HttpExchange *exchange, int status, const char *content_type,
                      const Buf *body) {
         api_count_reply(api, exchange, status);
@@ -44,13 +38,11 @@ void api_reply_bytes(Api *api, HttpExchange *exchange, int status, const char *c
 }
 
 static void reply_message(Api *api, HttpExchange *exchange, int status, const char *message) {
-        Buf body = buf_make(API_REPLY_MAX_BYTES);
+        _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
 
-        api_count_reply(api, exchange, status);
         /* Without memory for the body, the status alone is sent. */
         (void)error_encode(status, message, &body);
-        http_reply(exchange, status, json_type, &body);
-        buf_done(&body);
+        api_reply_bytes(api, exchange, status, json_type, &body);
 }
 
 static void reply_formatted(Api *api, HttpExchange *exchange, int status, const char *format,
@@ -171,6 +163,17 @@ bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value) {
         return r == 0;
 }
 
+bool api_call_decode_json(ApiCall *call, const Schema *schema, void *ret_value) {
+        return api_call_check_type(call) && api_call_decode(call, schema, ret_value);
+}
+
+size_t api_call_body_bytes(const ApiCall *call) {
+        size_t n_bytes;
+
+        (void)http_exchange_body(call->exchange, &n_bytes);
+        return n_bytes;
+}
+
 /* Life cycle */
 
 static void on_client_gone(HttpExchange *exchange, void *userdata) {
@@ -202,7 +205,7 @@ void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler,
         memcpy(call->address, http_exchange_peer(exchange)->address, sizeof(call->address));
         list_append(&api->calls, &call->node);
         http_exchange_set_closed(exchange, on_client_gone, call);
-        handler->start(call);
+        api_call_proceed(call, handler->start(call));
 }
 
 /* Does the call have a read, write, fetch or status request in flight? */
@@ -221,6 +224,7 @@ void api_call_end(ApiCall *call) {
                 call->api->doctor = NULL;
         free(call->fetch.slots);
         free(call->level_check);
+        strlist_done(&call->machines);
         members_check_free(call->members);
         registry_write_clear(&call->write);
         if (call->handler->done)
@@ -249,7 +253,7 @@ void api_call_cancel(ApiCall *call) {
         api_call_ended_one(call);
 }
 
-void api_call_reply_as(ApiCall *call, int status, const char *content_type, const Buf *body) {
+int api_call_reply_as(ApiCall *call, int status, const char *content_type, const Buf *body) {
         HttpExchange *exchange;
 
         api_call_audit(call, true);
@@ -257,28 +261,28 @@ void api_call_reply_as(ApiCall *call, int status, const char *content_type, cons
         if (exchange)
                 api_reply_bytes(call->api, exchange, status, content_type, body);
         api_call_end(call);
+        return 0;
 }
 
-void api_call_reply(ApiCall *call, int status, const Buf *body) {
-        api_call_reply_as(call, status, body ? json_type : NULL, body);
+int api_call_reply(ApiCall *call, int status, const Buf *body) {
+        return api_call_reply_as(call, status, body ? json_type : NULL, body);
 }
 
-void api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes) {
+int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes) {
         /* Borrowed, and only read. */
-        api_call_reply(call, 200, &(Buf){ .data = (char *)json, .n_bytes = n_bytes });
+        return api_call_reply(call, 200, &(Buf){ .data = (char *)json, .n_bytes = n_bytes });
 }
 
-void api_call_reply_value(ApiCall *call, const Schema *schema, const void *value) {
+int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value) {
         _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
         int r = schema_append(schema, value, &body);
 
-        if (r == 0)
-                api_call_reply(call, 200, &body);
-        else
-                api_call_fail(call, r);
+        if (r != 0)
+                return r;
+        return api_call_reply(call, 200, &body);
 }
 
-void api_call_error(ApiCall *call, int status, const char *format, ...) {
+int api_call_error(ApiCall *call, int status, const char *format, ...) {
         HttpExchange *exchange = TAKE(call->exchange);
         va_list arguments;
 
@@ -288,21 +292,21 @@ void api_call_error(ApiCall *call, int status, const char *format, ...) {
                 va_end(arguments);
         }
         api_call_end(call);
+        return 0;
 }
 
-void api_call_give_up(ApiCall *call, int status) {
+int api_call_give_up(ApiCall *call, int status) {
         HttpExchange *exchange = TAKE(call->exchange);
 
         if (exchange)
                 api_reply_failure(call->api, exchange, status);
         api_call_end(call);
+        return 0;
 }
 
-void api_call_fail(ApiCall *call, int status) {
-        if (call->handler->fail)
-                call->handler->fail(call, status);
-        else
-                api_call_give_up(call, status);
+void api_call_proceed(ApiCall *call, int status) {
+        while (status != 0)
+                status = (call->handler->fail ?: api_call_give_up)(call, status);
 }
 
 /* Steps */
@@ -318,24 +322,38 @@ static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
         api_call_note_page(call, page);
         if (call->is_cancelled)
                 api_call_ended_one(call);
-        else if (status != 0)
-                api_call_fail(call, status);
         else
-                call->read_then(call, page);
+                api_call_proceed(call, status ?: call->read_then(call, page));
 }
 
-void api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then) {
+int api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then) {
         RegistryRange pinned = *range;
-        int r;
 
         assert(!registry_read_is_pending(&call->read));
 
         pinned.revision = range->revision ?: call->revision;
         call->read_then = then;
         call->read.is_awaited = !call->handler->is_slow;
-        r = registry_read(call->api->registry, &call->read, &pinned, on_read);
-        if (r != 0)
-                api_call_fail(call, r);
+        return registry_read(call->api->registry, &call->read, &pinned, on_read);
+}
+
+static int on_record(ApiCall *call, const RegistryPage *page) {
+        return call->get_then(call, page->n_records > 0 ? page->records : NULL);
+}
+
+int api_call_get(ApiCall *call, RecordKey key, ApiRecordStep then) {
+        call->get_then = then;
+        return api_call_read(call, &(RegistryRange){ key }, on_record);
+}
+
+int api_page_parse(const RegistryPage *page, UnitFile **file) {
+        const Record *record = page->records;
+        int r;
+
+        if (page->n_records == 0 || record->is_bad)
+                return 0;
+        r = unit_file_parse(record->text, record->n_text_bytes, file, NULL);
+        return r == -ENOMEM ? r : 0;
 }
 
 char *api_key_text(const RecordKey *key) {
@@ -348,7 +366,7 @@ char *api_key_text(const RecordKey *key) {
         return strdup(key->machine ? key->machine : key->unit);
 }
 
-static void on_scanned(ApiCall *call, const RegistryPage *page) {
+static int on_scanned(ApiCall *call, const RegistryPage *page) {
         _cleanup_(freep) char *after = NULL;
         ApiScan *scan = &call->scan;
         RegistryRange next;
@@ -357,30 +375,35 @@ static void on_scanned(ApiCall *call, const RegistryPage *page) {
 
         for (size_t i = 0; r == 0 && !scan->is_stopped && i < page->n_records; i++)
                 r = scan->take(call, &page->records[i]);
-        if (r != 0) {
-                api_call_fail(call, r);
-                return;
-        }
-        if (scan->is_stopped || !page->more || page->n_records == 0) {
-                scan->then(call);
-                return;
-        }
+        if (r != 0)
+                return r;
+        if (scan->is_stopped || !page->more || page->n_records == 0)
+                return scan->then(call);
 
         next = scan->range;
         last = page->records[page->n_records - 1].key;
         last.dns_name = next.key.dns_name ? NULL : last.dns_name;
         next.after = after = api_key_text(&last);
-        if (after)
-                api_call_read(call, &next, on_scanned);
-        else
-                api_call_fail(call, -ENOMEM);
+        if (!after)
+                return -ENOMEM;
+        return api_call_read(call, &next, on_scanned);
 }
 
-void api_call_scan(ApiCall *call, ApiScan scan) {
-        assert(!scan.range.key.machine && scan.range.limit > 0);
+int api_call_scan(ApiCall *call, ApiScan scan) {
+        assert(!scan.range.key.machine);
 
         call->scan = scan;
-        api_call_read(call, &scan.range, on_scanned);
+        return api_call_read(call, &scan.range, on_scanned);
+}
+
+static int take_machine(ApiCall *call, const Record *record) {
+        return strlist_add(&call->machines, record->key.machine);
+}
+
+int api_call_read_machines(ApiCall *call, ApiStep then) {
+        const RegistryRange range = { .key.kind = RECORD_MACHINE, .keys_only = true };
+
+        return api_call_scan(call, (ApiScan){ range, take_machine, then });
 }
 
 static void on_write(RegistryWrite *write, int status, int64_t revision) {
@@ -390,22 +413,18 @@ static void on_write(RegistryWrite *write, int status, int64_t revision) {
         if (call->is_cancelled)
                 api_call_ended_one(call);
         else if (status == 0 || status == REGISTRY_E_CONFLICT || status == REGISTRY_E_UNKNOWN)
-                call->write_then(call, status);
+                api_call_proceed(call, call->write_then(call, status));
         else
-                api_call_fail(call, status);
+                api_call_proceed(call, status);
 }
 
-void api_call_write(ApiCall *call, ApiWriteStep then) {
-        int r;
-
+int api_call_write(ApiCall *call, ApiWriteStep then) {
         assert(!registry_write_is_pending(&call->write));
 
         call->write_then = then;
         call->write.is_awaited = !call->handler->is_slow;
         call->change = API_CHANGE_SENT;
-        r = registry_write_commit(&call->write, on_write);
-        if (r != 0)
-                api_call_fail(call, r);
+        return registry_write_commit(&call->write, on_write);
 }
 
 static void on_status(StoreRequest *request, int status, const StoreReply *reply) {
@@ -414,27 +433,26 @@ static void on_status(StoreRequest *request, int status, const StoreReply *reply
         if (call->is_cancelled)
                 api_call_ended_one(call);
         else
-                call->status_then(call, status, reply ? &reply->status : NULL);
+                api_call_proceed(call,
+                                 call->status_then(call, status, reply ? &reply->status : NULL));
 }
 
-void api_call_status(ApiCall *call, ApiStatusStep then) {
+int api_call_status(ApiCall *call, ApiStatusStep then) {
         Store *store = registry_store(call->api->registry);
         int r;
 
         call->status_then = then;
         r = store_status(store, &call->status, store_timeout_us(store, STORE_CALL_TIMEOUT_US),
                          on_status);
-        if (r < 0)
-                then(call, r, NULL);
+        return r < 0 ? then(call, r, NULL) : 0;
 }
 
 /* Attempts */
 
-void api_call_attempt(ApiCall *call, ApiStep attempt) {
-        call->attempt = attempt;
+int api_call_attempt(ApiCall *call) {
         call->n_retries = 0;
         call->revision = 0;
-        attempt(call);
+        return call->handler->attempt(call);
 }
 
 void api_call_begin_write(ApiCall *call) {
@@ -442,35 +460,38 @@ void api_call_begin_write(ApiCall *call) {
         registry_write_if_open(&call->write);
 }
 
-static void on_committed(ApiCall *call, int status) {
+static int on_saved(ApiCall *call, int status) {
         if (status == 0)
-                api_call_reply(call, 204, NULL);
-        else
-                api_call_retry(call, status);
+                return call->save_then(call);
+        return api_call_retry(call, status);
 }
 
-void api_call_commit(ApiCall *call) {
-        assert(call->attempt);
+int api_call_save(ApiCall *call, ApiStep then) {
+        call->save_then = then;
+        return api_call_write(call, on_saved);
+}
 
+static int on_committed(ApiCall *call) {
+        return api_call_reply(call, 204, NULL);
+}
+
+int api_call_commit(ApiCall *call) {
         if (registry_write_is_empty(&call->write))
-                api_call_reply(call, 204, NULL);
-        else
-                api_call_write(call, on_committed);
+                return on_committed(call);
+        return api_call_save(call, on_committed);
 }
 
-void api_call_retry(ApiCall *call, int status) {
-        assert(call->attempt && status != 0);
+int api_call_retry(ApiCall *call, int status) {
+        assert(call->handler->attempt && status != 0);
 
         call->revision = 0;
         if (++call->n_retries < API_ATTEMPTS_MAX)
-                call->attempt(call);
-        else
-                api_call_give_up(call, status);
+                return call->handler->attempt(call);
+        return api_call_give_up(call, status);
 }
 
-void api_call_retry_if_compacted(ApiCall *call, int status) {
+int api_call_retry_if_compacted(ApiCall *call, int status) {
         if (status == REGISTRY_E_COMPACTED)
-                api_call_retry(call, REGISTRY_E_UNREACHABLE);
-        else
-                api_call_give_up(call, status);
+                return api_call_retry(call, REGISTRY_E_UNREACHABLE);
+        return api_call_give_up(call, status);
 }

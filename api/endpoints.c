@@ -24,7 +24,7 @@ static void endpoints_done(ApiCall *call) {
         endpoint_list_done(&endpoints_of(call)->list);
 }
 
-static void reply(ApiCall *call) {
+static int reply(ApiCall *call) {
         const EndpointsCall *endpoints = endpoints_of(call);
         _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
         int r = endpoints->is_for_prometheus
@@ -33,10 +33,9 @@ static void reply(ApiCall *call) {
                                                        &body)
                         : endpoint_list_encode(&endpoints->list, &body);
 
-        if (r == 0)
-                api_call_reply(call, 200, &body);
-        else
-                api_call_fail(call, r);
+        if (r != 0)
+                return r;
+        return api_call_reply(call, 200, &body);
 }
 
 static bool has_port(const EndpointRecord *record, const char *name) {
@@ -54,15 +53,6 @@ static int take_endpoint(ApiCall *call, const Record *record) {
                        : 0;
 }
 
-static void read_endpoints(EndpointsCall *endpoints) {
-        const RegistryRange range = {
-                .key = { RECORD_ENDPOINT, .dns_name = *endpoints->name ? endpoints->name : NULL },
-                .limit = STORE_PAGE_KEYS,
-        };
-
-        api_call_scan(&endpoints->call, (ApiScan){ range, take_endpoint, reply });
-}
-
 static bool read_label(const ApiCall *call, const char *parameter,
                        char ret_label[ENDPOINT_LABEL_BYTES]) {
         _cleanup_(freep) char *value = list_parameter(call->exchange, parameter);
@@ -70,19 +60,20 @@ static bool read_label(const ApiCall *call, const char *parameter,
         return !value || (!strchr(value, '.') && endpoint_label(value, strlen(value), ret_label));
 }
 
-static void endpoints_start(ApiCall *call) {
+static int endpoints_start(ApiCall *call) {
         _cleanup_(freep) char *format = list_parameter(call->exchange, "format");
         EndpointsCall *endpoints = endpoints_of(call);
+        RegistryRange range = { .key.kind = RECORD_ENDPOINT, .limit = STORE_PAGE_KEYS };
 
         endpoints->is_for_prometheus = format;
         if (format && !streq(format, "prometheus"))
-                api_call_error(call, 400, "format must be prometheus, or left out");
-        else if (!read_label(call, "name", endpoints->name) ||
-                 !read_label(call, "port", endpoints->port))
-                api_call_error(call, 400,
-                               "name and port must be DNS labels, as in name=web&port=http");
-        else
-                read_endpoints(endpoints);
+                return api_call_error(call, 400, "format must be prometheus, or left out");
+        if (!read_label(call, "name", endpoints->name) ||
+            !read_label(call, "port", endpoints->port))
+                return api_call_error(call, 400,
+                                      "name and port must be DNS labels, as in name=web&port=http");
+        range.key.dns_name = *endpoints->name ? endpoints->name : NULL;
+        return api_call_scan(call, (ApiScan){ range, take_endpoint, reply });
 }
 
 const ApiHandler api_endpoints = { endpoints_start, sizeof(EndpointsCall), .done = endpoints_done,

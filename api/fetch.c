@@ -81,10 +81,8 @@ static void fetch_end(ApiCall *call) {
         free(TAKE(fetch->span));
         if (call->is_cancelled)
                 api_call_ended_one(call);
-        else if (fetch->status != 0)
-                api_call_fail(call, fetch->status);
         else
-                fetch->then(call);
+                api_call_proceed(call, fetch->status ?: fetch->then(call));
 }
 
 static void on_item(RegistryRead *read, int status, const RegistryPage *page) {
@@ -194,23 +192,19 @@ static int span_read(ApiCall *call) {
         return r;
 }
 
-void api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetchTake take,
-                    ApiStep then) {
+int api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetchTake take,
+                   ApiStep then) {
         ApiFetch *fetch = &call->fetch;
 
         assert(fetch->n_pending == 0);
 
         *fetch = (ApiFetch){ .n_items = n_items, .range = range, .take = take, .then = then };
-        if (n_items == 0) {
-                then(call);
-                return;
-        }
+        if (n_items == 0)
+                return then(call);
 
         fetch->slots = calloc(count_slots(fetch), sizeof(ApiFetchSlot));
-        if (!fetch->slots) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
+        if (!fetch->slots)
+                return -ENOMEM;
 
         for (size_t i = 0; i < count_slots(fetch); i++) {
                 fetch->slots[i].call = call;
@@ -219,6 +213,7 @@ void api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetch
         fetch->status = span_read(call);
         if (fetch->n_pending == 0)
                 start_slots(call);
+        return 0;
 }
 
 void api_fetch_cancel(ApiFetch *fetch) {

@@ -7,11 +7,10 @@
  * that a port scan cannot hide the use of a revoked key.
  */
 
-#include "api/gate.h"
-
 #include <errno.h>
 #include <stdio.h>
 
+#include "api/api-private.h"
 #include "lib/unit/unit-name.h"
 
 enum { REFUSAL_LINES_MAX = 20 /* lines per minute */ };
@@ -85,9 +84,9 @@ void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what)
         api_reply_error(api, exchange, 403, "%s", why);
 }
 
-void api_call_refuse(ApiCall *call, int status, const char *why) {
+int api_call_refuse(ApiCall *call, int status, const char *why) {
         log_refusal(call->api, &call->api->refusals, http_exchange_peer(call->exchange), NULL, why);
-        api_call_error(call, status, "%s", why);
+        return api_call_error(call, status, "%s", why);
 }
 
 void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what) {

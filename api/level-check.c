@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/*   LEVEL_OF_ALL:      all machines, page by page
+/* Checks the feature level (lib/model/level.h) by reading:
+ *
+ *   LEVEL_OF_ALL:      all machines, page by page
  *   LEVEL_OF_LEADER:   the leader ─> its machine
  */
-
-#include "api/level-check.h"
 
 #include <errno.h>
 #include <stdio.h>
 
+#include "api/api-private.h"
 #include "lib/model/machine-name.h"
 
 enum {
@@ -21,10 +22,9 @@ enum {
 struct LevelCheck {
         LevelNeed need;
         ApiStep then;
-        size_t n_older; /* machines below the level */
-        size_t n_named; /* those of them that are in `names` */
-        char names
-                [NAMES_BYTES]; /* "web1 (0c1f2a3b), web2 (1d2e3f4a)": no other names are compared */
+        size_t n_older;          /* machines below the level */
+        size_t n_named;          /* those of them that are in `names` */
+        char names[NAMES_BYTES]; /* "web1 (0c1f2a3b), web2 (1d2e3f4a)" */
 };
 
 static void note_older(LevelCheck *check, const Record *record) {
@@ -42,7 +42,7 @@ static void note_older(LevelCheck *check, const Record *record) {
                 check->names[n_used] = '\0';
 }
 
-static void refuse(ApiCall *call) {
+static int refuse(ApiCall *call) {
         const LevelCheck *check = call->level_check;
         const LevelNeed *need = &check->need;
         char more[48] = "";
@@ -50,7 +50,7 @@ static void refuse(ApiCall *call) {
         if (check->n_older > check->n_named)
                 (void)snprintf(more, sizeof(more), " and %zu more",
                                check->n_older - check->n_named);
-        api_call_error(
+        return api_call_error(
                 call, 409,
                 "%s%sfleetd on machine%s %s%s %s the cluster, and is too old for %s: it needs fleet %s",
                 need->subject ?: "", need->subject ? ": " : "", check->n_older > 1 ? "s" : "",
@@ -58,7 +58,7 @@ static void refuse(ApiCall *call) {
                 feature_name(need->feature), feature_release(need->feature));
 }
 
-static void on_machines(ApiCall *call, const RegistryPage *page) {
+static int on_machines(ApiCall *call, const RegistryPage *page) {
         LevelCheck *check = call->level_check;
         RegistryRange next = { .key.kind = RECORD_MACHINE, .limit = PAGE_MACHINES };
 
@@ -71,40 +71,29 @@ static void on_machines(ApiCall *call, const RegistryPage *page) {
         }
 
         if (page->more && next.after)
-                api_call_read(call, &next, on_machines);
-        else if (check->n_older > 0)
-                refuse(call);
-        else
-                check->then(call);
+                return api_call_read(call, &next, on_machines);
+        if (check->n_older > 0)
+                return refuse(call);
+        return check->then(call);
 }
 
-static void on_leader(ApiCall *call, const RegistryPage *page) {
-        RegistryRange range = { .key.kind = RECORD_MACHINE };
-
-        if (page->n_records == 0 || page->records->is_bad) {
-                call->level_check->then(call);
-                return;
-        }
-        range.key.machine = page->records->leader.machine;
-        api_call_read(call, &range, on_machines);
+static int on_leader(ApiCall *call, const Record *record) {
+        if (!record || record->is_bad)
+                return call->level_check->then(call);
+        return api_call_read(call, &(RegistryRange){ { RECORD_MACHINE, record->leader.machine } },
+                             on_machines);
 }
 
-void api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then) {
-        static const RegistryRange leader = { .key.kind = RECORD_LEADER };
+int api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then) {
         static const RegistryRange all = { .key.kind = RECORD_MACHINE, .limit = FIRST_MACHINES };
 
-        if (need.feature == FEATURE_NONE) {
-                then(call);
-                return;
-        }
-        if (!call->level_check && !(call->level_check = malloc(sizeof(LevelCheck)))) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
+        if (need.feature == FEATURE_NONE)
+                return then(call);
+        if (!call->level_check && !(call->level_check = malloc(sizeof(LevelCheck))))
+                return -ENOMEM;
 
         *call->level_check = (LevelCheck){ .need = need, .then = then };
         if (need.scope == LEVEL_OF_LEADER)
-                api_call_read(call, &leader, on_leader);
-        else
-                api_call_read(call, &all, on_machines);
+                return api_call_get(call, (RecordKey){ RECORD_LEADER }, on_leader);
+        return api_call_read(call, &all, on_machines);
 }

@@ -25,10 +25,32 @@ bool list_can_begin_a_name(const char *prefix) {
         return true;
 }
 
+/* If the token is invalid, answers 400, ends the call and returns false. */
+static bool read_token(ApiCall *call, PageToken *ret_token) {
+        _cleanup_(freep) char *text = http_exchange_parameter(call->exchange, "nextPageToken", 0);
+        _cleanup_(freep) char *second = http_exchange_parameter(call->exchange, "nextPageToken", 1);
+        Diag diag = { 0 };
+        int r;
+
+        if (second) {
+                api_call_error(call, 400, "too many values for page token");
+                return false;
+        }
+        if (!text || !*text)
+                return true;
+
+        r = page_token_decode(text, call->token_limit, ret_token, &diag);
+        if (r == -EINVAL)
+                api_call_error(call, 400, "%s", diag.message);
+        else if (r < 0)
+                api_call_give_up(call, r);
+        return r == 0;
+}
+
 bool list_call_begin(ListCall *list) {
         const HttpExchange *exchange = list->call.exchange;
 
-        if (!api_page_token(&list->call, &list->token))
+        if (!read_token(&list->call, &list->token))
                 return false;
 
         list->call.revision = list->token.revision;
@@ -41,7 +63,7 @@ bool list_call_begin(ListCall *list) {
         list->wants_facts = list_parameter_is(exchange, "facts", "true");
         if (list_can_begin_a_name(list->unit_prefix) && list_can_begin_a_name(list->machine_prefix))
                 return true;
-        list_reply(list, (Page){ 0 }, NULL);
+        api_call_proceed(&list->call, list_reply(list, (Page){ 0 }, NULL));
         return false;
 }
 
@@ -60,13 +82,12 @@ RegistryRange list_range(const ListCall *list, RecordKind kind, const char *last
         };
 }
 
-static void on_page(ApiCall *call, const RegistryPage *page) {
+static int on_page(ApiCall *call, const RegistryPage *page) {
         ListCall *list = container_of(call, ListCall, call);
 
         if (page->n_records == 0)
-                list_reply(list, (Page){ 0 }, *list->until ? list->until : NULL);
-        else
-                list->then(call, page);
+                return list_reply(list, (Page){ 0 }, *list->until ? list->until : NULL);
+        return list->then(call, page);
 }
 
 static int64_t page_limit(const ListCall *list) {
@@ -77,43 +98,39 @@ static int64_t page_limit(const ListCall *list) {
         return list->is_stateless ? LIST_LARGE_STATELESS : LIST_LARGE_UNITS;
 }
 
-static void read_page(ListCall *list) {
+static int read_page(ListCall *list) {
         RegistryRange range = list_range(list, list->kind, *list->until ? list->until : NULL);
 
         range.limit = page_limit(list);
-        api_call_read(&list->call, &range, on_page);
+        return api_call_read(&list->call, &range, on_page);
 }
 
-static void on_skipped(ApiCall *call, const RegistryPage *page) {
+static int on_skipped(ApiCall *call, const RegistryPage *page) {
         ListCall *list = container_of(call, ListCall, call);
 
-        if (!page->more || page->n_records == 0) {
-                list_reply(list, (Page){ 0 }, NULL);
-                return;
-        }
+        if (!page->more || page->n_records == 0)
+                return list_reply(list, (Page){ 0 }, NULL);
         list->token.after = api_key_text(&page->records[page->n_records - 1].key);
-        if (list->token.after)
-                read_page(list);
-        else
-                api_call_fail(call, -ENOMEM);
+        if (!list->token.after)
+                return -ENOMEM;
+        return read_page(list);
 }
 
 /* A token of fleet 1.0 counts pages: its page begins after the last key of those before. */
-static void read_skipped(ListCall *list) {
+static int read_skipped(ListCall *list) {
         RegistryRange range = list_range(list, list->kind, NULL);
 
         range.limit = (int64_t)(list->token.page - 1) * list->call.token_limit;
         range.keys_only = true;
-        api_call_read(&list->call, &range, on_skipped);
+        return api_call_read(&list->call, &range, on_skipped);
 }
 
-void list_read(ListCall *list, RecordKind kind, ApiReadStep then) {
+int list_read(ListCall *list, RecordKind kind, ApiReadStep then) {
         list->kind = kind;
         list->then = then;
         if (list->token.page > 1)
-                read_skipped(list);
-        else
-                read_page(list);
+                return read_skipped(list);
+        return read_page(list);
 }
 
 size_t list_cut(const ListCall *list, const RegistryPage *page) {
@@ -129,7 +146,7 @@ size_t list_cut(const ListCall *list, const RegistryPage *page) {
         return n;
 }
 
-void list_reply(ListCall *list, Page page, const char *last) {
+int list_reply(ListCall *list, Page page, const char *last) {
         _cleanup_(freep) char *token = NULL;
 
         if (last)
@@ -139,16 +156,8 @@ void list_reply(ListCall *list, Page page, const char *last) {
         for (size_t i = 0; !list->wants_facts && i < page.n_states; i++)
                 page.states[i].facts = (UnitFacts){ 0 };
         if (last && !token)
-                api_call_fail(&list->call, -ENOMEM);
-        else
-                api_call_reply_value(&list->call, &page_schema, &page);
-}
-
-int list_machine_ids(const RegistryPage *page, StrList *ids) {
-        for (size_t i = 0; i < page->n_records; i++)
-                if (strlist_add(ids, page->records[i].key.machine) < 0)
-                        return -ENOMEM;
-        return 0;
+                return -ENOMEM;
+        return api_call_reply_value(&list->call, &page_schema, &page);
 }
 
 UnitState list_state_of(const Record *record) {
@@ -165,4 +174,25 @@ UnitState list_state_of(const Record *record) {
                 .is_stale = record->state.is_stale,
                 .facts = record->state.facts,
         };
+}
+
+bool operation_key_is_drain(const RecordKey *key) {
+        return key->kind == RECORD_OPERATION &&
+               operation_verb_from_string(key->unit) == OPERATION_DRAIN;
+}
+
+void list_bound_states(const char *after, char ret_until[static 3]) {
+        *ret_until = '\0';
+        for (const char *digit = "0123456789abcde"; after && *digit && !*ret_until; digit++) {
+                const char until[] = { *digit, '~', '\0' };
+
+                if (strcmp(until, after) > 0)
+                        memcpy(ret_until, until, sizeof(until));
+        }
+}
+
+const char *list_machine_of(const PlacementRecord *placement) {
+        if (placement->machine || placement->left.n_items == 0)
+                return placement->machine;
+        return placement->left.items[0];
 }

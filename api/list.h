@@ -4,8 +4,22 @@
 /* What the list routes share: the parameters that say which part of a list is wanted (docs/api.md), and
  * the answer. */
 
-#include "api/page-token.h"
+#include "api/api-private.h"
 #include "lib/model/entity/entity.h"
+
+/* The requested page (section 4.4 of tests/compatibility.md). */
+typedef struct PageToken {
+        uint16_t page;    /* page number, if the token has the form of fleet 1.0; else 0 */
+        int64_t revision; /* 0 = now */
+        char *after;      /* owned: the last key of the previous page; NULL = from the start */
+} PageToken;
+
+/* Free the members. */
+void page_token_done(PageToken *token);
+/* Decode a token. Returns 0; -EINVAL, with the message of fleet 1.0 in `diag`; or -ENOMEM. */
+int page_token_decode(const char *text, uint16_t limit, PageToken *ret_token, Diag *diag);
+/* Encode the token of the page that follows `after`. The caller frees it; NULL = out of memory. */
+char *page_token_encode(uint16_t limit, int64_t revision, const char *after);
 
 enum {
         /* A large page ends with the entry that takes it past roughly this many bytes... */
@@ -51,7 +65,7 @@ bool list_parameter_is(const HttpExchange *exchange, const char *name, const cha
 
 /* A step: read the records of the page that the token names, then run `then`; or answer, if there are
  * none. Records of units are those with the unit prefix, all others those with the machine prefix. */
-void list_read(ListCall *list, RecordKind kind, ApiReadStep then);
+int list_read(ListCall *list, RecordKind kind, ApiReadStep then);
 
 /* The records of another kind that go with those of the page, up to the key `last`. */
 RegistryRange list_range(const ListCall *list, RecordKind kind, const char *last);
@@ -61,10 +75,7 @@ size_t list_cut(const ListCall *list, const RegistryPage *page);
 
 /* Answer with these entries, and end the call. Unless `last` is NULL, another page follows after this
  * key, at the call's revision. */
-void list_reply(ListCall *list, Page page, const char *last);
-
-/* Append the machine IDs in the keys of a page. Returns 0 or -ENOMEM. */
-int list_machine_ids(const RegistryPage *page, StrList *ids);
+int list_reply(ListCall *list, Page page, const char *last);
 
 /* A state record as the API shows it. Borrows from the record. */
 UnitState list_state_of(const Record *record);
@@ -74,5 +85,8 @@ UnitState list_state_of(const Record *record);
  * Writes where the page after this key ends: "" for the last one, and if `after` is NULL. */
 void list_bound_states(const char *after, char ret_until[static 3]);
 
-/* A step after list_call_begin(): answer GET state?order=machine (api/state/scan.c). */
-void list_states_by_machine(ListCall *list);
+/* Is it the key of a drain operation? */
+bool operation_key_is_drain(const RecordKey *key);
+
+/* The machine of a unit, or NULL. One that it is removed from counts until it has stopped there. */
+const char *list_machine_of(const PlacementRecord *placement);

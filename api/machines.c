@@ -10,9 +10,9 @@
 
 #include <errno.h>
 
-#include "api/gate.h"
+#include "api/api-private.h"
 #include "api/list.h"
-#include "api/maintenance/operation-call.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
 
@@ -38,59 +38,50 @@ static void machines_done(ApiCall *call) {
         list_call_done(&machines->list);
 }
 
-static int machines_merge(MachinesCall *machines, const RegistryPage *page) {
-        size_t i = 0;
-
-        for (size_t n = 0; n < page->n_records; n++) {
-                const Record *record = &page->records[n];
-                Metadata merged;
-                int r;
-
-                while (i < machines->n_machines &&
-                       strcmp(machines->machines[i].id, record->key.machine) < 0)
-                        i++;
-                if (record->is_bad || i == machines->n_machines ||
-                    !streq(machines->machines[i].id, record->key.machine))
-                        continue;
-                r = metadata_merge(&machines->machines[i].metadata, &record->metadata, &merged);
-                if (r < 0)
-                        return r;
-                metadata_done(&machines->machines[i].metadata);
-                machines->machines[i].metadata = merged;
-        }
-        return 0;
-}
-
 static int compare_to_id(const void *id, const void *machine) {
         return strcmp(id, ((const Machine *)machine)->id);
 }
 
-static void on_operations(ApiCall *call, const RegistryPage *page) {
+/* The machine of the page that a record is about, or NULL. */
+static Machine *machines_find(const MachinesCall *machines, const Record *record) {
+        return bsearch(record->key.machine, machines->machines, machines->n_machines,
+                       sizeof(Machine), compare_to_id);
+}
+
+static int on_operations(ApiCall *call, const RegistryPage *page) {
         MachinesCall *machines = container_of(call, MachinesCall, list.call);
 
         for (size_t i = 0; i < page->n_records; i++) {
-                const RecordKey *key = &page->records[i].key;
-                Machine *machine = bsearch(key->machine, machines->machines, machines->n_machines,
-                                           sizeof(Machine), compare_to_id);
+                Machine *machine = machines_find(machines, &page->records[i]);
 
-                if (machine && operation_key_is_drain(key))
+                if (machine && operation_key_is_drain(&page->records[i].key))
                         machine->is_drained = true;
         }
-        list_reply(&machines->list,
-                   (Page){ .machines = machines->machines, .n_machines = machines->n_machines },
-                   machines->more ? machines->last : NULL);
+        return list_reply(
+                &machines->list,
+                (Page){ .machines = machines->machines, .n_machines = machines->n_machines },
+                machines->more ? machines->last : NULL);
 }
 
-static void on_metadata(ApiCall *call, const RegistryPage *page) {
+static int on_metadata(ApiCall *call, const RegistryPage *page) {
         MachinesCall *machines = container_of(call, MachinesCall, list.call);
         RegistryRange range = list_range(&machines->list, RECORD_OPERATION, NULL);
-        int r = machines_merge(machines, page);
 
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
+                Machine *machine = machines_find(machines, record);
+                Metadata merged;
+                int r;
+
+                if (record->is_bad || !machine)
+                        continue;
+                r = metadata_merge(&machine->metadata, &record->metadata, &merged);
+                if (r < 0)
+                        return r;
+                metadata_done(&machine->metadata);
+                machine->metadata = merged;
+        }
         range.keys_only = true;
-        if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_read(call, &range, on_operations);
+        return api_call_read(call, &range, on_operations);
 }
 
 static int machines_add(MachinesCall *machines, const Record *record) {
@@ -121,9 +112,10 @@ static bool machines_want(const MachinesCall *machines, const MachineRecord *rec
         return machines->hosts.n_items == 0;
 }
 
-static int machines_take(MachinesCall *machines, const RegistryPage *page) {
-        size_t n = list_cut(&machines->list, page);
-        int r = 0;
+static int on_machines(ApiCall *call, const RegistryPage *page) {
+        MachinesCall *machines = container_of(call, MachinesCall, list.call);
+        const size_t n = list_cut(&machines->list, page);
+        RegistryRange range;
 
         machines->more = page->more || n < page->n_records;
         machines->machines = calloc(n, sizeof(Machine));
@@ -131,41 +123,31 @@ static int machines_take(MachinesCall *machines, const RegistryPage *page) {
         if (!machines->machines || !machines->last)
                 return -ENOMEM;
 
-        for (size_t i = 0; r == 0 && i < n; i++)
-                if (!page->records[i].is_bad && machines_want(machines, &page->records[i].machine))
-                        r = machines_add(machines, &page->records[i]);
-        return r;
+        FOREACH_IN_ARRAY (const Record, record, page->records, n)
+                if (!record->is_bad && machines_want(machines, &record->machine) &&
+                    machines_add(machines, record) < 0)
+                        return -ENOMEM;
+        range = list_range(&machines->list, RECORD_METADATA, machines->last);
+        return api_call_read(call, &range, on_metadata);
 }
 
-static void on_machines(ApiCall *call, const RegistryPage *page) {
-        MachinesCall *machines = container_of(call, MachinesCall, list.call);
-        int r = machines_take(machines, page);
-        const RegistryRange range = list_range(&machines->list, RECORD_METADATA, machines->last);
-
-        if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_read(call, &range, on_metadata);
-}
-
-static void machines_start(ApiCall *call) {
+static int machines_start(ApiCall *call) {
         MachinesCall *machines = container_of(call, MachinesCall, list.call);
         char *host;
 
         if (!list_call_begin(&machines->list))
-                return;
+                return 0;
         for (unsigned i = 0; (host = http_exchange_parameter(call->exchange, "host", i)); i++) {
                 const int r = i < LIST_HOSTS_MAX ? strlist_add(&machines->hosts, host) : -E2BIG;
 
                 free(host);
                 if (r == -E2BIG)
-                        api_call_error(call, 400, "give host at most %d times", LIST_HOSTS_MAX);
-                else if (r < 0)
-                        api_call_fail(call, r);
+                        return api_call_error(call, 400, "give host at most %d times",
+                                              LIST_HOSTS_MAX);
                 if (r < 0)
-                        return;
+                        return r;
         }
-        list_read(&machines->list, RECORD_MACHINE, on_machines);
+        return list_read(&machines->list, RECORD_MACHINE, on_machines);
 }
 
 const ApiHandler api_machines_list = { machines_start, sizeof(MachinesCall), .done = machines_done,
@@ -193,55 +175,35 @@ static void patch_audit(ApiCall *call) {
         api_call_log(call, (LogSubject){ .action = "metadata", .machine = machine }, machine);
 }
 
-static void patch_next(PatchCall *patch);
+static int patch_next(PatchCall *patch);
 
-static void on_patched(ApiCall *call, int status) {
+static int on_patched(ApiCall *call) {
         PatchCall *patch = container_of(call, PatchCall, call);
         const char *machine = patch->changes[patch->i_machine].machine;
-
-        if (status != 0) {
-                api_call_retry(call, status);
-                return;
-        }
 
         api_call_audit(call, true);
-        for (size_t i = patch->n_changes; i-- > patch->i_machine;) {
+        for (size_t i = patch->n_changes; i-- > patch->i_machine;)
                 if (patch->changes[i].machine && streq(patch->changes[i].machine, machine))
                         free_text(TAKE(patch->changes[i].machine));
-        }
-        patch_next(patch);
+        return patch_next(patch);
 }
 
-/* A removed key gets an empty value, which hides the configured one (section 4.8 of
- * tests/compatibility.md). */
-static int patch_apply(const PatchCall *patch, Metadata *metadata) {
-        const char *machine = patch->changes[patch->i_machine].machine;
-        int r = 0;
-
-        for (size_t i = patch->i_machine; i < patch->n_changes && r == 0; i++) {
-                const MetadataChange *change = &patch->changes[i];
-
-                if (change->machine && streq(change->machine, machine))
-                        r = metadata_set(metadata, change->key, change->value ? change->value : "");
-        }
-        return r;
-}
-
-static void on_patch_read(ApiCall *call, const RegistryPage *page) {
+static int on_patch_read(ApiCall *call, const Record *record) {
         PatchCall *patch = container_of(call, PatchCall, call);
         const char *machine = patch->changes[patch->i_machine].machine;
-        const Record *record = page->n_records > 0 ? page->records : NULL;
         _cleanup_(metadata_done) Metadata metadata = { 0 };
         int r = 0;
 
         if (record && !record->is_bad)
                 r = metadata_copy(&record->metadata, &metadata);
-        if (r == 0)
-                r = patch_apply(patch, &metadata);
-        if (r < 0) {
-                api_call_fail(call, r);
-                return;
-        }
+        /* A removed key gets an empty value, which hides the configured one (section 4.8 of
+ * tests/compatibility.md). */
+        for (size_t i = patch->i_machine; r == 0 && i < patch->n_changes; i++)
+                if (streq_optional(patch->changes[i].machine, machine))
+                        r = metadata_set(&metadata, patch->changes[i].key,
+                                         patch->changes[i].value ?: "");
+        if (r < 0)
+                return r;
 
         api_call_begin_write(call);
         registry_write_if_modified_at(&call->write,
@@ -249,29 +211,26 @@ static void on_patch_read(ApiCall *call, const RegistryPage *page) {
                                       record ? record->mod_revision : 0);
         registry_write_put(&call->write,
                            &(Record){ { RECORD_METADATA, machine }, .metadata = metadata });
-        api_call_write(call, on_patched);
+        return api_call_save(call, on_patched);
 }
 
-static void patch_read(ApiCall *call) {
+static int patch_read(ApiCall *call) {
         const PatchCall *patch = container_of(call, PatchCall, call);
-        const RegistryRange range = {
-                .key = { .kind = RECORD_METADATA,
-                         .machine = patch->changes[patch->i_machine].machine },
-        };
 
-        api_call_read(call, &range, on_patch_read);
+        return api_call_get(
+                call, (RecordKey){ RECORD_METADATA, patch->changes[patch->i_machine].machine },
+                on_patch_read);
 }
 
-static void patch_next(PatchCall *patch) {
+static int patch_next(PatchCall *patch) {
         while (patch->i_machine < patch->n_changes && !patch->changes[patch->i_machine].machine)
                 patch->i_machine++;
         if (patch->i_machine < patch->n_changes)
-                api_call_attempt(&patch->call, patch_read);
-        else
-                api_call_reply_as(&patch->call, 204, "application/json", NULL);
+                return api_call_attempt(&patch->call);
+        return api_call_reply_as(&patch->call, 204, "application/json", NULL);
 }
 
-static void patch_start(ApiCall *call) {
+static int patch_start(ApiCall *call) {
         PatchCall *patch = container_of(call, PatchCall, call);
         Diag diag = { 0 };
         size_t n_bytes;
@@ -279,14 +238,13 @@ static void patch_start(ApiCall *call) {
         int r = metadata_changes_decode(body, n_bytes, &patch->changes, &patch->n_changes, &diag);
 
         if (r == -EBADMSG)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (r < 0)
-                api_call_fail(call, r);
-        else if (patch->n_changes > API_BATCH_MAX)
-                api_call_error(call, 413, "more than %d changes", API_BATCH_MAX);
-        else
-                patch_next(patch);
+                return api_call_error(call, 400, "%s", diag.message);
+        if (r < 0)
+                return r;
+        if (patch->n_changes > API_BATCH_MAX)
+                return api_call_error(call, 413, "more than %d changes", API_BATCH_MAX);
+        return patch_next(patch);
 }
 
-const ApiHandler api_machines_patch = { patch_start, sizeof(PatchCall), .done = patch_done,
-                                        .audit = patch_audit };
+const ApiHandler api_machines_patch = { patch_start, sizeof(PatchCall), .attempt = patch_read,
+                                        .done = patch_done, .audit = patch_audit };

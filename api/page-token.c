@@ -12,7 +12,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "api/page-token.h"
+#include "api/list.h"
 
 enum {
         TOKEN_SHORT_BYTES = 4,     /* limit, page */
@@ -158,26 +158,4 @@ char *page_token_encode(uint16_t limit, int64_t revision, const char *after) {
         write_little_endian(bytes + TOKEN_SHORT_BYTES, sizeof(int64_t), (uint64_t)revision);
         memcpy(bytes + TOKEN_HEAD_BYTES, after, n_key);
         return base64_encode(bytes, TOKEN_HEAD_BYTES + n_key);
-}
-
-bool api_page_token(ApiCall *call, PageToken *ret_token) {
-        _cleanup_(freep) char *text = http_exchange_parameter(call->exchange, "nextPageToken", 0);
-        _cleanup_(freep) char *second = http_exchange_parameter(call->exchange, "nextPageToken", 1);
-        Diag diag = { 0 };
-        int r;
-
-        *ret_token = (PageToken){ 0 };
-        if (second) {
-                api_call_error(call, 400, "too many values for page token");
-                return false;
-        }
-        if (!text || !*text)
-                return true;
-
-        r = page_token_decode(text, call->token_limit, ret_token, &diag);
-        if (r == -EINVAL)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (r < 0)
-                api_call_fail(call, r);
-        return r == 0;
 }

@@ -14,13 +14,6 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
-#include "api/events/history.h"
-#include "api/gate.h"
-#include "api/keys/routes.h"
-#include "api/maintenance/members.h"
-#include "api/maintenance/operation-call.h"
-#include "api/secrets/call.h"
-#include "api/state/local.h"
 
 static const char *const prefixes[] = { "/fleet/v1", "/v1-alpha" };
 
@@ -30,86 +23,25 @@ static const char verbs[_HTTP_METHOD_MAX][sizeof("a request for")] = {
         [HTTP_OPTIONS] = "OPTIONS", [HTTP_OTHER] = "a request for",
 };
 
-/* A method of a path. The rows of one path have the same class and flags. */
+/* A row of route-list.h. */
 typedef struct ApiRoute {
-        const char *path; /* below a prefix; with a '/' at the end a name follows */
+        const char *path;
         HttpMethod method;
-        Role role; /* the least that a client needs */
+        Role role;
         const ApiHandler *handler;
         ApiClass class;
-        bool is_local;    /* can be answered without a store */
-        bool is_for_root; /* on the socket; no role is enough */
+        unsigned flags;
 } ApiRoute;
 
+#define ROUTE(path, name, method, role, handler, ...) extern const ApiHandler handler;
+#include "api/route-list.h"
+#undef ROUTE
+
 static const ApiRoute routes[] = {
-        { "/backup", HTTP_GET, ROLE_ADMIN, &api_backup, API_CLASS_OPERATIONS },
-        { "/cluster", HTTP_GET, ROLE_VIEW, &api_cluster_get, API_CLASS_OPERATIONS },
-        { "/cluster/", HTTP_PUT, ROLE_ADMIN, &api_cluster_put, API_CLASS_OPERATIONS,
-          .is_for_root = true },
-        { "/discard", HTTP_POST, ROLE_ADMIN, &api_discard, API_CLASS_ACCESS, .is_for_root = true },
-        { "/discovery", HTTP_GET, ROLE_VIEW, &api_discovery, API_CLASS_DISCOVERY },
-        { "/doctor", HTTP_GET, ROLE_VIEW, &api_doctor, API_CLASS_DOCTOR, .is_local = true },
-        { "/drains", HTTP_GET, ROLE_VIEW, &api_drains_list, API_CLASS_OPERATIONS },
-        { "/drains/", HTTP_GET, ROLE_VIEW, &api_drain, API_CLASS_OPERATIONS },
-        { "/drains/", HTTP_PUT, ROLE_OPERATE, &api_drain, API_CLASS_OPERATIONS },
-        { "/drains/", HTTP_DELETE, ROLE_OPERATE, &api_drain, API_CLASS_OPERATIONS },
-        { "/endpoints", HTTP_GET, ROLE_VIEW, &api_endpoints, API_CLASS_ENDPOINTS },
-        { "/events", HTTP_GET, ROLE_VIEW, &api_events, API_CLASS_EVENTS },
-        { "/evictions", HTTP_GET, ROLE_VIEW, &api_evictions_list, API_CLASS_EVICTIONS },
-        { "/evictions/", HTTP_PUT, ROLE_ADMIN, &api_eviction_put, API_CLASS_EVICTIONS },
-        { "/files/", HTTP_GET, ROLE_ADMIN, &api_file_get, API_CLASS_FILES },
-        { "/files/", HTTP_PUT, ROLE_ADMIN, &api_file_put, API_CLASS_FILES },
-        { "/history", HTTP_GET, ROLE_VIEW, &api_history, API_CLASS_EVENTS },
-        { "/journal", HTTP_GET, ROLE_VIEW, &api_journal, API_CLASS_LOGS },
-        { "/keys", HTTP_GET, ROLE_VIEW, &api_keys_list, API_CLASS_ACCESS },
-        { "/local/", HTTP_GET, ROLE_VIEW, &api_local, API_CLASS_STATES, .is_local = true },
-        { "/machines", HTTP_GET, ROLE_VIEW, &api_machines_list, API_CLASS_MACHINES },
-        { "/machines", HTTP_PATCH, ROLE_ADMIN, &api_machines_patch, API_CLASS_MACHINES },
-        { "/members", HTTP_GET, ROLE_VIEW, &api_members, API_CLASS_OPERATIONS },
-        { "/members/", HTTP_DELETE, ROLE_ADMIN, &api_member_delete, API_CLASS_OPERATIONS },
-        { "/memory", HTTP_GET, ROLE_VIEW, &api_memory, API_CLASS_DOCTOR },
-        { "/openapi", HTTP_GET, ROLE_VIEW, &api_openapi, API_CLASS_DISCOVERY, .is_local = true },
-        { "/rebalance/", HTTP_GET, ROLE_VIEW, &api_rebalance, API_CLASS_OPERATIONS },
-        { "/rebalance/", HTTP_PUT, ROLE_OPERATE, &api_rebalance, API_CLASS_OPERATIONS },
-        { "/rebalance/", HTTP_DELETE, ROLE_OPERATE, &api_rebalance, API_CLASS_OPERATIONS },
-        { "/reboots", HTTP_GET, ROLE_VIEW, &api_reboots_list, API_CLASS_OPERATIONS },
-        { "/reboots/", HTTP_GET, ROLE_VIEW, &api_reboot, API_CLASS_OPERATIONS },
-        { "/reboots/", HTTP_PUT, ROLE_OPERATE, &api_reboot, API_CLASS_OPERATIONS },
-        { "/reboots/", HTTP_DELETE, ROLE_OPERATE, &api_reboot, API_CLASS_OPERATIONS },
-        { "/redemptions", HTTP_POST, ROLE_ADMIN, &api_redeem, API_CLASS_ACCESS,
-          .is_for_root = true },
-        { "/releases/", HTTP_GET, ROLE_VIEW, &api_releases_get, API_CLASS_SETS },
-        { "/releases/", HTTP_PUT, ROLE_ADMIN, &api_releases_put, API_CLASS_SETS },
-        { "/removals/", HTTP_GET, ROLE_ADMIN, &api_removal, API_CLASS_OPERATIONS },
-        { "/removals/", HTTP_DELETE, ROLE_ADMIN, &api_removal, API_CLASS_OPERATIONS },
-        { "/renewals", HTTP_POST, ROLE_ADMIN, &api_renew, API_CLASS_ACCESS, .is_for_root = true },
-        { "/revocations", HTTP_POST, ROLE_ADMIN, &api_revoke, API_CLASS_ACCESS },
-        { "/secrets", HTTP_GET, ROLE_VIEW, &api_secrets_list, API_CLASS_SECRETS },
-        { "/secrets/", HTTP_POST, ROLE_ADMIN, &api_secret_reencrypt, API_CLASS_SECRETS },
-        { "/secrets/", HTTP_PUT, ROLE_ADMIN, &api_secret_put, API_CLASS_SECRETS },
-        { "/secrets/", HTTP_DELETE, ROLE_ADMIN, &api_secret_delete, API_CLASS_SECRETS },
-        { "/secrets/", HTTP_PATCH, ROLE_ADMIN, &api_secret_revert, API_CLASS_SECRETS },
-        { "/selection", HTTP_GET, ROLE_VIEW, &api_selection, API_CLASS_UNITS },
-        { "/services", HTTP_GET, ROLE_VIEW, &api_services, API_CLASS_STATES },
-        { "/sets/", HTTP_GET, ROLE_VIEW, &api_set, API_CLASS_SETS },
-        { "/sets/", HTTP_PUT, ROLE_ADMIN, &api_set, API_CLASS_SETS },
-        { "/sets/", HTTP_DELETE, ROLE_ADMIN, &api_set, API_CLASS_SETS },
-        { "/state", HTTP_GET, ROLE_VIEW, &api_states_list, API_CLASS_STATES },
-        { "/state/", HTTP_GET, ROLE_VIEW, &api_state_get, API_CLASS_STATE },
-        { "/status", HTTP_GET, ROLE_VIEW, &api_status, API_CLASS_LOGS },
-        { "/tokens", HTTP_GET, ROLE_ADMIN, &api_tokens_list, API_CLASS_ACCESS },
-        { "/tokens/", HTTP_PUT, ROLE_ADMIN, &api_token_put, API_CLASS_ACCESS },
-        { "/tokens/", HTTP_DELETE, ROLE_ADMIN, &api_token_delete, API_CLASS_ACCESS },
-        { "/units", HTTP_GET, ROLE_VIEW, &api_units_get, API_CLASS_UNITS },
-        { "/units", HTTP_POST, ROLE_OPERATE, &api_units_write, API_CLASS_UNITS },
-        { "/units/", HTTP_GET, ROLE_VIEW, &api_units_get, API_CLASS_UNIT },
-        { "/units/", HTTP_PUT, ROLE_OPERATE, &api_units_write, API_CLASS_UNIT },
-        { "/units/", HTTP_DELETE, ROLE_ADMIN, &api_unit_delete, API_CLASS_UNIT },
-        { "/users/", HTTP_PUT, ROLE_ADMIN, &api_user_put, API_CLASS_ACCESS },
-        { "/versions/", HTTP_GET, ROLE_VIEW, &api_versions_get, API_CLASS_VERSIONS },
-        { "/versions/", HTTP_PUT, ROLE_OPERATE, &api_versions_put, API_CLASS_VERSIONS },
-        { "/wait", HTTP_POST, ROLE_VIEW, &api_wait, API_CLASS_WAIT },
-        { "/whoami", HTTP_GET, ROLE_VIEW, &api_whoami, API_CLASS_ACCESS, .is_local = true },
+#define ROUTE(path, name, method, role, handler, class, flags, ...) \
+        { path, method, role, &(handler), class, flags },
+#include "api/route-list.h"
+#undef ROUTE
 };
 
 char *api_path_clean(const char *path) {
@@ -152,7 +84,7 @@ static void redirect(Api *api, HttpExchange *exchange, const char *path) {
         if (r == 0)
                 r = http_exchange_add_header(exchange, "Location", location.data);
         if (r == 0)
-                api_reply_empty(api, exchange, 301);
+                api_reply_bytes(api, exchange, 301, NULL, NULL);
         else
                 api_reply_failure(api, exchange, r);
         buf_done(&location);
@@ -196,7 +128,7 @@ static void refuse_method(Api *api, HttpExchange *exchange, const char *path) {
         size_t n = 0;
 
         for (size_t i = 0; i < ELEMENTSOF(routes); i++) {
-                if (!streq(routes[i].path, path))
+                if (!streq(routes[i].path, path) || last == verbs[routes[i].method])
                         continue;
                 if (last)
                         n += (size_t)snprintf(others + n, sizeof(others) - n, "%s%s",
@@ -235,7 +167,8 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
                 http_exchange_set_tag(exchange, route->class);
         if (!route)
                 api_reply_error(api, exchange, 404, "%s", "");
-        else if (route->is_for_root && http_exchange_peer(exchange)->kind != HTTP_PEER_OWNER)
+        else if ((route->flags & ROUTE_FOR_ROOT) &&
+                 http_exchange_peer(exchange)->kind != HTTP_PEER_OWNER)
                 api_refuse_all_but_root(api, exchange, path);
         else if (route->method == method)
                 api_call_start(api, exchange, route->handler, name);
@@ -243,28 +176,17 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
                 refuse_method(api, exchange, route->path);
 }
 
-/* What has no handler in the table changes nothing: metrics, redirections and errors. */
-static Role role_needed(const ApiRoute *route, HttpMethod method) {
-        return route && route->method == method ? route->role : ROLE_VIEW;
-}
-
-bool api_route_info(size_t index, ApiRouteInfo *ret_info) {
-        const ApiRoute *route = index < ELEMENTSOF(routes) ? &routes[index] : NULL;
-
-        if (route)
-                *ret_info = (ApiRouteInfo){ verbs[route->method], route->path, route->role,
-                                            route->is_for_root };
-        return route;
-}
-
-bool api_route_admit(Api *api, HttpExchange *exchange) {
+/* Does the client have the role that the request's route needs? If not, answers and returns false. */
+static bool api_route_admit(Api *api, HttpExchange *exchange) {
         const char *raw = http_exchange_path(exchange), *name = NULL;
         _cleanup_(freep) char *path = http_path_decode(raw, strlen(raw));
         const char *rest = path ? path_rest(path) : NULL;
         HttpMethod method = http_exchange_method(exchange);
         const ApiRoute *route = rest ? route_find(rest, method, &name) : NULL;
+        /* What has no handler in the table changes nothing: metrics, redirections and errors. */
+        const Role listed = route && route->method == method ? route->role : ROLE_VIEW;
         /* Decoding also fails for lack of memory, and might then succeed in api_route(). */
-        Role needed = path ? role_needed(route, method) : ROLE_ADMIN;
+        const Role needed = path ? listed : ROLE_ADMIN;
         char what[400];
 
         if (api_role(api, exchange) >= needed)
@@ -275,12 +197,13 @@ bool api_route_admit(Api *api, HttpExchange *exchange) {
         return false;
 }
 
-bool api_route_is_local(const HttpExchange *exchange) {
+/* Can the request be answered without a store? */
+static bool api_route_is_local(const HttpExchange *exchange) {
         const char *rest = path_rest(http_exchange_path(exchange)), *name;
         const ApiRoute *route = rest ? route_find(rest, http_exchange_method(exchange), &name)
                                      : NULL;
 
-        return route && (route->is_local ||
+        return route && ((route->flags & ROUTE_LOCAL) ||
                          (route->class == API_CLASS_LOGS && api_local_is_asked(exchange)));
 }
 
@@ -303,7 +226,8 @@ static int query_check(const char *query, Diag *diag) {
         return 0;
 }
 
-void api_route(Api *api, HttpExchange *exchange) {
+/* Answer the request, now or later (section 4.2 of tests/compatibility.md). */
+static void api_route(Api *api, HttpExchange *exchange) {
         const char *raw = http_exchange_path(exchange);
         _cleanup_(freep) char *path = http_path_decode(raw, strlen(raw));
         _cleanup_(freep) char *clean = NULL;
@@ -323,4 +247,29 @@ void api_route(Api *api, HttpExchange *exchange) {
                 api_reply_error(api, exchange, 400, "%s", diag.message);
         else
                 route_clean(api, exchange, path);
+}
+
+void api_handle(HttpExchange *exchange, void *userdata) {
+        Api *api = userdata;
+
+        if (!api_route_admit(api, exchange))
+                return;
+        if ((!api->is_available && !api_route_is_local(exchange)) || api->is_closing) {
+                const ApiObstacle obstacle = api_obstacle(api);
+
+                /* Retry-After tells the client that nothing was done. A 503 without it may follow a
+                 * write. */
+                (void)http_exchange_add_header(exchange, "Retry-After", "1");
+                if (obstacle.why)
+                        api_reply_error(api, exchange, 503,
+                                        "this machine is not in the cluster: %s; %s", obstacle.why,
+                                        obstacle.remedy);
+                else if (api->why_closed)
+                        api_reply_error(api, exchange, 503, "the store is closed: %s",
+                                        api->why_closed);
+                else
+                        api_reply_unavailable(api, exchange);
+                return;
+        }
+        api_route(api, exchange);
 }

@@ -9,10 +9,6 @@
 
 enum { DAY_S = 24 * 60 * 60 };
 
-static const DoctorAnswer *answer_of(const HashNode *node) {
-        return container_of(node, DoctorAnswer, node);
-}
-
 /* A report with the rules that most machines with rules have, or with any if there is no majority; NULL
  * if no machine has rules. This is the Boyer-Moore majority vote. */
 static const ReportRecord *usual_report(const DoctorView *view, HashNode *const *answers) {
@@ -20,7 +16,7 @@ static const ReportRecord *usual_report(const DoctorView *view, HashNode *const 
         size_t lead = 0;
 
         for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const ReportRecord *report = &answer_of(answers[i])->report;
+                const ReportRecord *report = &container_of(answers[i], DoctorAnswer, node)->report;
 
                 if (!report->access)
                         continue;
@@ -51,25 +47,25 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer, const R
                 "give all machines the same file, then run 'systemctl reload fleet' on each";
         const ReportRecord *report = &answer->report;
         const char *id = answer->machine->id;
-        char label[256], other[256], which[512];
+        const Label label = findings_label(report->hostname, report->address);
+        char which[512];
 
-        (void)findings_label(report->hostname, report->address, label);
         if (report->access_fault)
                 findings_add(findings, id, "fix that, then run 'systemctl reload fleet' there",
-                             "on %s: %s", label, report->access_fault);
+                             "on %s: %s", label.text, report->access_fault);
         else if (usual && !report->access)
                 findings_add(
                         findings, id, copy,
                         "%s has no access.conf in force: whoever reaches its socket is an admin",
-                        label);
+                        label.text);
         if (usual && report->access && !streq(report->access, usual->access))
                 findings_add(findings, id, copy, "access.conf has different rules on %s than on %s",
-                             label, findings_label(usual->hostname, usual->address, other));
+                             label.text, findings_label(usual->hostname, usual->address).text);
         if (!report->certificate)
                 return;
 
         (void)snprintf(which, sizeof(which), "the certificate %s on %s", report->certificate,
-                       label);
+                       label.text);
         check_expiry(findings, id, which, report->expires_s, now_s);
 }
 
@@ -93,7 +89,7 @@ void check_access(Findings *findings, const DoctorView *view, HashNode *const *a
 
         findings_begin(findings, "access");
         for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *answer = answer_of(answers[i]);
+                const DoctorAnswer *answer = container_of(answers[i], DoctorAnswer, node);
 
                 n_ruled += !!answer->report.access;
                 n_certified += !!answer->report.certificate;

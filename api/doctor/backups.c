@@ -11,16 +11,12 @@ enum {
         COPIES = 2,
 };
 
-static const DoctorAnswer *answer_of(const HashNode *node) {
-        return container_of(node, DoctorAnswer, node);
-}
-
 static void check_copies(Findings *findings, const DoctorView *view, HashNode *const *answers,
                          const DoctorAnswer *maker, uint64_t age_s, size_t *ret_n_copies) {
         size_t n_others = 0;
 
         for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *other = answer_of(answers[i]);
+                const DoctorAnswer *other = container_of(answers[i], DoctorAnswer, node);
 
                 if (other->machine == maker->machine || !other->machine->record.api)
                         continue;
@@ -39,11 +35,11 @@ void check_backups(Findings *findings, const DoctorView *view, HashNode *const *
         const DoctorAnswer *maker = NULL;
         uint64_t age_s = 0;
         size_t n_copies = 0;
-        char label[256];
+        Label label;
 
         findings_begin(findings, "backups");
         for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *answer = answer_of(answers[i]);
+                const DoctorAnswer *answer = container_of(answers[i], DoctorAnswer, node);
                 const ReportRecord *report = &answer->report;
 
                 if (report->backup_fault)
@@ -51,7 +47,7 @@ void check_backups(Findings *findings, const DoctorView *view, HashNode *const *
                                 findings, answer->machine->id,
                                 "fix that; it is tried again by itself, and at once after 'systemctl reload fleet' there",
                                 "the automatic backup fails on %s: %s",
-                                findings_label(report->hostname, report->address, label),
+                                findings_label(report->hostname, report->address).text,
                                 report->backup_fault);
                 if (report->makes_backups &&
                     report->backup_s > (maker ? maker->report.backup_s : 0))
@@ -63,17 +59,17 @@ void check_backups(Findings *findings, const DoctorView *view, HashNode *const *
                 return;
         }
 
-        (void)findings_label(maker->report.hostname, maker->report.address, label);
+        label = findings_label(maker->report.hostname, maker->report.address);
         if (maker->report.wall_ms / 1000 > maker->report.backup_s)
                 age_s = maker->report.wall_ms / 1000 - maker->report.backup_s;
         if (age_s >= OLD_S && view->units.n_nodes > 0)
                 findings_add(findings, maker->machine->id,
                              "run 'fleetd backup' there, which makes one or says why it cannot",
-                             "the last backup on %s is %zu hours old", label,
+                             "the last backup on %s is %zu hours old", label.text,
                              (size_t)(age_s / HOUR_S));
         if (maker->report.shares_backups)
                 check_copies(findings, view, answers, maker, age_s, &n_copies);
         if (maker->report.shares_backups || findings->n_reported > 0)
                 findings_end(findings, "the last is %zu hour%s old, on %s and %zu other machine%s",
-                             PLURAL(age_s / HOUR_S), label, PLURAL(n_copies));
+                             PLURAL(age_s / HOUR_S), label.text, PLURAL(n_copies));
 }

@@ -12,18 +12,6 @@
 
 /* The leader */
 
-static bool is_present(const DoctorView *view, const char *machine) {
-        HashNode *node = hash_map_get(&view->machines, machine);
-
-        return node && container_of(node, DoctorMachine, node)->is_present;
-}
-
-static bool is_retained(const DoctorView *view, const char *machine) {
-        HashNode *node = hash_map_get(&view->machines, machine);
-
-        return node && container_of(node, DoctorMachine, node)->is_retained;
-}
-
 static void check_leader(Findings *findings, const DoctorView *view) {
         findings_begin(findings, "leader");
         if (!view->leader)
@@ -31,7 +19,7 @@ static void check_leader(Findings *findings, const DoctorView *view) {
                         findings, NULL,
                         "look at journalctl -u fleet on the machines; at least one must not have disable_engine set",
                         "no machine leads: nothing is scheduled");
-        else if (!is_present(view, view->leader))
+        else if (!doctor_is_present(view, view->leader))
                 findings_add(findings, view->leader,
                              "wait for agent_ttl; look at journalctl -u fleet",
                              "the leader's machine is not there");
@@ -70,7 +58,7 @@ static const char *stray_remedy(const DoctorStray *stray) {
         if (streq(stray->why, doctor_why_lacking))
                 return "to keep it, fleetctl start or apply it; to end it, systemctl stop it on that machine";
         for (size_t i = 0; i < ELEMENTSOF(remedies); i++)
-                if (strncmp(stray->key, remedies[i].prefix, strlen(remedies[i].prefix)) == 0)
+                if (begins_with(stray->key, remedies[i].prefix))
                         return remedies[i].remedy;
         return "fleet leaves it alone or repairs it by itself; if it stays, remove it with etcdctl del";
 }
@@ -78,46 +66,36 @@ static const char *stray_remedy(const DoctorStray *stray) {
 /* Reports locks without the matching held/ record: no agent has written those. Locks of lost machines
  * are left out, since the leader removes them. */
 static void check_locks(Findings *findings, const DoctorView *view) {
-        for (HashNode *node = hash_map_first(&view->locks); node;
-             node = hash_map_next(&view->locks, node)) {
-                const DoctorLock *lock = container_of(node, DoctorLock, node);
-
-                if (lock->machine && !lock->is_held && is_present(view, lock->machine))
+        FOREACH_IN_MAP (const DoctorLock, lock, &view->locks, node)
+                if (lock->machine && !lock->is_held && doctor_is_present(view, lock->machine))
                         findings_add(
                                 findings, lock->unit,
                                 "if that machine does not run it, remove hold/ of the unit with etcdctl del",
                                 "it is locked for machine %s, which does not know that: it cannot start anywhere else",
                                 findings_name(view, lock->machine).text);
-        }
 }
 
 static void check_endpoints(Findings *findings, const DoctorView *view) {
-        for (size_t i = 0; i < view->n_assignments; i++) {
-                const DoctorAssignment *assignment = &view->assignments[i];
-
+        FOREACH_IN_ARRAY (const DoctorAssignment, assignment, view->assignments,
+                          view->n_assignments)
                 if (assignment->state.endpoint != 0 && !assignment->has_endpoint)
                         findings_add(
                                 findings, assignment->unit->name, "restart the unit",
                                 "machine %s has announced it, but its record under endpoint/ is gone: it is not in DNS",
                                 assignment->machine->name.text);
-        }
 }
 
 static void check_records(Findings *findings, const DoctorView *view) {
         size_t n_unused = 0;
 
         findings_begin(findings, "records");
-        for (size_t i = 0; i < view->n_strays; i++) {
-                const DoctorStray *stray = &view->strays[i];
-
+        FOREACH_IN_ARRAY (const DoctorStray, stray, view->strays, view->n_strays)
                 findings_add(findings, stray->key, stray_remedy(stray), "%s", stray->why);
-        }
         check_locks(findings, view);
         check_endpoints(findings, view);
         findings->n_more += view->n_more_strays;
-        for (HashNode *node = hash_map_first(&view->files); node;
-             node = hash_map_next(&view->files, node))
-                n_unused += !container_of(node, DoctorFile, node)->is_used;
+        FOREACH_IN_MAP (const DoctorFile, file, &view->files, node)
+                n_unused += !file->is_used;
         findings_end(findings, "%zu unit%s, %zu assignment%s, %zu content%s (%zu of them unused)",
                      PLURAL(view->units.n_nodes), PLURAL(view->n_assignments),
                      PLURAL(view->files.n_nodes), n_unused);
@@ -125,18 +103,23 @@ static void check_records(Findings *findings, const DoctorView *view) {
 
 /* Units */
 
-static const DoctorFile *find_file(const DoctorView *view, const char *hash) {
-        HashNode *node = hash_map_get(&view->files, hash);
+static bool file_is_there(const DoctorView *view, const char *hash) {
+        DoctorFile *file = *hash ? doctor_file(view, hash) : NULL;
 
-        return node ? container_of(node, DoctorFile, node) : NULL;
+        if (file)
+                file->is_used = true;
+        return file || !*hash;
 }
 
-static bool file_is_there(const DoctorView *view, const char *hash) {
-        HashNode *node = *hash ? hash_map_get(&view->files, hash) : NULL;
+/* What to do about a unit whose machine is not there. */
+static const char *remedy_for_absent(const DoctorView *view, const DoctorUnit *unit) {
+        const DoctorMachine *machine = doctor_machine(view, unit->placement.machine);
 
-        if (node)
-                container_of(node, DoctorFile, node)->is_used = true;
-        return node || !*hash;
+        if (unit->placement.why)
+                return "bring that machine back, or let the unit fit on another one";
+        if (machine && machine->is_retained)
+                return "bring that machine back; if it is really down: fleetctl evict";
+        return check_remedy_unmoved(view);
 }
 
 static void check_place(Findings *findings, const DoctorView *view, const DoctorUnit *unit) {
@@ -151,15 +134,10 @@ static void check_place(Findings *findings, const DoctorView *view, const Doctor
                 findings_add(findings, unit->name,
                              "change its requirements, or add a machine that meets them",
                              "no machine fits: %s", why ? why : "-");
-        else if (!is_present(view, id))
-                findings_add(
-                        findings, unit->name,
-                        why ? "bring that machine back, or let the unit fit on another one"
-                        : is_retained(view, id)
-                                ? "bring that machine back; if it is really down: fleetctl evict"
-                                : check_remedy_unmoved(view),
-                        "it is on machine %s, which is not there%s%s", findings_name(view, id).text,
-                        why ? ": " : "", why ? why : "");
+        else if (!doctor_is_present(view, id))
+                findings_add(findings, unit->name, remedy_for_absent(view, unit),
+                             "it is on machine %s, which is not there%s%s",
+                             findings_name(view, id).text, why ? ": " : "", why ? why : "");
         else if (!unit->has_assignment_there)
                 findings_add(findings, unit->name,
                              "wait a minute: the leader repairs it; else look at its log",
@@ -186,7 +164,7 @@ static void check_rollout(Findings *findings, const DoctorView *view, const Doct
 }
 
 static void check_attached(Findings *findings, const DoctorView *view, const DoctorUnit *unit) {
-        const DoctorFile *file = find_file(view, unit->record.file);
+        const DoctorFile *file = doctor_file(view, unit->record.file);
         const char *lacks = file ? file->lacks : NULL;
 
         if (lacks)
@@ -222,7 +200,7 @@ static int compare_assignments(const void *a, const void *b) {
 /* The leader gives a reason for a global unit only if it fits on no machine at all. */
 static void check_left_out(Findings *findings, const DoctorView *view, DoctorUnit *unit,
                            HashNode *const *machines) {
-        const DoctorFile *file = find_file(view, unit->record.file);
+        const DoctorFile *file = doctor_file(view, unit->record.file);
 
         if (unit->n_assignments == 0 || !file || !file->requirements || !file->requirements->global)
                 return;
@@ -253,7 +231,7 @@ static void check_unit(Findings *findings, const DoctorView *view, const DoctorU
 }
 
 static Expectation expectation_of(const DoctorView *view, const DoctorAssignment *assignment) {
-        const DoctorFile *file = find_file(view, assignment->record.file);
+        const DoctorFile *file = doctor_file(view, assignment->record.file);
 
         if (assignment->record.desired != JOB_STATE_LAUNCHED)
                 return EXPECT_NOTHING;
@@ -319,7 +297,7 @@ static void check_assignment(Findings *findings, const DoctorView *view,
 
         if (assignment->is_bad || !assignment->machine->is_present)
                 return;
-        check_podman(findings, assignment->unit, find_file(view, assignment->record.file),
+        check_podman(findings, assignment->unit, doctor_file(view, assignment->record.file),
                      assignment->machine, "stays on");
         if (!assignment->has_state)
                 findings_add(
@@ -381,18 +359,17 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
                      PLURAL(view->units.n_nodes), n_wanted);
 }
 
-int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome) {
-        _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
+int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
         _cleanup_(freep) HashNode **machines = NULL;
         _cleanup_(freep) HashNode **answers = NULL;
         _cleanup_(freep) HashNode **units = NULL;
-        Findings findings = { .outcome = &outcome, .view = view };
+        Findings findings = { .outcome = outcome, .view = view };
 
         if (findings_name_machines(view) < 0 || hash_map_sorted(&view->machines, &machines) < 0 ||
             hash_map_sorted(&view->answers, &answers) < 0 ||
             hash_map_sorted(&view->units, &units) < 0)
                 return -ENOMEM;
-        outcome.machine = view->machine ? strdup(view->machine) : NULL;
+        outcome->machine = view->machine ? strdup(view->machine) : NULL;
 
         check_store(&findings, view);
         check_members(&findings, view);
@@ -404,50 +381,32 @@ int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome) {
         check_backups(&findings, view, answers);
         check_units(&findings, view, units, machines);
         check_records(&findings, view);
-        if (findings.error < 0)
-                return findings.error;
+        return findings.error;
+}
 
-        *ret_outcome = outcome;
-        outcome = (DoctorOutcome){ 0 };
-        return 0;
+static const char *remedy_for_store(bool is_closed, bool is_replicated) {
+        if (is_closed)
+                return "if the reason names a command, run that, or repeat it if it was interrupted. Otherwise have this machine use the store that has the records now, and run 'systemctl restart fleet' here; or, to stay with the old one, run 'fleetd store open' for it before any machine uses the new one";
+        if (is_replicated)
+                return "check the way to the store's members, and systemctl status fleet-etcd on each: more than half of them must run, and one that runs without answering needs 'systemctl restart fleet-etcd'. If too many are lost for good, see \"A lost quorum\" in fleet's recovery.md; if their data is, run 'fleetd restore --replicated'";
+        return "look at etcd, or at the machine that serves the store, and at the way to it from here; this machine joins by itself once it gets there. If the store has a new address, or was restored elsewhere, run 'fleetd follow ADDRESS' here. Ask another machine's API how the rest of the cluster is";
 }
 
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                       ApiObstacle obstacle, DoctorOutcome *ret_outcome) {
-        const char *remedy = obstacle.remedy;
-        _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
+                       ApiObstacle obstacle, DoctorOutcome *outcome) {
+        const char *out_of_reach = is_closed ? "closed" : "out of reach";
         const MachineName name = machine_name(machine ?: "", report->hostname, false);
-        Findings findings = { .outcome = &outcome, .own_name = name.text };
+        Findings findings = { .outcome = outcome, .own_name = name.text };
 
-        outcome.machine = machine ? strdup(machine) : NULL;
+        outcome->machine = machine ? strdup(machine) : NULL;
         findings_begin(&findings, "store");
         findings_add(
                 &findings, machine,
-                remedy      ? remedy
-                : is_closed ? "if the reason names a command, run that, or repeat it if it was "
-                              "interrupted. Otherwise "
-                              "have this machine use the store that has the records now, and run "
-                              "'systemctl restart fleet' here; or, to stay with the old one, run "
-                              "'fleetd store open' for it before any machine uses the new one"
-                : obstacle.is_replicated
-                        ? "check the way to the store's members, and systemctl status fleet-etcd "
-                          "on each: more than half of them must run, and one that runs without "
-                          "answering needs 'systemctl restart fleet-etcd'. If too many are lost "
-                          "for "
-                          "good, see \"A lost quorum\" in fleet's recovery.md; if their data is, "
-                          "run 'fleetd restore --replicated'"
-                        : "look at etcd, or at the machine that serves the store, and at the way "
-                          "to it from here; this machine joins by itself once it gets there. If "
-                          "the store has a new address, or was restored elsewhere, run 'fleetd "
-                          "follow ADDRESS' here. Ask "
-                          "another machine's API how the rest of the cluster is",
+                obstacle.remedy ?: remedy_for_store(is_closed, obstacle.is_replicated),
                 "this machine is not in the cluster: %s. Its %zu unit%s %s running, unless Exclusive",
                 report->why ? report->why : "it cannot reach etcd", PLURAL(report->n_units),
                 report->n_units == 1 ? "keeps" : "keep");
-        findings_end(&findings, "%s",
-                     remedy      ? "within reach"
-                     : is_closed ? "closed"
-                                 : "out of reach");
+        findings_end(&findings, "%s", obstacle.remedy ? "within reach" : out_of_reach);
         findings_begin(&findings, "machines");
         if (report->is_host_lost)
                 findings_add(&findings, machine, "systemctl is-system-running, journalctl -u fleet",
@@ -456,10 +415,5 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
                 findings_add(&findings, machine, check_remedy_resolver, "%s",
                              report->resolver_fault);
         findings_end(&findings, "only this one was checked");
-        if (findings.error < 0)
-                return findings.error;
-
-        *ret_outcome = outcome;
-        outcome = (DoctorOutcome){ 0 };
-        return 0;
+        return findings.error;
 }

@@ -30,8 +30,11 @@ void findings_add(Findings *findings, const char *subject, const char *remedy, c
 void findings_end(Findings *findings, const char *format, ...)
         __attribute__((format(printf, 2, 3)));
 
-/* Write "web1 (10.0.0.1)", as far as both are known, and return `text`. */
-const char *findings_label(const char *hostname, const char *address, char text[256]);
+/* "web1 (10.0.0.1)", as far as both are known. */
+typedef struct Label {
+        char text[256];
+} Label;
+Label findings_label(const char *hostname, const char *address);
 
 /* Give each machine of the view its name. Returns 0 or -ENOMEM. */
 int findings_name_machines(DoctorView *view);
@@ -54,7 +57,7 @@ void check_backups(Findings *findings, const DoctorView *view, HashNode *const *
 /* store.c: the store. */
 void check_store(Findings *findings, const DoctorView *view);
 
-/* members.c: the members of a replicated store. No check is added for another store. */
+/* store.c: the members of a replicated store. No check is added for another store. */
 void check_members(Findings *findings, const DoctorView *view);
 
 /* machines.c: the machines and their daemons, their clocks, and the versions of fleetd and of the

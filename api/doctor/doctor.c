@@ -61,30 +61,25 @@ static void doctor_cancel(ApiCall *call) {
         timer_clear(&doctor_of(call)->timer);
 }
 
-static void doctor_read(DoctorCall *doctor);
-static void doctor_poll_answers(DoctorCall *doctor);
+static int doctor_read(DoctorCall *doctor);
+static int doctor_poll_answers(DoctorCall *doctor);
 
 /* If checkup/ask cannot be written, for instance because the store is full, that is a finding. */
-static void doctor_fail(ApiCall *call, int status) {
+static int doctor_fail(ApiCall *call, int status) {
         DoctorCall *doctor = doctor_of(call);
 
-        if (doctor->step == DOCTOR_PROBING && status == REGISTRY_E_COMPACTED) {
-                doctor_poll_answers(doctor);
-                return;
-        }
+        if (doctor->step == DOCTOR_PROBING && status == REGISTRY_E_COMPACTED)
+                return doctor_poll_answers(doctor);
         /* Later records may be larger than the first. */
         if (doctor->n_keys > 0) {
                 doctor->n_keys = -1;
-                doctor_read(doctor);
-                return;
+                return doctor_read(doctor);
         }
-        if (doctor->step != DOCTOR_ASKING || status == -ENOMEM) {
-                api_call_give_up(call, status);
-                return;
-        }
+        if (doctor->step != DOCTOR_ASKING || status == -ENOMEM)
+                return api_call_give_up(call, status);
         doctor->step = DOCTOR_READING;
         doctor->view.unasked = registry_outcome_to_string(status);
-        doctor_read(doctor);
+        return doctor_read(doctor);
 }
 
 static uint64_t wall_ms(const DoctorCall *doctor) {
@@ -93,80 +88,69 @@ static uint64_t wall_ms(const DoctorCall *doctor) {
 
 /* The answer */
 
-static void doctor_reply(DoctorCall *doctor) {
+static int doctor_reply(ApiCall *call) {
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
-        int r = doctor_check(&doctor->view, &outcome);
+        DoctorCall *doctor = doctor_of(call);
 
-        if (r < 0)
-                api_call_give_up(&doctor->call, r);
-        else
-                api_call_reply_value(&doctor->call, &doctor_outcome_schema, &outcome);
-}
-
-static void on_members(ApiCall *call) {
-        doctor_of(call)->view.quorum = api_call_quorum(call);
-        doctor_reply(doctor_of(call));
-}
-
-static void doctor_finish(DoctorCall *doctor) {
         if (doctor->is_replicated)
-                api_call_read_members(&doctor->call, on_members);
-        else
-                doctor_reply(doctor);
+                doctor->view.quorum = api_call_quorum(call);
+        if (doctor_check(&doctor->view, &outcome) < 0)
+                return api_call_give_up(call, -ENOMEM);
+        return api_call_reply_value(call, &doctor_outcome_schema, &outcome);
 }
 
 /* The daemons' answers */
 
-static void on_answers(ApiCall *call, const RegistryPage *page) {
+static int on_answers(ApiCall *call, const RegistryPage *page) {
         DoctorCall *doctor = doctor_of(call);
         Loop *loop = api_call_loop(call);
         const uint64_t until_us = loop_now_us(loop) + doctor->view.machines.n_nodes * ANSWER_US;
         const size_t n_answers = doctor->view.answers.n_nodes;
 
-        for (size_t i = 0; i < page->n_records; i++) {
-                if (doctor_view_answer(&doctor->view, &page->records[i], wall_ms(doctor)) < 0) {
-                        api_call_give_up(call, -ENOMEM);
-                        return;
-                }
-        }
+        for (size_t i = 0; i < page->n_records; i++)
+                if (doctor_view_answer(&doctor->view, &page->records[i], wall_ms(doctor)) < 0)
+                        return api_call_give_up(call, -ENOMEM);
         if (doctor->view.answers.n_nodes > n_answers && until_us > doctor->until_us)
                 doctor->until_us = until_us;
         if (doctor_view_is_answered(&doctor->view) || doctor->view.asked == 0 ||
             loop_now_us(loop) >= doctor->until_us)
-                doctor_finish(doctor);
-        else
-                timer_set_in(loop, &doctor->timer, DOCTOR_POLL_US);
+                return doctor->is_replicated ? api_call_read_members(call, doctor_reply)
+                                             : doctor_reply(call);
+        timer_set_in(loop, &doctor->timer, DOCTOR_POLL_US);
+        return 0;
 }
 
-static void doctor_poll_answers(DoctorCall *doctor) {
+static int doctor_poll_answers(DoctorCall *doctor) {
         const RegistryRange range = { .key = { .kind = RECORD_REPORT } };
 
         doctor->step = DOCTOR_READING;
-        api_call_read(&doctor->call, &range, on_answers);
+        return api_call_read(&doctor->call, &range, on_answers);
 }
 
 static void on_timer(LoopTimer *timer) {
-        doctor_poll_answers(container_of(timer, DoctorCall, timer));
+        DoctorCall *doctor = container_of(timer, DoctorCall, timer);
+
+        api_call_proceed(&doctor->call, doctor_poll_answers(doctor));
 }
 
 /* The history */
 
-static void on_first_revision(ApiCall *call, const RegistryPage *page) {
+static int on_first_revision(ApiCall *call, const RegistryPage *page) {
         DoctorCall *doctor = doctor_of(call);
 
         (void)page;
         doctor->view.n_uncompacted = doctor->revision;
-        doctor_poll_answers(doctor);
+        return doctor_poll_answers(doctor);
 }
 
 /* etcd does not say whether it is set to compact, but its first revision shows whether it ever has. */
-static void doctor_probe_history(DoctorCall *doctor) {
+static int doctor_probe_history(DoctorCall *doctor) {
         const RegistryRange range = { .key = { .kind = RECORD_LEADER },
                                       .revision = 1,
                                       .keys_only = true };
 
         doctor->step = DOCTOR_PROBING;
-        api_call_read(&doctor->call, &range, on_first_revision);
+        return api_call_read(&doctor->call, &range, on_first_revision);
 }
 
 /* The records */
@@ -206,21 +190,20 @@ static int doctor_take_page(DoctorCall *doctor, const RegistryPage *page) {
         return doctor->after ? 0 : -ENOMEM;
 }
 
-static void on_page(ApiCall *call, const RegistryPage *page) {
+static int on_page(ApiCall *call, const RegistryPage *page) {
         DoctorCall *doctor = doctor_of(call);
 
         doctor->revision = page->revision;
         if (doctor_take_page(doctor, page) < 0)
-                api_call_give_up(call, -ENOMEM);
-        else if (doctor->i_kind < _RECORD_KIND_MAX)
-                doctor_read(doctor);
-        else if (doctor->revision >= DOCTOR_HISTORY_REVISIONS)
-                doctor_probe_history(doctor);
-        else
-                doctor_poll_answers(doctor);
+                return api_call_give_up(call, -ENOMEM);
+        if (doctor->i_kind < _RECORD_KIND_MAX)
+                return doctor_read(doctor);
+        if (doctor->revision >= DOCTOR_HISTORY_REVISIONS)
+                return doctor_probe_history(doctor);
+        return doctor_poll_answers(doctor);
 }
 
-static void doctor_read(DoctorCall *doctor) {
+static int doctor_read(DoctorCall *doctor) {
         const RecordKind kind = doctor_view_kind(doctor->i_kind);
         const RecordFormat *format = record_format(kind);
         const bool is_content = (format->flags & RECORD_IS_FILE) || kind == RECORD_SECRET ||
@@ -235,26 +218,24 @@ static void doctor_read(DoctorCall *doctor) {
                 .keys_only = !is_content && !format->schema,
         };
 
-        api_call_read(&doctor->call, &range, on_page);
+        return api_call_read(&doctor->call, &range, on_page);
 }
 
 /* Starting */
 
-static void on_asked(ApiCall *call, int status) {
+static int on_asked(ApiCall *call, int status) {
         DoctorCall *doctor = doctor_of(call);
         Loop *loop = api_call_loop(call);
 
-        if (status != 0) {
-                doctor_fail(call, status);
-                return;
-        }
+        if (status != 0)
+                return doctor_fail(call, status);
         doctor->step = DOCTOR_READING;
         doctor->view.asked = call->written;
         doctor->until_us = loop_now_us(loop) + DOCTOR_TIMEOUT_US;
-        doctor_read(doctor);
+        return doctor_read(doctor);
 }
 
-static void doctor_ask(DoctorCall *doctor) {
+static int doctor_ask(DoctorCall *doctor) {
         const DoctorRecord record = { .machine = doctor->view.machine };
         ApiCall *call = &doctor->call;
 
@@ -262,32 +243,29 @@ static void doctor_ask(DoctorCall *doctor) {
         doctor->step = DOCTOR_ASKING;
         api_call_begin_write(call);
         registry_write_put(&call->write, &(Record){ { RECORD_DOCTOR }, .doctor = record });
-        api_call_write(call, on_asked);
+        return api_call_write(call, on_asked);
 }
 
 /* A login renews itself, so its end may always be near. fleetctl knows whether that is overdue. */
 static bool is_login(const Api *api, const HttpPeer *peer) {
-        const KnownKey *key = api->options.keys
-                                      ? key_table_find(api->options.keys, peer->fingerprint)
-                                      : NULL;
+        const KnownKey *key = key_table_find(api->options.keys, peer->fingerprint);
 
         return key && key->role != ROLE_NONE;
 }
 
-static void reply_alone(ApiCall *call, const ReportRecord *report) {
+static int reply_alone(ApiCall *call, const ReportRecord *report) {
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
         const Api *api = call->api;
         int r = doctor_check_alone(api->options.machine, report, !!api->why_closed,
                                    api_obstacle(api), &outcome);
 
         if (r == 0)
-                api_call_reply_value(call, &doctor_outcome_schema, &outcome);
-        else
-                api_call_give_up(call, r);
+                return api_call_reply_value(call, &doctor_outcome_schema, &outcome);
+        return api_call_give_up(call, r);
 }
 
 /* The store does not answer: reply with what this machine knows by itself. */
-static void doctor_reply_alone(DoctorCall *doctor) {
+static int doctor_reply_alone(DoctorCall *doctor) {
         Api *api = doctor->call.api;
         ReportRecord report = { 0 };
 
@@ -295,25 +273,22 @@ static void doctor_reply_alone(DoctorCall *doctor) {
                 api->options.report(&report, api->options.report_userdata);
         if (!report.why)
                 report.why = store_outcome_to_string(doctor->view.store_outcome);
-        reply_alone(&doctor->call, &report);
+        return reply_alone(&doctor->call, &report);
 }
 
-static void on_status(ApiCall *call, int status, const StoreStatus *reply) {
+static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
         DoctorView *view = &doctor_of(call)->view;
 
         view->store_outcome = status;
-        if (status == STORE_E_UNREACHABLE) {
-                doctor_reply_alone(doctor_of(call));
-                return;
-        }
+        if (status == STORE_E_UNREACHABLE)
+                return doctor_reply_alone(doctor_of(call));
         if (status == 0)
                 view->status = *reply;
         view->status.version = strdup(status == 0 ? reply->version : "");
         view->status.troubles = strdup(status == 0 ? reply->troubles : "");
         if (!view->status.version || !view->status.troubles)
-                api_call_give_up(call, -ENOMEM);
-        else
-                doctor_ask(doctor_of(call));
+                return api_call_give_up(call, -ENOMEM);
+        return doctor_ask(doctor_of(call));
 }
 
 bool api_call_claim_doctor(ApiCall *call) {
@@ -326,7 +301,7 @@ bool api_call_claim_doctor(ApiCall *call) {
         return false;
 }
 
-static void doctor_start(ApiCall *call) {
+static int doctor_start(ApiCall *call) {
         const HttpPeer *peer = http_exchange_peer(call->exchange);
         DoctorCall *doctor = doctor_of(call);
         const Api *api = call->api;
@@ -335,12 +310,10 @@ static void doctor_start(ApiCall *call) {
 
         if (api->options.report)
                 api->options.report(&report, api->options.report_userdata);
-        if (!api->is_available) {
-                reply_alone(call, &report);
-                return;
-        }
+        if (!api->is_available)
+                return reply_alone(call, &report);
         if (!api_call_claim_doctor(call))
-                return;
+                return 0;
 
         env_random_bytes(loop_env(api_call_loop(call)), &seed, sizeof(seed));
         doctor_view_init(&doctor->view, api->options.machine, seed);
@@ -348,7 +321,7 @@ static void doctor_start(ApiCall *call) {
                 doctor->view.client_expires_s = peer->expires_s;
         doctor->timer.fn = on_timer;
         doctor->view.endpoint = report.store ? strdup(report.store) : NULL;
-        api_call_status(call, on_status);
+        return api_call_status(call, on_status);
 }
 
 const ApiHandler api_doctor = { doctor_start,        sizeof(DoctorCall),  .cancel = doctor_cancel,

@@ -2,11 +2,10 @@
 #pragma once
 
 /* A doctor run: what was read, and what is wrong with it. Private to api/doctor: doctor.c reads the
- * records, view.c stores them, checks.c checks them (without I/O), and address.c finds shared
- * addresses.
- */
+ * records, view.c stores them, and checks.c checks them (without I/O). */
 
 #include "api/api.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
@@ -106,7 +105,7 @@ typedef struct DoctorStray {
         bool is_note;
 } DoctorStray;
 
-/* Everything that was read. */
+/* Everything that was read. Each entry of a map begins with its node. */
 typedef struct DoctorView {
         const char *machine; /* borrowed: this machine */
         HashMap machines;
@@ -138,6 +137,24 @@ typedef struct DoctorView {
         uint64_t client_expires_s; /* the certificate of the client that asks; 0 = it has none */
 } DoctorView;
 
+/* The machine, unit or file with this key, or NULL. `id` may be NULL. */
+static inline DoctorMachine *doctor_machine(const DoctorView *view, const char *id) {
+        return id ? (DoctorMachine *)hash_map_get(&view->machines, id) : NULL;
+}
+static inline DoctorUnit *doctor_unit(const DoctorView *view, const char *name) {
+        return (DoctorUnit *)hash_map_get(&view->units, name);
+}
+static inline DoctorFile *doctor_file(const DoctorView *view, const char *hash) {
+        return (DoctorFile *)hash_map_get(&view->files, hash);
+}
+
+/* Does this machine have a record? */
+static inline bool doctor_is_present(const DoctorView *view, const char *id) {
+        const DoctorMachine *machine = doctor_machine(view, id);
+
+        return machine && machine->is_present;
+}
+
 /* An empty view. */
 void doctor_view_init(DoctorView *view, const char *machine, uint64_t seed);
 
@@ -164,32 +181,11 @@ int doctor_view_answer(DoctorView *view, const Record *record, uint64_t now_ms);
 /* Has every machine answered? */
 bool doctor_view_is_answered(const DoctorView *view);
 
-/* Machines that have the same address, or none. */
-typedef struct DoctorShared {
-        const char *address; /* borrowed from the view; NULL = they have none */
-        size_t n_machines;
-        char names[1024]; /* the first DOCTOR_NAMES_MAX machines, as text for people */
-} DoctorShared;
-
-/* The present machines, by address. */
-typedef struct DoctorAddresses {
-        const DoctorMachine **machines; /* owned array; the machines belong to the view */
-        size_t n_machines;
-        size_t i_next; /* where doctor_addresses_next() continues */
-} DoctorAddresses;
-
-/* Collect and sort the present machines. Returns 0 or -ENOMEM. */
-int doctor_addresses_read(const DoctorView *view, DoctorAddresses *ret_addresses);
-void doctor_addresses_done(DoctorAddresses *addresses);
-
-/* Get the next machines that share an address, or have none. Returns false when there are no
- * more. */
-bool doctor_addresses_next(DoctorAddresses *addresses, DoctorShared *ret_shared);
-
-/* Run all checks on what was read. Returns 0 or -ENOMEM. */
-int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome);
+/* Run all checks on what was read. `outcome` is zeroed; the caller frees it, also after an error. Returns
+ * 0 or -ENOMEM. */
+int doctor_check(DoctorView *view, DoctorOutcome *outcome);
 
 /* Check what a daemon knows by itself, while it is not in the cluster. If the obstacle has no
- * remedy, the store is closed or unreachable. Returns 0 or -ENOMEM. */
+ * remedy, the store is closed or unreachable. Otherwise as doctor_check(). */
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                       ApiObstacle obstacle, DoctorOutcome *ret_outcome);
+                       ApiObstacle obstacle, DoctorOutcome *outcome);

@@ -11,7 +11,6 @@
 
 #include "api/doctor/checks.h"
 #include "lib/base/collections/array.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 
 void findings_begin(Findings *findings, const char *check) {
@@ -37,19 +36,13 @@ static void add_finding(Findings *findings, const Finding *finding) {
                 findings->error = -ENOMEM;
 }
 
-static DoctorMachine *find_machine(const DoctorView *view, const char *id) {
-        HashNode *node = id ? hash_map_get(&view->machines, id) : NULL;
-
-        return node ? container_of(node, DoctorMachine, node) : NULL;
-}
-
 /* NULL unless the subject is a machine with a known host name: then its whole ID says more. */
 static const char *subject_name(const Findings *findings, const char *subject) {
         const DoctorMachine *machine;
 
         if (!findings->view)
                 return subject ? findings->own_name : NULL;
-        machine = find_machine(findings->view, subject);
+        machine = doctor_machine(findings->view, subject);
         return machine && machine->record.hostname ? machine->name.text : NULL;
 }
 
@@ -110,7 +103,7 @@ void findings_end(Findings *findings, const char *format, ...) {
 /* A machine that is away has no record, but the placements of its units say what it is called. */
 static int take_placed_hostnames(DoctorView *view) {
         FOREACH_IN_MAP (const DoctorUnit, unit, &view->units, node) {
-                DoctorMachine *machine = find_machine(view, unit->placement.machine);
+                DoctorMachine *machine = doctor_machine(view, unit->placement.machine);
 
                 if (machine && !machine->record.hostname &&
                     text_copy(unit->placement.hostname, &machine->record.hostname) < 0)
@@ -144,13 +137,15 @@ int findings_name_machines(DoctorView *view) {
 }
 
 MachineName findings_name(const DoctorView *view, const char *id) {
-        const DoctorMachine *machine = find_machine(view, id);
+        const DoctorMachine *machine = doctor_machine(view, id);
 
         return machine ? machine->name : machine_name(id, NULL, false);
 }
 
-const char *findings_label(const char *hostname, const char *address, char text[256]) {
-        (void)snprintf(text, 256, "%s%s%s%s", hostname ? hostname : "a machine",
-                       address ? " (" : "", address ? address : "", address ? ")" : "");
-        return text;
+Label findings_label(const char *hostname, const char *address) {
+        Label label;
+
+        (void)snprintf(label.text, sizeof(label.text), "%s%s%s%s", hostname ?: "a machine",
+                       address ? " (" : "", address ?: "", address ? ")" : "");
+        return label;
 }

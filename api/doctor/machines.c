@@ -2,6 +2,8 @@
 
 /* Checks the machines that a doctor run has found, and what their daemons have answered. */
 
+#include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "api/doctor/checks.h"
@@ -9,40 +11,8 @@
 
 /* Machines and their daemons */
 
-static void check_silence(Findings *findings, const DoctorView *view,
-                          const DoctorMachine *machine) {
-        char label[256];
-
-        (void)findings_label(machine->record.hostname, machine->record.address, label);
-        if (view->asked == 0 || machine->n_answers > 0)
-                return;
-        findings_add(
-                findings, machine->id,
-                "look there: systemctl status fleet, journalctl -u fleet, and whether it reaches etcd. After agent_ttl it counts as lost, and its units are started elsewhere",
-                "%s did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor (%s)",
-                label, DOCTOR_TIMEOUT_US / 1000000,
-                machine->record.version ? machine->record.version : "unknown version");
-}
-
-static void check_machine(Findings *findings, const DoctorView *view,
-                          const DoctorMachine *machine) {
-        char label[256];
-
-        if (machine->is_present && machine->record.is_leaving)
-                findings_add(
-                        findings, machine->id, NULL,
-                        "%s leaves the cluster, and hands its units over",
-                        findings_label(machine->record.hostname, machine->record.address, label));
-        if (machine->is_present && machine->record.unhealthy)
-                findings_add(
-                        findings, machine->id,
-                        "look there: systemctl is-system-running, df /run, journalctl -u fleet",
-                        "%s is unhealthy, and gets only units that fit nowhere else: %s",
-                        findings_label(machine->record.hostname, machine->record.address, label),
-                        machine->record.unhealthy);
-        if (machine->is_present)
-                check_silence(findings, view, machine);
-        else if (machine->is_retained)
+static void check_absent(Findings *findings, const DoctorView *view, const DoctorMachine *machine) {
+        if (machine->is_retained)
                 findings_add(
                         findings, machine->id,
                         "find out what they have in common; if the store has a new address, run 'fleetd follow ADDRESS' there. Its units move when so many are back that evictions resume. If it is really down, at once: fleetctl evict",
@@ -71,79 +41,139 @@ static void check_machine(Findings *findings, const DoctorView *view,
                         machine->n_assignments == 1 ? "stays" : "stay");
 }
 
-static void check_operations(Findings *findings, const DoctorMachine *machine) {
-        char label[256];
+static void check_machine(Findings *findings, const DoctorView *view,
+                          const DoctorMachine *machine) {
+        const Label label = findings_label(machine->record.hostname, machine->record.address);
 
-        (void)findings_label(machine->record.hostname, machine->record.address, label);
+        if (machine->is_present && machine->record.is_leaving)
+                findings_add(findings, machine->id, NULL,
+                             "%s leaves the cluster, and hands its units over", label.text);
+        if (machine->is_present && machine->record.unhealthy)
+                findings_add(
+                        findings, machine->id,
+                        "look there: systemctl is-system-running, df /run, journalctl -u fleet",
+                        "%s is unhealthy, and gets only units that fit nowhere else: %s",
+                        label.text, machine->record.unhealthy);
+        if (machine->is_present && view->asked != 0 && machine->n_answers == 0)
+                findings_add(
+                        findings, machine->id,
+                        "look there: systemctl status fleet, journalctl -u fleet, and whether it reaches etcd. After agent_ttl it counts as lost, and its units are started elsewhere",
+                        "%s did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor (%s)",
+                        label.text, DOCTOR_TIMEOUT_US / 1000000,
+                        machine->record.version ? machine->record.version : "unknown version");
+        if (!machine->is_present)
+                check_absent(findings, view, machine);
+}
+
+static void check_operations(Findings *findings, const DoctorMachine *machine) {
+        const Label label = findings_label(machine->record.hostname, machine->record.address);
+
         if (machine->is_drained && machine->n_singles > 0)
                 findings_add(
                         findings, machine->id, NULL,
                         "%s is drained, but still has %zu unit%s; fleetctl drain --wait says why",
-                        label, PLURAL(machine->n_singles));
+                        label.text, PLURAL(machine->n_singles));
         else if (machine->is_drained)
                 findings_add(findings, machine->id, NULL,
-                             "%s is drained; it gets units again after fleetctl undrain", label);
+                             "%s is drained; it gets units again after fleetctl undrain",
+                             label.text);
         if (machine->has_reboot)
                 findings_add(
                         findings, machine->id, NULL,
                         "%s is part of a fleetctl reboot that has not finished; if that has stopped, run it again, or with --cancel",
-                        label);
+                        label.text);
 }
 
 static void check_answer(Findings *findings, const DoctorAnswer *answer) {
         const ReportRecord *report = &answer->report;
         const char *id = answer->machine->id;
-        char label[256];
+        const Label label = findings_label(report->hostname, report->address);
 
-        (void)findings_label(report->hostname, report->address, label);
         if (report->state_fault)
                 findings_add(findings, id, report->state_remedy ?: "see journalctl -u fleet there",
-                             "on %s: %s", label, report->state_fault);
+                             "on %s: %s", label.text, report->state_fault);
         else if (report->why)
                 findings_add(
                         findings, id,
                         "if both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
                         "; else look at journalctl -u fleet there",
-                        "%s is kept out of the cluster: %s", label, report->why);
+                        "%s is kept out of the cluster: %s", label.text, report->why);
         if (report->is_host_lost)
                 findings_add(findings, id,
                              "look there: systemctl is-system-running, journalctl -u fleet",
                              "systemd does not answer fleetd on %s: its units are not managed",
-                             label);
+                             label.text);
         if (report->resolver_fault)
-                findings_add(findings, id, check_remedy_resolver, "on %s: %s", label,
+                findings_add(findings, id, check_remedy_resolver, "on %s: %s", label.text,
                              report->resolver_fault);
         if (report->disk_percent >= DOCTOR_FULL_PERCENT)
                 findings_add(
                         findings, id, NULL,
                         "the disk that holds the built-in store on %s is %llu%% full: make room, since at 100%% nothing is scheduled or reported",
-                        label, (unsigned long long)report->disk_percent);
+                        label.text, (unsigned long long)report->disk_percent);
         if (report->n_late > 0)
                 findings_add(
                         findings, id, "look at journalctl -u fleet there, and at the store",
                         "%s could not report %llu of its %zu unit%s for some seconds: what is shown of them is not what systemd says",
-                        label, (unsigned long long)report->n_late, PLURAL(report->n_units));
+                        label.text, (unsigned long long)report->n_late, PLURAL(report->n_units));
+}
+
+static const char *address_of(const DoctorMachine *machine) {
+        return machine->record.address ?: "";
+}
+
+static int compare_addresses(const void *a, const void *b) {
+        const DoctorMachine *const *x = a, *const *y = b;
+
+        return strcmp(address_of(*x), address_of(*y)) ?: strcmp((*x)->id, (*y)->id);
+}
+
+/* These machines have the same address, or none: a connection to it may reach any of them. */
+static void report_address(Findings *findings, const DoctorMachine *const *machines,
+                           size_t n_machines) {
+        static const char remedy[] =
+                "set public_ip in /etc/fleet/fleet.conf of each to an address that the others reach, then run 'systemctl reload fleet' there";
+        const char *address = address_of(machines[0]);
+        char names[1024] = "";
+        size_t n = 0;
+
+        for (size_t i = 0; i < n_machines && i < DOCTOR_NAMES_MAX && n < sizeof(names); i++)
+                n += (size_t)snprintf(names + n, sizeof(names) - n, "%s%s", i > 0 ? ", " : "",
+                                      machines[i]->name.text);
+        if (n_machines > DOCTOR_NAMES_MAX && n < sizeof(names))
+                (void)snprintf(names + n, sizeof(names) - n, " and %zu more",
+                               n_machines - DOCTOR_NAMES_MAX);
+        if (*address)
+                findings_add(
+                        findings, address, remedy,
+                        "%zu machines have this address, so that fleetctl ssh, status and journal cannot tell them apart: %s",
+                        n_machines, names);
+        else
+                findings_add(
+                        findings, NULL, remedy,
+                        "no address is known of %s: fleetctl ssh, status and journal do not get there",
+                        names);
 }
 
 static void check_addresses(Findings *findings, const DoctorView *view) {
-        static const char remedy[] =
-                "set public_ip in /etc/fleet/fleet.conf of each to an address that the others reach, then run 'systemctl reload fleet' there";
-        _cleanup_(doctor_addresses_done) DoctorAddresses addresses = { 0 };
-        DoctorShared shared;
+        _cleanup_(freep)
+                const DoctorMachine **all = calloc(view->machines.n_nodes + 1, sizeof(*all));
+        size_t n = 0;
 
-        if (doctor_addresses_read(view, &addresses) < 0)
+        if (!all) {
                 findings->error = -ENOMEM;
-        while (doctor_addresses_next(&addresses, &shared))
-                if (shared.address)
-                        findings_add(
-                                findings, shared.address, remedy,
-                                "%zu machines have this address, so that fleetctl ssh, status and journal cannot tell them apart: %s",
-                                shared.n_machines, shared.names);
-                else
-                        findings_add(
-                                findings, NULL, remedy,
-                                "no address is known of %s: fleetctl ssh, status and journal do not get there",
-                                shared.names);
+                return;
+        }
+        FOREACH_IN_MAP (const DoctorMachine, machine, &view->machines, node)
+                if (machine->is_present && !machine->is_bad)
+                        all[n++] = machine;
+        qsort(all, n, sizeof(*all), compare_addresses);
+        for (size_t first = 0, end = 0; first < n; first = end) {
+                while (end < n && streq(address_of(all[end]), address_of(all[first])))
+                        end++;
+                if (end - first > 1 || !*address_of(all[first]))
+                        report_address(findings, all + first, end - first);
+        }
 }
 
 /* Nobody has configured that failover takes longer in a large cluster, so say it. */
@@ -212,7 +242,6 @@ void check_clocks(Findings *findings, const DoctorView *view, HashNode *const *a
         for (size_t i = 0; i < view->answers.n_nodes; i++) {
                 const DoctorAnswer *answer = container_of(answers[i], DoctorAnswer, node);
                 int64_t ms = skew_ms(view, answer), size_ms = ms < 0 ? -ms : ms;
-                char label[256];
 
                 worst_ms = size_ms > worst_ms ? size_ms : worst_ms;
                 if (size_ms * 1000 < DOCTOR_SKEW_US)
@@ -221,7 +250,7 @@ void check_clocks(Findings *findings, const DoctorView *view, HashNode *const *a
                         findings, answer->machine->id,
                         "have it keep time: timedatectl set-ntp true (fleet itself does not depend on it, logs and certificates do)",
                         "the clock of %s is at least %lld.%03lld s %s that of the machine that answers here",
-                        findings_label(answer->report.hostname, answer->report.address, label),
+                        findings_label(answer->report.hostname, answer->report.address).text,
                         (long long)(size_ms / 1000), (long long)(size_ms % 1000),
                         ms > 0 ? "ahead of" : "behind");
         }
@@ -261,9 +290,8 @@ static void check_program(Findings *findings, const DoctorView *view, HashNode *
 static Feature feature_needed(const DoctorView *view) {
         Feature needed = FEATURE_NONE;
 
-        for (HashNode *node = hash_map_first(&view->units); node;
-             node = hash_map_next(&view->units, node)) {
-                Feature feature = feature_of_name(container_of(node, DoctorUnit, node)->name);
+        FOREACH_IN_MAP (const DoctorUnit, unit, &view->units, node) {
+                Feature feature = feature_of_name(unit->name);
 
                 needed = feature_level(feature) > feature_level(needed) ? feature : needed;
         }
@@ -282,21 +310,20 @@ static void check_levels(Findings *findings, const DoctorView *view, HashNode *c
         for (size_t i = 0; i < view->machines.n_nodes; i++) {
                 const DoctorMachine *machine = container_of(machines[i], DoctorMachine, node);
                 const MachineRecord *record = &machine->record;
-                char label[256];
+                const Label label = findings_label(record->hostname, record->address);
 
                 if (!machine->is_present || machine->is_bad)
                         continue;
-                (void)findings_label(record->hostname, record->address, label);
                 if (record->level < feature_level(needed))
                         findings_add(
                                 findings, machine->id, "upgrade fleet there",
                                 "fleetd on %s knows no %s, which the cluster has: it cannot run these units, and removes their contents if it becomes the leader",
-                                label, feature_name(needed));
+                                label.text, feature_name(needed));
                 else if (record->level < highest)
                         findings_add(
                                 findings, machine->id, NULL,
                                 "fleetd on %s has feature level %u, and others have %u: newer features are refused or ignored until it is upgraded",
-                                label, record->level, highest);
+                                label.text, record->level, highest);
         }
 }
 

@@ -57,8 +57,8 @@ static bool is_answer(const MemoryCall *memory, const Record *report) {
                bsearch(&lease, memory->leases, memory->n_leases, sizeof(int64_t), compare_leases);
 }
 
-static void reply(ApiCall *call) {
-        api_call_reply_value(call, &usages_schema, &memory_of(call)->usages);
+static int reply(ApiCall *call) {
+        return api_call_reply_value(call, &usages_schema, &memory_of(call)->usages);
 }
 
 static int take_report(ApiCall *call, const Record *record) {
@@ -73,7 +73,7 @@ static int take_report(ApiCall *call, const Record *record) {
         return r;
 }
 
-static void on_keys(ApiCall *call, const RegistryPage *page) {
+static int on_keys(ApiCall *call, const RegistryPage *page) {
         const RegistryRange reports = { .key.kind = RECORD_REPORT, .limit = REPORTS_PER_PAGE };
         Loop *loop = api_call_loop(call);
         MemoryCall *memory = memory_of(call);
@@ -82,29 +82,29 @@ static void on_keys(ApiCall *call, const RegistryPage *page) {
         for (size_t i = 0; i < page->n_records; i++)
                 n += is_answer(memory, &page->records[i]);
         if (n >= memory->n_leases || loop_now_us(loop) >= memory->until_us)
-                api_call_scan(call, (ApiScan){ reports, take_report, reply });
-        else
-                timer_set_in(loop, &memory->timer, DOCTOR_POLL_US);
+                return api_call_scan(call, (ApiScan){ reports, take_report, reply });
+        timer_set_in(loop, &memory->timer, DOCTOR_POLL_US);
+        return 0;
 }
 
 static void on_timer(LoopTimer *timer) {
         const RegistryRange range = { .key.kind = RECORD_REPORT, .keys_only = true };
+        ApiCall *call = &container_of(timer, MemoryCall, timer)->call;
 
-        api_call_read(&container_of(timer, MemoryCall, timer)->call, &range, on_keys);
+        api_call_proceed(call, api_call_read(call, &range, on_keys));
 }
 
-static void on_asked(ApiCall *call, int status) {
+static int on_asked(ApiCall *call, int status) {
         Loop *loop = api_call_loop(call);
 
-        if (status != 0) {
-                api_call_fail(call, status);
-                return;
-        }
+        if (status != 0)
+                return status;
         memory_of(call)->until_us = loop_now_us(loop) + DOCTOR_TIMEOUT_US;
         timer_set_in(loop, &memory_of(call)->timer, DOCTOR_POLL_US);
+        return 0;
 }
 
-static void ask_daemons(ApiCall *call) {
+static int ask_daemons(ApiCall *call) {
         const DoctorRecord ask = { .machine = call->api->options.machine, .wants_memory = true };
         MemoryCall *memory = memory_of(call);
 
@@ -112,7 +112,7 @@ static void ask_daemons(ApiCall *call) {
 
         api_call_begin_write(call);
         registry_write_put(&call->write, &(Record){ { RECORD_DOCTOR }, .doctor = ask });
-        api_call_write(call, on_asked);
+        return api_call_write(call, on_asked);
 }
 
 static int take_machine(ApiCall *call, const Record *record) {
@@ -124,13 +124,14 @@ static int take_machine(ApiCall *call, const Record *record) {
         return 0;
 }
 
-static void memory_start(ApiCall *call) {
+static int memory_start(ApiCall *call) {
         /* Leases come only with the values. */
         const RegistryRange machines = { .key.kind = RECORD_MACHINE, .limit = STORE_PAGE_KEYS };
 
         memory_of(call)->timer.fn = on_timer;
-        if (api_call_claim_doctor(call))
-                api_call_scan(call, (ApiScan){ machines, take_machine, ask_daemons });
+        if (!api_call_claim_doctor(call))
+                return 0;
+        return api_call_scan(call, (ApiScan){ machines, take_machine, ask_daemons });
 }
 
 const ApiHandler api_memory = { memory_start, sizeof(MemoryCall), .cancel = memory_cancel,

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "api/doctor/doctor.h"
-#include "api/maintenance/operation-call.h"
+#include "api/list.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/sorted.h"
 #include "lib/base/text.h"
@@ -47,36 +47,12 @@ static void *entry_get(HashMap *map, const char *key, size_t n_entry_bytes, size
 #define ENTRY_GET(Type, member, map, key) \
         ((Type *)entry_get(map, key, sizeof(Type), offsetof(Type, member)))
 
-static void entries_free(HashMap *map, void (*done)(HashNode *node)) {
+static void entries_free(HashMap *map) {
         for (HashNode *node = hash_map_first(map), *next; node; node = next) {
                 next = hash_map_next(map, node);
-                done(node);
                 free(node);
         }
         hash_map_done(map);
-}
-
-static void machine_entry_done(HashNode *node) {
-        machine_record_done(&container_of(node, DoctorMachine, node)->record);
-}
-
-static void unit_entry_done(HashNode *node) {
-        unit_record_done(&container_of(node, DoctorUnit, node)->record);
-        placement_record_done(&container_of(node, DoctorUnit, node)->placement);
-}
-
-static void file_entry_done(HashNode *node) {
-        free(container_of(node, DoctorFile, node)->lacks);
-        free(container_of(node, DoctorFile, node)->lacks_secret);
-        requirements_free(container_of(node, DoctorFile, node)->requirements);
-}
-
-static void answer_entry_done(HashNode *node) {
-        report_record_done(&container_of(node, DoctorAnswer, node)->report);
-}
-
-static void lock_entry_done(HashNode *node) {
-        free_text(container_of(node, DoctorLock, node)->machine);
 }
 
 void doctor_view_done(DoctorView *view) {
@@ -88,13 +64,28 @@ void doctor_view_done(DoctorView *view) {
                 free(view->strays[i].key);
                 free(view->strays[i].why);
         }
-        entries_free(&view->answers, answer_entry_done);
-        entries_free(&view->machines, machine_entry_done);
-        entries_free(&view->units, unit_entry_done);
-        entries_free(&view->files, file_entry_done);
-        entries_free(&view->blobs, file_entry_done);
-        entries_free(&view->secrets, file_entry_done);
-        entries_free(&view->locks, lock_entry_done);
+        FOREACH_IN_MAP (DoctorAnswer, answer, &view->answers, node)
+                report_record_done(&answer->report);
+        FOREACH_IN_MAP (DoctorMachine, machine, &view->machines, node)
+                machine_record_done(&machine->record);
+        FOREACH_IN_MAP (DoctorUnit, unit, &view->units, node) {
+                unit_record_done(&unit->record);
+                placement_record_done(&unit->placement);
+        }
+        FOREACH_IN_MAP (DoctorFile, file, &view->files, node) {
+                free(file->lacks);
+                free(file->lacks_secret);
+                requirements_free(file->requirements);
+        }
+        FOREACH_IN_MAP (DoctorLock, lock, &view->locks, node)
+                free_text(lock->machine);
+        entries_free(&view->answers);
+        entries_free(&view->machines);
+        entries_free(&view->units);
+        entries_free(&view->files);
+        entries_free(&view->blobs);
+        entries_free(&view->secrets);
+        entries_free(&view->locks);
         free(view->assignments);
         free(view->strays);
         strlist_done(&view->updates);
@@ -125,9 +116,9 @@ int doctor_view_stray(DoctorView *view, const char *key, const char *why, bool i
         return stray->key && stray->why ? 0 : -ENOMEM;
 }
 
-/* Adds a stray record with its key as in docs/records.md. */
 const char doctor_why_lacking[] = "it runs, and the restored store lacks it or has it as inactive";
 
+/* Adds a stray record with its key as in docs/records.md. */
 static int view_stray(DoctorView *view, const Record *record, const char *why, bool is_note) {
         const char *machine = record->key.machine, *unit = record->key.unit;
         _cleanup_(freep) char *key = NULL;
@@ -164,20 +155,17 @@ static int apply_machine(DoctorView *view, const Record *record) {
 }
 
 static int apply_metadata(DoctorView *view, const Record *record) {
-        HashNode *node = hash_map_get(&view->machines, record->key.machine);
+        DoctorMachine *machine = doctor_machine(view, record->key.machine);
         _cleanup_(metadata_done) Metadata own = { 0 };
-        Metadata *metadata;
 
-        if (!node)
+        if (!machine)
                 return 0;
-        metadata = &container_of(node, DoctorMachine, node)->record.metadata;
-        own = *metadata;
-        *metadata = (Metadata){ 0 };
-        return metadata_merge(&own, &record->metadata, metadata);
+        own = machine->record.metadata;
+        machine->record.metadata = (Metadata){ 0 };
+        return metadata_merge(&own, &record->metadata, &machine->record.metadata);
 }
 
 static int apply_pause(DoctorView *view, const Record *record) {
-
         for (size_t i = 0; i < record->pause.n_machines; i++) {
                 DoctorMachine *machine = view_machine(view, record->pause.machines[i].id);
 
@@ -226,7 +214,6 @@ static int apply_unit(DoctorView *view, const Record *record) {
 
 /* A damaged blob never gets here, so it counts as missing for the units that need it. */
 static int apply_blob(DoctorView *view, const Record *record) {
-
         return ENTRY_GET(DoctorFile, hash, &view->blobs, record->key.unit) ? 0 : -ENOMEM;
 }
 
@@ -284,25 +271,22 @@ static int apply_file(DoctorView *view, const Record *record) {
 }
 
 static int apply_placement(DoctorView *view, const Record *record) {
-        HashNode *node = hash_map_get(&view->units, record->key.unit);
-        DoctorUnit *unit;
+        DoctorUnit *unit = doctor_unit(view, record->key.unit);
 
         /* The leader keeps the placement of a destroyed unit as long as it names machines where the
          * unit may still be stopping. */
-        if (!node && record->placement.left.n_items > 0 && !record->placement.machine)
+        if (!unit && record->placement.left.n_items > 0 && !record->placement.machine)
                 return 0;
-        if (!node)
+        if (!unit)
                 return view_stray(view, record, "there is no such unit", false);
 
-        unit = container_of(node, DoctorUnit, node);
         unit->has_placement = true;
         return placement_record_assign(&record->placement, &unit->placement);
 }
 
 static int apply_assignment(DoctorView *view, const Record *record) {
         DoctorMachine *machine = view_machine(view, record->key.machine);
-        HashNode *node = hash_map_get(&view->units, record->key.unit);
-        DoctorUnit *unit = node ? container_of(node, DoctorUnit, node) : NULL;
+        DoctorUnit *unit = doctor_unit(view, record->key.unit);
         DoctorAssignment *assignment;
 
         if (!machine)
@@ -328,13 +312,11 @@ static int apply_assignment(DoctorView *view, const Record *record) {
 }
 
 static int compare_assignment(const DoctorAssignment *assignment, const RecordKey *key) {
-        int c = strcmp(assignment->machine->id, key->machine);
-
-        return c != 0 ? c : strcmp(assignment->unit->name, key->unit);
+        return strcmp(assignment->machine->id, key->machine)
+                       ?: strcmp(assignment->unit->name, key->unit);
 }
 
 static int apply_state(DoctorView *view, const Record *record) {
-        HashNode *node = hash_map_get(&view->machines, record->key.machine);
         DoctorAssignment *assignment;
 
         while (view->i_assignment < view->n_assignments &&
@@ -344,7 +326,7 @@ static int apply_state(DoctorView *view, const Record *record) {
                              ? &view->assignments[view->i_assignment]
                              : NULL;
         if (!assignment || compare_assignment(assignment, &record->key) != 0) {
-                bool is_there = node && container_of(node, DoctorMachine, node)->is_present;
+                bool is_there = doctor_is_present(view, record->key.machine);
 
                 if (is_there && record->state.is_differing)
                         return view_stray(view, record, doctor_why_lacking, false);
@@ -402,16 +384,15 @@ static int apply_own_lock(DoctorView *view, const Record *record) {
 }
 
 static int apply_leader(DoctorView *view, const Record *record) {
-
         return text_copy(record->leader.machine, &view->leader);
 }
 
 /* A record whose unit does not exist is harmless: a new unit begins with a higher generation. */
 static int apply_job(DoctorView *view, const Record *record) {
-        HashNode *node = hash_map_get(&view->units, record->key.unit);
+        DoctorUnit *unit = doctor_unit(view, record->key.unit);
 
-        if (node && record->job.has_ended)
-                container_of(node, DoctorUnit, node)->ended = record->job.generation;
+        if (unit && record->job.has_ended)
+                unit->ended = record->job.generation;
         return 0;
 }
 
@@ -521,12 +502,8 @@ int doctor_view_answer(DoctorView *view, const Record *record, uint64_t now_ms) 
 }
 
 bool doctor_view_is_answered(const DoctorView *view) {
-        for (HashNode *node = hash_map_first(&view->machines); node;
-             node = hash_map_next(&view->machines, node)) {
-                const DoctorMachine *machine = container_of(node, DoctorMachine, node);
-
+        FOREACH_IN_MAP (const DoctorMachine, machine, &view->machines, node)
                 if (machine->is_present && machine->n_answers == 0)
                         return false;
-        }
         return true;
 }

@@ -13,13 +13,11 @@
  * machine. That fails if the revision has been compacted, so marks keep it close to the store's, which
  * in a shared etcd also rises without any event. */
 
-#include "api/events/events.h"
-
 #include <errno.h>
 #include <inttypes.h>
 
 #include "api/api-private.h"
-#include "api/gate.h"
+#include "api/events/query.h"
 #include "lib/registry/changes.h"
 #include "lib/store/space.h"
 
@@ -157,19 +155,20 @@ static void events_watch(EventsCall *events) {
                 events_end(events);
 }
 
-static void on_compared(ApiCall *call, int status) {
+static int on_compared(ApiCall *call, int status) {
         EventsCall *events = container_of(call, EventsCall, call);
 
         if (status != 0)
-                return;
+                return 0;
         events->quiet_us = loop_now_us(events_loop(events));
         events_reach_present(events);
+        return 0;
 }
 
 /* The watch is silent, but has not reached the present. Either etcd is slow with a long history, or the
  * last revisions belong to its other users and will never be delivered. A transaction that writes
  * nothing distinguishes the two. */
-static void events_compare(EventsCall *events) {
+static int events_compare(EventsCall *events) {
         static const RecordKind kinds[] = { RECORD_MACHINE, RECORD_PLACEMENT, RECORD_REMOVED,
                                             RECORD_STATE, RECORD_UNIT };
         ApiCall *call = &events->call;
@@ -178,26 +177,27 @@ static void events_compare(EventsCall *events) {
         for (size_t i = 0; i < ELEMENTSOF(kinds); i++)
                 registry_write_if_unchanged_since(&call->write, (RecordKey){ .kind = kinds[i] }, "",
                                                   "\xff", events->revision);
-        api_call_write(call, on_compared);
+        return api_call_write(call, on_compared);
 }
 
 /* Reads any one key at this revision; 0 = now. */
-static void events_probe(EventsCall *events, int64_t revision, ApiReadStep then) {
+static int events_probe(EventsCall *events, int64_t revision, ApiReadStep then) {
         const RegistryRange range = { .key = { .kind = RECORD_LEADER },
                                       .revision = revision,
                                       .keys_only = true };
 
         events->probed = revision;
-        api_call_read(&events->call, &range, then);
+        return api_call_read(&events->call, &range, then);
 }
 
-static void on_quiet(ApiCall *call, const RegistryPage *page) {
+static int on_quiet(ApiCall *call, const RegistryPage *page) {
         EventsCall *events = container_of(call, EventsCall, call);
 
         events->quiet_at = page->revision;
         events->quiet_us = 0;
         if (events->quiet_at > events->revision && !registry_write_is_pending(&call->write))
-                events_compare(events);
+                return events_compare(events);
+        return 0;
 }
 
 /* Nothing was sent for a while. Tells the client that nothing has happened, if that is known: a watch
@@ -222,14 +222,14 @@ static void on_heartbeat(LoopTimer *timer) {
             registry_read_is_pending(&events->call.read))
                 return;
         if (events->is_present)
-                events_probe(events, 0, on_quiet);
+                api_call_proceed(&events->call, events_probe(events, 0, on_quiet));
         else
-                events_compare(events);
+                api_call_proceed(&events->call, events_compare(events));
 }
 
 /* Listing */
 
-static void on_page(ApiCall *call, const RegistryPage *page) {
+static int on_page(ApiCall *call, const RegistryPage *page) {
         EventsCall *events = container_of(call, EventsCall, call);
 
         for (size_t i = 0; i < page->n_records; i++) {
@@ -245,6 +245,7 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
         else if (!(events->last_key = api_key_text(&page->records[page->n_records - 1].key)))
                 events_end(events);
         loop_defer(events_loop(events), &events->turn);
+        return 0;
 }
 
 static void events_list(EventsCall *events) {
@@ -253,7 +254,7 @@ static void events_list(EventsCall *events) {
                                       .revision = events->revision,
                                       .limit = EVENTS_PAGE_KEYS };
 
-        api_call_read(&events->call, &range, on_page);
+        api_call_proceed(&events->call, api_call_read(&events->call, &range, on_page));
 }
 
 /* Sending */
@@ -309,44 +310,42 @@ static void on_taken(LoopDeferred *deferred) {
 
 /* Seeking */
 
-static void events_begin(EventsCall *events) {
+static int events_begin(EventsCall *events) {
         ApiCall *call = &events->call;
 
-        if (events->query.after > 0 && events->query.after != events->revision) {
-                api_call_error(call, 410,
-                               "revision %" PRId64
-                               " is not in the store's history, which reaches from %" PRId64
-                               " to %" PRId64,
-                               events->query.after, events->revision, events->asked_at);
-                return;
-        }
+        if (events->query.after > 0 && events->query.after != events->revision)
+                return api_call_error(call, 410,
+                                      "revision %" PRId64
+                                      " is not in the store's history, which reaches from %" PRId64
+                                      " to %" PRId64,
+                                      events->query.after, events->revision, events->asked_at);
         api_count_reply(call->api, call->exchange, 200);
         http_reply_begin(call->exchange, 200, "application/x-ndjson");
         http_reply_when_taken(call->exchange, &events->taken);
         events->state = events->query.lists ? EVENTS_LISTING : EVENTS_PAUSED;
         loop_defer(events_loop(events), &events->turn);
+        return 0;
 }
 
-static void on_probed(ApiCall *call, const RegistryPage *page);
+static int on_probed(ApiCall *call, const RegistryPage *page);
 
 /* The store does not say how far back it reaches, so that is found by bisection. */
-static void events_seek(EventsCall *events) {
+static int events_seek(EventsCall *events) {
         int64_t distance = events->revision - events->too_old;
 
         if (distance > 1)
-                events_probe(events, events->too_old + distance / 2, on_probed);
-        else
-                events_begin(events);
+                return events_probe(events, events->too_old + distance / 2, on_probed);
+        return events_begin(events);
 }
 
-static void on_probed(ApiCall *call, const RegistryPage *page) {
+static int on_probed(ApiCall *call, const RegistryPage *page) {
         EventsCall *events = container_of(call, EventsCall, call);
 
         events->revision = page->revision;
-        events_seek(events);
+        return events_seek(events);
 }
 
-static void on_now(ApiCall *call, const RegistryPage *page) {
+static int on_now(ApiCall *call, const RegistryPage *page) {
         EventsCall *events = container_of(call, EventsCall, call);
         int64_t wanted = events->query.after > 0 ? events->query.after
                                                  : page->revision - events->query.back;
@@ -356,22 +355,23 @@ static void on_now(ApiCall *call, const RegistryPage *page) {
         events->asked_at = events->revision = page->revision;
         events->too_old = wanted - 1;
         events->n_connections = count_connections(call->api);
-        events_probe(events, wanted, on_probed);
+        return events_probe(events, wanted, on_probed);
 }
 
 /* Life cycle */
 
-static void events_fail(ApiCall *call, int status) {
+static int events_fail(ApiCall *call, int status) {
         EventsCall *events = container_of(call, EventsCall, call);
 
         if (events->state != EVENTS_SEEKING) {
                 events_end(events);
-        } else if (status == REGISTRY_E_COMPACTED) {
-                events->too_old = events->probed;
-                events_seek(events);
-        } else {
-                api_call_give_up(call, status);
+                return 0;
         }
+        if (status == REGISTRY_E_COMPACTED) {
+                events->too_old = events->probed;
+                return events_seek(events);
+        }
+        return api_call_give_up(call, status);
 }
 
 static void events_stop(ApiCall *call) {
@@ -391,7 +391,7 @@ static void events_done(ApiCall *call) {
         call->api->n_event_streams--;
 }
 
-static void events_start(ApiCall *call) {
+static int events_start(ApiCall *call) {
         EventsCall *events = container_of(call, EventsCall, call);
         const unsigned n_others = call->api->n_event_streams++; /* until events_done() */
         Diag diag = { 0 };
@@ -401,13 +401,12 @@ static void events_start(ApiCall *call) {
         events->taken.fn = on_taken;
         events->heartbeat.fn = on_heartbeat;
         if (events_query_parse(http_exchange_query(call->exchange), &events->query, &diag) < 0)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (n_others >= api_share(call->exchange, API_EVENT_STREAMS_MAX))
-                api_call_error(call, 503,
-                               "%d clients read events here already: ask another machine",
-                               API_EVENT_STREAMS_MAX);
-        else
-                events_probe(events, 0, on_now);
+                return api_call_error(call, 400, "%s", diag.message);
+        if (n_others >= api_share(call->exchange, API_EVENT_STREAMS_MAX))
+                return api_call_error(call, 503,
+                                      "%d clients read events here already: ask another machine",
+                                      API_EVENT_STREAMS_MAX);
+        return events_probe(events, 0, on_now);
 }
 
 const ApiHandler api_events = { events_start, sizeof(EventsCall), .cancel = events_stop,

@@ -8,10 +8,10 @@
  * decoding it does not hold up the loop, and after each only a page's worth of events is kept. All reads
  * are at one revision, which the token passes on; nothing is kept between two pages. */
 
-#include "api/events/history.h"
-
 #include <errno.h>
 
+#include "api/api-private.h"
+#include "api/events/query.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 #include "lib/model/level.h"
@@ -136,7 +136,7 @@ static int trim(HistoryCall *history) {
         return 0;
 }
 
-static void reply(HistoryCall *history) {
+static int reply(HistoryCall *history) {
         const size_t n = history->n_matches;
         HistoryPage *page = &history->page;
 
@@ -144,16 +144,14 @@ static void reply(HistoryCall *history) {
                 page->next_token = history_request_token(history->call.revision,
                                                          &history->matches[n - 1].position);
         if ((history->has_more && !page->next_token) ||
-            (n > 0 && ARRAY_RESERVE(page->events, n) < 0)) {
-                api_call_fail(&history->call, -ENOMEM);
-                return;
-        }
+            (n > 0 && ARRAY_RESERVE(page->events, n) < 0))
+                return -ENOMEM;
         for (size_t i = 0; i < n; i++)
                 page->events[i] = history->matches[i].event;
         page->n_events = n;
         history->n_matches = 0;
         page->revision = (uint64_t)history->call.revision;
-        api_call_reply_value(&history->call, &history_page_schema, page);
+        return api_call_reply_value(&history->call, &history_page_schema, page);
 }
 
 /* The batches of the round end at `n_read`. */
@@ -185,7 +183,7 @@ static bool needs_next_batch(const HistoryCall *history) {
                 history->batches[history->n_read].last_ms >= history->floor.end_ms);
 }
 
-static void read_batches(ApiCall *call) {
+static int read_batches(ApiCall *call) {
         HistoryCall *history = history_of(call);
         uint64_t n_bytes = 0;
         size_t n = 0;
@@ -194,11 +192,10 @@ static void read_batches(ApiCall *call) {
         for (; n < API_FETCH_MAX && n_bytes < ROUND_BYTES && needs_next_batch(history); n++)
                 n_bytes += history->batches[history->n_read++].n_bytes;
         if (r < 0)
-                api_call_fail(call, r);
-        else if (n > 0)
-                api_call_fetch(call, n, batch_range, batch_take, read_batches);
-        else
-                reply(history);
+                return r;
+        if (n > 0)
+                return api_call_fetch(call, n, batch_range, batch_take, read_batches);
+        return reply(history);
 }
 
 static int take_index(ApiCall *call, const Record *record) {
@@ -222,55 +219,49 @@ static int take_index(ApiCall *call, const Record *record) {
         return 0;
 }
 
-static void on_indexes(ApiCall *call) {
+static int on_indexes(ApiCall *call) {
         HistoryCall *history = history_of(call);
 
         if (history->n_batches > 1)
                 qsort(history->batches, history->n_batches, sizeof(Batch), compare_batches);
-        read_batches(call);
+        return read_batches(call);
 }
 
-static void read_indexes(ApiCall *call) {
+static int read_indexes(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_INDEX, .limit = READ_INDEXES };
 
-        api_call_scan(call, (ApiScan){ range, take_index, on_indexes });
+        return api_call_scan(call, (ApiScan){ range, take_index, on_indexes });
 }
 
 /* Takes `text`, which is NULL if memory has run out. */
-static void warn_and_continue(ApiCall *call, const char *text) {
+static int warn_and_continue(ApiCall *call, const char *text) {
         history_of(call)->page.warning = text;
-        if (text)
-                read_indexes(call);
-        else
-                api_call_fail(call, -ENOMEM);
+        if (!text)
+                return -ENOMEM;
+        return read_indexes(call);
 }
 
-static void on_leader_machine(ApiCall *call, const RegistryPage *page) {
-        const Record *record = page->n_records > 0 ? page->records : NULL;
-
+static int on_leader_machine(ApiCall *call, const Record *record) {
         if (!record || record->is_bad || record->machine.level >= feature_level(FEATURE_HISTORY))
-                read_indexes(call);
-        else
-                warn_and_continue(
-                        call,
-                        text_format(
-                                "no events are being recorded: the leader, %.100s, is too old for that; upgrade it to fleet %s",
-                                record->machine.hostname ?: record->key.machine,
-                                feature_release(FEATURE_HISTORY)));
+                return read_indexes(call);
+        return warn_and_continue(
+                call,
+                text_format(
+                        "no events are being recorded: the leader, %.100s, is too old for that; upgrade it to fleet %s",
+                        record->machine.hostname ?: record->key.machine,
+                        feature_release(FEATURE_HISTORY)));
 }
 
-static void on_leader(ApiCall *call, const RegistryPage *page) {
-        if (page->n_records == 0 || page->records->is_bad)
-                warn_and_continue(
+static int on_leader(ApiCall *call, const Record *record) {
+        if (!record || record->is_bad)
+                return warn_and_continue(
                         call,
                         strdup("the latest events may not be recorded yet: the cluster has no leader"));
-        else
-                api_call_read(call,
-                              &(RegistryRange){ { RECORD_MACHINE, page->records->leader.machine } },
-                              on_leader_machine);
+        return api_call_get(call, (RecordKey){ RECORD_MACHINE, record->leader.machine },
+                            on_leader_machine);
 }
 
-static void on_head(ApiCall *call, const RegistryPage *page) {
+static int on_head(ApiCall *call, const RegistryPage *page) {
         const uint64_t base = (uint64_t)registry_base(call->api->registry);
         const uint64_t recorded = page->n_records > 0 ? page->records->head.revision : 0;
         HistoryCall *history = history_of(call);
@@ -278,23 +269,22 @@ static void on_head(ApiCall *call, const RegistryPage *page) {
         history->page.first_ms = page->n_records > 0 ? page->records->head.since_ms : 0;
         if (recorded > base && recorded - base <= (uint64_t)page->revision)
                 history->page.recorded = recorded - base;
-        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_LEADER }, on_leader);
+        return api_call_get(call, (RecordKey){ RECORD_LEADER }, on_leader);
 }
 
-static void history_start(ApiCall *call) {
+static int history_start(ApiCall *call) {
         HistoryRequest *request = &history_of(call)->request;
         Diag diag = { 0 };
         int r = history_request_parse(http_exchange_query(call->exchange), request, &diag);
 
         call->revision = request->revision;
         if (r == -EINVAL)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (r < 0)
-                api_call_fail(call, r);
-        else if (call->revision > 0)
-                read_indexes(call);
-        else
-                api_call_read(call, &(RegistryRange){ .key.kind = RECORD_HEAD }, on_head);
+                return api_call_error(call, 400, "%s", diag.message);
+        if (r < 0)
+                return r;
+        if (call->revision > 0)
+                return read_indexes(call);
+        return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_HEAD }, on_head);
 }
 
 const ApiHandler api_history = { history_start, sizeof(HistoryCall), .done = history_done,

@@ -10,8 +10,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "api/api-private.h"
 #include "api/keys/routes.h"
-#include "api/level-check.h"
 #include "lib/model/machine-name.h"
 
 typedef enum ChangeVerb { CHANGE_REVOKE, CHANGE_ROLE, CHANGE_DISCARD } ChangeVerb;
@@ -164,41 +164,34 @@ static int change_key(ChangeCall *change, const Record *stored) {
 
 /* Attempts */
 
-static void change_reply(ApiCall *call) {
+static int change_reply(ApiCall *call) {
         const ChangeCall *change = change_of(call);
 
         if (change->verb == CHANGE_DISCARD)
-                api_call_reply(call, 204, NULL);
-        else
-                api_call_reply_value(call, &key_list_schema, &change->answer);
+                return api_call_reply(call, 204, NULL);
+        return api_call_reply_value(call, &key_list_schema, &change->answer);
 }
 
-static void on_written(ApiCall *call, int status) {
+static int on_written(ApiCall *call) {
         ChangeCall *change = change_of(call);
 
-        if (status != 0) {
-                api_call_retry(call, status);
-                return;
-        }
         change->answer.n_invitations += change->n_invitations;
         if (change->n_changes > API_KEYS_WRITE_MAX)
-                api_call_attempt(call, call->attempt);
-        else
-                change_reply(call);
+                return api_call_attempt(call);
+        return change_reply(call);
 }
 
 /* The CRL would cut a member off from its peers, whatever that does to the quorum. */
-static void on_cluster(ApiCall *call, const RegistryPage *page) {
+static int on_cluster(ApiCall *call, const Record *record) {
         const char *machine = change_of(call)->answer.items[0].key.name;
 
-        if (page->n_records > 0 && cluster_record_member(&page->records->cluster, machine))
-                api_call_error(
+        if (record && cluster_record_member(&record->cluster, machine))
+                return api_call_error(
                         call, 409,
                         "machine %s is a member of the store: use 'fleetctl remove', which takes it out first",
                         machine_name(machine, change_of(call)->answer.items[0].key.hostname, false)
                                 .text);
-        else
-                api_call_write(call, on_written);
+        return api_call_save(call, on_written);
 }
 
 /* Would a machine be left without a valid key? */
@@ -218,7 +211,7 @@ static bool shuts_out_machine(const ChangeCall *change, const RegistryPage *page
         return true;
 }
 
-static void on_keys(ApiCall *call, const RegistryPage *page) {
+static int on_keys(ApiCall *call, const RegistryPage *page) {
         ChangeCall *change = change_of(call);
         const RevocationRequest *whom = &change->whom;
         int r = 0;
@@ -229,37 +222,37 @@ static void on_keys(ApiCall *call, const RegistryPage *page) {
                 r = change_key(change, &(Record){ { RECORD_KEY, .unit = whom->fingerprint } });
 
         if (r < 0)
-                api_call_fail(call, r);
-        else if (change->n_changes > 0 && shuts_out_machine(change, page))
-                api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
-        else if (change->n_changes > 0)
-                api_call_write(call, on_written);
-        else if (change->is_known || change->verb == CHANGE_DISCARD)
-                change_reply(call);
-        else if (whom->fingerprint)
-                api_call_error(call, 409, "the cluster has recorded %d keys, which is the limit",
-                               KEY_TABLE_MAX);
-        else if (change->verb == CHANGE_ROLE)
-                api_call_error(call, 404, "%s has no valid key or invitation: invite them",
-                               whom->person);
-        else
-                api_call_error(
-                        call, 404,
-                        "the cluster has issued no key to the %s %s; a key from fleet-certs is revoked by its fingerprint",
-                        whom_kind(whom), whom_name(whom));
+                return r;
+        if (change->n_changes > 0 && shuts_out_machine(change, page))
+                return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_cluster);
+        if (change->n_changes > 0)
+                return api_call_save(call, on_written);
+        if (change->is_known || change->verb == CHANGE_DISCARD)
+                return change_reply(call);
+        if (whom->fingerprint)
+                return api_call_error(call, 409,
+                                      "the cluster has recorded %d keys, which is the limit",
+                                      KEY_TABLE_MAX);
+        if (change->verb == CHANGE_ROLE)
+                return api_call_error(call, 404, "%s has no valid key or invitation: invite them",
+                                      whom->person);
+        return api_call_error(
+                call, 404,
+                "the cluster has issued no key to the %s %s; a key from fleet-certs is revoked by its fingerprint",
+                whom_kind(whom), whom_name(whom));
 }
 
-static void read_keys(ApiCall *call) {
-        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_KEY }, on_keys);
+static int read_keys(ApiCall *call) {
+        return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_KEY }, on_keys);
 }
 
-static void on_tokens(ApiCall *call, const RegistryPage *page) {
+static int on_tokens(ApiCall *call, const RegistryPage *page) {
         for (size_t i = 0; i < page->n_records; i++)
                 change_token(change_of(call), &page->records[i]);
-        read_keys(call);
+        return read_keys(call);
 }
 
-static void change_attempt(ApiCall *call) {
+static int change_attempt(ApiCall *call) {
         ChangeCall *change = change_of(call);
         const uint64_t n_invitations = change->answer.n_invitations;
 
@@ -269,56 +262,50 @@ static void change_attempt(ApiCall *call) {
         change->is_known = false;
         api_call_begin_write(call);
         if (change->verb == CHANGE_DISCARD || change->whom.person)
-                api_call_read(call, &(RegistryRange){ .key.kind = RECORD_TOKEN }, on_tokens);
-        else
-                read_keys(call);
+                return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_TOKEN }, on_tokens);
+        return read_keys(call);
 }
 
-static void change_start(ApiCall *call) {
-        api_call_attempt(call, change_attempt);
-}
-
-static void revoke_start(ApiCall *call) {
+static int revoke_start(ApiCall *call) {
         ChangeCall *change = change_of(call);
 
         change->verb = CHANGE_REVOKE;
-        if (!api_call_check_type(call) ||
-            !api_call_decode(call, &revocation_request_schema, &change->whom))
-                return;
+        if (!api_call_decode_json(call, &revocation_request_schema, &change->whom))
+                return 0;
         /* An older daemon would go on admitting a key that its access.conf names. */
-        api_call_require_level(
+        return api_call_require_level(
                 call,
                 (LevelNeed){ change->whom.fingerprint ? FEATURE_ACCESS : FEATURE_NONE,
                              LEVEL_OF_ALL },
-                change_start);
+                api_call_attempt);
 }
 
-const ApiHandler api_revoke = { revoke_start, sizeof(ChangeCall), .done = change_done,
-                                .audit = change_audit };
+const ApiHandler api_revoke = { revoke_start, sizeof(ChangeCall), .attempt = change_attempt,
+                                .done = change_done, .audit = change_audit };
 
-static void role_start(ApiCall *call) {
+static int role_start(ApiCall *call) {
         ChangeCall *change = change_of(call);
 
         change->verb = CHANGE_ROLE;
         change->whom.person = strdup(call->name);
         if (!change->whom.person)
-                api_call_fail(call, -ENOMEM);
-        else if (api_call_check_type(call) &&
-                 api_call_decode(call, &role_request_schema, &change->role))
-                change_start(call);
+                return -ENOMEM;
+        if (!api_call_decode_json(call, &role_request_schema, &change->role))
+                return 0;
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_user_put = { role_start, sizeof(ChangeCall), .done = change_done,
-                                  .audit = change_audit };
+const ApiHandler api_user_put = { role_start, sizeof(ChangeCall), .attempt = change_attempt,
+                                  .done = change_done, .audit = change_audit };
 
-static void discard_start(ApiCall *call) {
+static int discard_start(ApiCall *call) {
         ChangeCall *change = change_of(call);
 
         change->verb = CHANGE_DISCARD;
-        if (api_call_check_type(call) &&
-            api_call_decode(call, &discard_request_schema, &change->discard))
-                change_start(call);
+        if (!api_call_decode_json(call, &discard_request_schema, &change->discard))
+                return 0;
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_discard = { discard_start, sizeof(ChangeCall), .done = change_done,
-                                 .audit = change_audit };
+const ApiHandler api_discard = { discard_start, sizeof(ChangeCall), .attempt = change_attempt,
+                                 .done = change_done, .audit = change_audit };

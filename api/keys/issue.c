@@ -45,33 +45,30 @@ static void issue_audit(ApiCall *call) {
         api_call_log(call, (LogSubject){ .action = request->token ? action : "key-record" }, what);
 }
 
-static void reply_key(ApiCall *call, const KeyRecord *key) {
-        api_call_reply_value(call, &key_entry_schema,
-                             &(KeyEntry){ issue_of(call)->request.fingerprint, *key });
+static int reply_key(ApiCall *call, const KeyRecord *key) {
+        return api_call_reply_value(call, &key_entry_schema,
+                                    &(KeyEntry){ issue_of(call)->request.fingerprint, *key });
 }
 
 /* The key */
 
-static void on_written(ApiCall *call, int status) {
-        if (status == 0)
-                reply_key(call, &issue_of(call)->key);
-        else
-                api_call_retry(call, status);
+static int on_written(ApiCall *call) {
+        return reply_key(call, &issue_of(call)->key);
 }
 
-static void write_key(ApiCall *call, int64_t revision) {
+static int write_key(ApiCall *call, int64_t revision) {
         registry_write_if_modified_at(&call->write, key_of(call), revision);
         registry_write_put(&call->write,
                            &(Record){ key_of(call), .public_key = issue_of(call)->key });
-        api_call_write(call, on_written);
+        return api_call_save(call, on_written);
 }
 
-static void on_all_keys(ApiCall *call, const RegistryPage *page) {
+static int on_all_keys(ApiCall *call, const RegistryPage *page) {
         if (page->n_records >= KEYS_MAX)
-                api_call_error(call, 409, "the cluster has recorded %d keys, which is the limit",
-                               KEYS_MAX);
-        else
-                write_key(call, 0);
+                return api_call_error(call, 409,
+                                      "the cluster has recorded %d keys, which is the limit",
+                                      KEYS_MAX);
+        return write_key(call, 0);
 }
 
 static bool is_unnamed(const Record *stored) {
@@ -99,27 +96,26 @@ static const char *key_refusal(const IssueCall *issue, const Record *stored) {
         return NULL;
 }
 
-static void on_key(ApiCall *call, const RegistryPage *page) {
+static int on_key(ApiCall *call, const Record *stored) {
         static const RegistryRange all_keys = { .key.kind = RECORD_KEY, .keys_only = true };
-        const Record *stored = page->n_records > 0 ? page->records : NULL;
         const IssueCall *issue = issue_of(call);
         const char *refusal = key_refusal(issue, stored);
 
         if (refusal)
-                api_call_refuse(call, 403, refusal);
-        else if (!stored)
-                api_call_read(call, &all_keys, on_all_keys);
-        else if (issue->key.kind == HOLDER_PERSON && issue->request.token && !issue->is_repeated)
-                write_key(call, stored->mod_revision); /* a new invitation gives its role */
-        else if (is_unnamed(stored)) {
+                return api_call_refuse(call, 403, refusal);
+        if (!stored)
+                return api_call_read(call, &all_keys, on_all_keys);
+        if (issue->key.kind == HOLDER_PERSON && issue->request.token && !issue->is_repeated)
+                return write_key(call, stored->mod_revision); /* a new invitation gives its role */
+        if (is_unnamed(stored)) {
                 issue_of(call)->key.role = stored->public_key.role;
-                write_key(call, stored->mod_revision);
-        } else
-                reply_key(call, &stored->public_key);
+                return write_key(call, stored->mod_revision);
+        }
+        return reply_key(call, &stored->public_key);
 }
 
 /* `token` is NULL for a renewal. */
-static void read_key(ApiCall *call, const TokenRecord *token) {
+static int read_key(ApiCall *call, const TokenRecord *token) {
         IssueCall *issue = issue_of(call);
         const KeyRequest *request = &issue->request;
         const KeyRecord key = {
@@ -133,9 +129,8 @@ static void read_key(ApiCall *call, const TokenRecord *token) {
 
         key_record_done(&issue->key);
         if (key_record_copy(&key, &issue->key) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_read(call, &(RegistryRange){ .key = key_of(call) }, on_key);
+                return -ENOMEM;
+        return api_call_get(call, key_of(call), on_key);
 }
 
 /* The token */
@@ -160,22 +155,17 @@ static const char *token_refusal(const TokenRecord *token, const KeyRequest *req
         return NULL;
 }
 
-static void on_token(ApiCall *call, const RegistryPage *page) {
-        const Record *stored = page->n_records > 0 ? page->records : NULL;
+static int on_token(ApiCall *call, const Record *stored) {
         IssueCall *issue = issue_of(call);
         const char *refusal;
 
-        if (!stored || stored->is_bad || !token_has_hash(&stored->token, issue->request.hash)) {
-                api_call_refuse(
+        if (!stored || stored->is_bad || !token_has_hash(&stored->token, issue->request.hash))
+                return api_call_refuse(
                         call, 404,
                         "the cluster does not know this token: it is wrong, or no longer valid");
-                return;
-        }
         refusal = token_refusal(&stored->token, &issue->request, api_call_wall_s(call));
-        if (refusal) {
-                api_call_refuse(call, 403, refusal);
-                return;
-        }
+        if (refusal)
+                return api_call_refuse(call, 403, refusal);
 
         issue->is_repeated = stored->token.used_by;
         registry_write_if_modified_at(&call->write, stored->key, stored->mod_revision);
@@ -185,38 +175,41 @@ static void on_token(ApiCall *call, const RegistryPage *page) {
                 used.token.used_by = issue->request.fingerprint;
                 registry_write_put(&call->write, &used);
         }
-        read_key(call, &stored->token);
+        return read_key(call, &stored->token);
 }
 
-static void issue_attempt(ApiCall *call) {
+static int issue_attempt(ApiCall *call) {
         const char *id = issue_of(call)->request.token;
 
         api_call_begin_write(call);
         if (id)
-                api_call_read(call, &(RegistryRange){ .key = { RECORD_TOKEN, .unit = id } },
-                              on_token);
-        else
-                read_key(call, NULL);
+                return api_call_get(call, (RecordKey){ RECORD_TOKEN, .unit = id }, on_token);
+        return read_key(call, NULL);
 }
 
-static void issue_start(ApiCall *call) {
-        const bool is_renewal = call->handler == &api_renew;
+static int redeem_start(ApiCall *call) {
         KeyRequest *request = &issue_of(call)->request;
 
-        if (!api_call_check_type(call) || !api_call_decode(call, &key_request_schema, request))
-                return;
-
-        if (is_renewal && (request->token || !request->name))
-                api_call_error(call, 400, "a renewal needs \"name\", and has no \"token\"");
-        else if (is_renewal && request->is_for_store)
-                api_call_error(call, 400, "a renewal has no \"store\"");
-        else if (!is_renewal && (!request->token || !request->hash))
-                api_call_error(call, 400, "a redemption needs \"token\" and \"hash\"");
-        else
-                api_call_attempt(call, issue_attempt);
+        if (!api_call_decode_json(call, &key_request_schema, request))
+                return 0;
+        if (!request->token || !request->hash)
+                return api_call_error(call, 400, "a redemption needs \"token\" and \"hash\"");
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_redeem = { issue_start, sizeof(IssueCall), .done = issue_done,
-                                .audit = issue_audit };
-const ApiHandler api_renew = { issue_start, sizeof(IssueCall), .done = issue_done,
-                               .audit = issue_audit };
+static int renew_start(ApiCall *call) {
+        KeyRequest *request = &issue_of(call)->request;
+
+        if (!api_call_decode_json(call, &key_request_schema, request))
+                return 0;
+        if (request->token || !request->name)
+                return api_call_error(call, 400, "a renewal needs \"name\", and has no \"token\"");
+        if (request->is_for_store)
+                return api_call_error(call, 400, "a renewal has no \"store\"");
+        return api_call_attempt(call);
+}
+
+const ApiHandler api_redeem = { redeem_start, sizeof(IssueCall), .attempt = issue_attempt,
+                                .done = issue_done, .audit = issue_audit };
+const ApiHandler api_renew = { renew_start, sizeof(IssueCall), .attempt = issue_attempt,
+                               .done = issue_done, .audit = issue_audit };

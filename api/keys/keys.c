@@ -4,7 +4,7 @@
 
 #include "api/keys/routes.h"
 
-static void on_keys(ApiCall *call, const RegistryPage *page) {
+static int on_keys(ApiCall *call, const RegistryPage *page) {
         _cleanup_(key_list_done) KeyList list = { 0 };
         int r = 0;
 
@@ -16,23 +16,22 @@ static void on_keys(ApiCall *call, const RegistryPage *page) {
                                          &(KeyEntry){ record->key.unit, record->public_key });
         }
         if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_reply_value(call, &key_list_schema, &list);
+                return r;
+        return api_call_reply_value(call, &key_list_schema, &list);
 }
 
-static void read_keys(ApiCall *call) {
-        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_KEY }, on_keys);
+static int read_keys(ApiCall *call) {
+        return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_KEY }, on_keys);
 }
 
 const ApiHandler api_keys_list = { read_keys };
 
-static void reply_whoami(ApiCall *call) {
+static int reply_whoami(ApiCall *call) {
         const HttpPeer *peer = http_exchange_peer(call->exchange);
 
-        api_call_reply_value(call, &whoami_schema,
-                             &(Whoami){ call->user, api_role(call->api, call->exchange),
-                                        peer->fingerprint, peer->expires_s });
+        return api_call_reply_value(call, &whoami_schema,
+                                    &(Whoami){ call->user, api_role(call->api, call->exchange),
+                                               peer->fingerprint, peer->expires_s });
 }
 
 const ApiHandler api_whoami = { reply_whoami };

@@ -3,22 +3,10 @@
 
 /* The routes for tokens and keys (docs/api.md), and what their files share. */
 
-#include "api/gate.h"
+#include "api/api-private.h"
 #include "lib/model/entity/access.h"
 
 enum { API_KEYS_WRITE_MAX = 32 /* records that one transaction changes */ };
-
-/* Handlers */
-extern const ApiHandler api_tokens_list;
-extern const ApiHandler api_token_put;
-extern const ApiHandler api_token_delete;
-extern const ApiHandler api_redeem;
-extern const ApiHandler api_renew;
-extern const ApiHandler api_keys_list;
-extern const ApiHandler api_revoke;
-extern const ApiHandler api_user_put;
-extern const ApiHandler api_discard;
-extern const ApiHandler api_whoami;
 
 /* Is this the token's hash? Takes the same time wherever they differ. `hash` must be valid. */
 bool token_has_hash(const TokenRecord *token, const char *hash);

@@ -8,8 +8,8 @@
 
 #include <stdio.h>
 
+#include "api/api-private.h"
 #include "api/keys/routes.h"
-#include "api/level-check.h"
 
 enum { EXPIRED_KEPT_S = 24 * 60 * 60 };
 
@@ -52,7 +52,7 @@ static bool check_id(ApiCall *call) {
 
 /* GET */
 
-static void on_list(ApiCall *call, const RegistryPage *page) {
+static int on_list(ApiCall *call, const RegistryPage *page) {
         _cleanup_(token_list_done) TokenList list = { 0 };
         int r = 0;
 
@@ -64,13 +64,12 @@ static void on_list(ApiCall *call, const RegistryPage *page) {
                                                                  .token = record->token });
         }
         if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_reply_value(call, &token_list_schema, &list);
+                return r;
+        return api_call_reply_value(call, &token_list_schema, &list);
 }
 
-static void list_start(ApiCall *call) {
-        api_call_read(call, &all_tokens, on_list);
+static int list_start(ApiCall *call) {
+        return api_call_read(call, &all_tokens, on_list);
 }
 
 const ApiHandler api_tokens_list = { list_start };
@@ -94,7 +93,7 @@ static void put_audit(ApiCall *call) {
         api_call_log(call, (LogSubject){ .action = "invite" }, what);
 }
 
-static void put_reply(ApiCall *call, const TokenRecord *token) {
+static int put_reply(ApiCall *call, const TokenRecord *token) {
         const ApiOptions *options = &call->api->options;
         _cleanup_(strlist_done) StrList authorities = { 0 };
         char pin[FINGERPRINT_BYTES] = "";
@@ -102,10 +101,9 @@ static void put_reply(ApiCall *call, const TokenRecord *token) {
                                    : 0;
 
         if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_reply_value(call, &token_entry_schema,
-                                     &(TokenEntry){ call->name, *token, pin, authorities });
+                return r;
+        return api_call_reply_value(call, &token_entry_schema,
+                                    &(TokenEntry){ call->name, *token, pin, authorities });
 }
 
 static TokenRecord put_record(ApiCall *call) {
@@ -115,13 +113,10 @@ static TokenRecord put_record(ApiCall *call) {
         return token;
 }
 
-static void put_on_written(ApiCall *call, int status) {
+static int put_on_written(ApiCall *call) {
         const TokenRecord token = put_record(call);
 
-        if (status == 0)
-                put_reply(call, &token);
-        else
-                api_call_retry(call, status);
+        return put_reply(call, &token);
 }
 
 /* Returns how many records are left. */
@@ -143,91 +138,84 @@ static size_t remove_useless(ApiCall *call, const RegistryPage *page) {
         return page->n_records - n_removed;
 }
 
-static void put_again(ApiCall *call, const Record *stored) {
+static int put_again(ApiCall *call, const Record *stored) {
         const TokenRecord *asked = &token_of(call)->request.token;
 
         if (!stored->is_bad && token_has_hash(&stored->token, asked->hash) &&
             streq_optional(stored->token.name, asked->name))
-                put_reply(call, &stored->token);
-        else
-                api_call_error(call, 409, "another token has the ID %s: make a new one",
-                               stored->key.unit);
+                return put_reply(call, &stored->token);
+        return api_call_error(call, 409, "another token has the ID %s: make a new one",
+                              stored->key.unit);
 }
 
-static void put_on_tokens(ApiCall *call, const RegistryPage *page) {
+static int put_on_tokens(ApiCall *call, const RegistryPage *page) {
         for (size_t i = 0; i < page->n_records; i++)
-                if (streq(page->records[i].key.unit, call->name)) {
-                        put_again(call, &page->records[i]);
-                        return;
-                }
+                if (streq(page->records[i].key.unit, call->name))
+                        return put_again(call, &page->records[i]);
 
         api_call_begin_write(call);
-        if (remove_useless(call, page) >= TOKENS_MAX) {
-                api_call_error(
+        if (remove_useless(call, page) >= TOKENS_MAX)
+                return api_call_error(
                         call, 409,
                         "the cluster has %d valid tokens and invitations, which is the limit: revoke some",
                         TOKENS_MAX);
-                return;
-        }
         registry_write_if_absent(&call->write, key_of(call));
         registry_write_put(&call->write, &(Record){ key_of(call), .token = put_record(call) });
-        api_call_write(call, put_on_written);
+        return api_call_save(call, put_on_written);
 }
 
-static void put_read(ApiCall *call) {
-        api_call_read(call, &all_tokens, put_on_tokens);
+static int put_read(ApiCall *call) {
+        return api_call_read(call, &all_tokens, put_on_tokens);
 }
 
-static void put_on_level(ApiCall *call) {
+static int put_on_level(ApiCall *call) {
         TokenRequest *request = &token_of(call)->request;
 
         request->token.created_s = api_call_wall_s(call);
         request->token.expires_s = request->token.created_s +
                                    (request->ttl_s ?: TOKEN_TTL_DEFAULT_S);
-        api_call_attempt(call, put_read);
+        return api_call_attempt(call);
 }
 
-static void put_start(ApiCall *call) {
-        if (api_call_check_type(call) &&
-            api_call_decode(call, &token_request_schema, &token_of(call)->request) &&
-            check_id(call))
-                api_call_require_level(call, (LevelNeed){ FEATURE_ACCESS, LEVEL_OF_ALL },
-                                       put_on_level);
+static int put_start(ApiCall *call) {
+        if (!api_call_decode_json(call, &token_request_schema, &token_of(call)->request) ||
+            !check_id(call))
+                return 0;
+        return api_call_require_level(call, (LevelNeed){ FEATURE_ACCESS, LEVEL_OF_ALL },
+                                      put_on_level);
 }
 
-const ApiHandler api_token_put = { put_start, sizeof(TokenCall), .done = put_done,
-                                   .audit = put_audit };
+const ApiHandler api_token_put = { put_start, sizeof(TokenCall), .attempt = put_read,
+                                   .done = put_done, .audit = put_audit };
 
 /* DELETE */
 
-static void delete_on_token(ApiCall *call, const RegistryPage *page) {
-        Record record;
+static int delete_on_token(ApiCall *call, const Record *stored) {
+        if (!stored)
+                return api_call_error(call, 404, "there is no token with the ID %s", call->name);
 
-        if (page->n_records == 0) {
-                api_call_error(call, 404, "there is no token with the ID %s", call->name);
-                return;
-        }
-
-        record = page->records[0];
         api_call_begin_write(call);
-        registry_write_if_modified_at(&call->write, record.key, record.mod_revision);
-        if (record.is_bad)
-                registry_write_delete(&call->write, record.key);
-        else if (!record.token.is_revoked) {
-                record.token.is_revoked = true;
-                registry_write_put(&call->write, &(Record){ record.key, .token = record.token });
+        registry_write_if_modified_at(&call->write, stored->key, stored->mod_revision);
+        if (stored->is_bad)
+                registry_write_delete(&call->write, stored->key);
+        else if (!stored->token.is_revoked) {
+                Record next = { stored->key, .token = stored->token };
+
+                next.token.is_revoked = true;
+                registry_write_put(&call->write, &next);
         }
-        api_call_commit(call);
+        return api_call_commit(call);
 }
 
-static void delete_read(ApiCall *call) {
-        api_call_read(call, &(RegistryRange){ .key = key_of(call) }, delete_on_token);
+static int delete_read(ApiCall *call) {
+        return api_call_get(call, key_of(call), delete_on_token);
 }
 
-static void delete_start(ApiCall *call) {
+static int delete_start(ApiCall *call) {
         call->logged.action = "token-revoke";
-        if (check_id(call))
-                api_call_attempt(call, delete_read);
+        if (!check_id(call))
+                return 0;
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_token_delete = { delete_start };
+const ApiHandler api_token_delete = { delete_start, .attempt = delete_read };

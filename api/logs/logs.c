@@ -11,12 +11,11 @@
 #include <errno.h>
 
 #include "api/api-private.h"
-#include "api/gate.h"
-#include "api/logs/previous.h"
 #include "api/logs/redact.h"
 #include "api/logs/wire.h"
-#include "api/state/local.h"
 #include "lib/loop/program.h"
+#include "lib/model/record/history.h"
+#include "lib/model/stays.h"
 
 enum {
         KEEP_ALIVE_US = 15 * US_PER_S,
@@ -27,7 +26,7 @@ enum {
 };
 
 typedef struct LogsCall {
-        PreviousCall base;
+        ApiCall call;
         LogsQuery query;
         const char *unscheduled; /* borrowed: a unit that is not scheduled here, or NULL */
         Program *program;        /* owned; NULL until the reply begins */
@@ -35,12 +34,19 @@ typedef struct LogsCall {
         LogsCarry carries[_PROGRAM_OUTPUT_MAX];
         LoopDeferred taken;
         LoopTimer keep_alive;
-        LoopTimer pause; /* before the history is read again */
+        /* For previous=true, from the history: */
+        int64_t revision;
+        uint64_t first_ms; /* the history begins here */
+        uint32_t *batches; /* owned: the numbers of those that may name the unit */
+        size_t n_batches;
+        char number[HISTORY_NUMBER_BYTES]; /* of the read that is being started */
+        Stays stays;
+        LoopTimer pause; /* before it is read again */
         unsigned n_pauses;
 } LogsCall;
 
 static void logs_done(ApiCall *call) {
-        LogsCall *logs = container_of(call, LogsCall, base.call);
+        LogsCall *logs = container_of(call, LogsCall, call);
 
         if (logs->program)
                 call->api->n_logs_requests--;
@@ -48,7 +54,8 @@ static void logs_done(ApiCall *call) {
         loop_defer_cancel(&logs->taken);
         timer_clear(&logs->keep_alive);
         timer_clear(&logs->pause);
-        previous_done(&logs->base);
+        free(logs->batches);
+        stays_done(&logs->stays);
         logs_query_done(&logs->query);
 }
 
@@ -56,8 +63,8 @@ static void logs_done(ApiCall *call) {
 
 /* If no exit code was sent before, the client knows that the output is incomplete. */
 static void reply_end(LogsCall *logs) {
-        http_reply_end(TAKE(logs->base.call.exchange));
-        api_call_end(&logs->base.call);
+        http_reply_end(TAKE(logs->call.exchange));
+        api_call_end(&logs->call);
 }
 
 static int reply_piece(LogsCall *logs, const LogsPiece *piece) {
@@ -69,8 +76,8 @@ static int reply_piece(LogsCall *logs, const LogsPiece *piece) {
                 r = buf_append_string(&line, "\n");
         if (r < 0)
                 return r;
-        timer_set_in(api_call_loop(&logs->base.call), &logs->keep_alive, KEEP_ALIVE_US);
-        return http_reply_piece(logs->base.call.exchange, line.data, line.n_bytes);
+        timer_set_in(api_call_loop(&logs->call), &logs->keep_alive, KEEP_ALIVE_US);
+        return http_reply_piece(logs->call.exchange, line.data, line.n_bytes);
 }
 
 static void on_keep_alive(LoopTimer *timer) {
@@ -107,20 +114,18 @@ static void on_end(int code, void *userdata) {
         reply_end(userdata);
 }
 
-static void reply_begin(LogsCall *logs) {
+static int reply_begin(LogsCall *logs) {
         const ProgramListener listener = { on_output, on_end, logs };
         _cleanup_(strlist_done) StrList words = { 0 };
-        ApiCall *call = &logs->base.call;
+        ApiCall *call = &logs->call;
         Loop *loop = api_call_loop(call);
         int r;
 
         r = logs_words(&logs->query.logs, &words);
         if (r == 0)
                 r = program_new(&logs->program, loop, &words, &listener);
-        if (r < 0) {
-                api_call_fail(call, r);
-                return;
-        }
+        if (r < 0)
+                return r;
 
         call->api->n_logs_requests++;
         logs->taken.fn = on_taken;
@@ -129,12 +134,13 @@ static void reply_begin(LogsCall *logs) {
         api_count_reply(call->api, call->exchange, 200);
         http_reply_when_taken(call->exchange, &logs->taken);
         http_reply_begin(call->exchange, 200, "application/x-ndjson");
+        return 0;
 }
 
 /* The request */
 
 static void assignment_range(ApiCall *call, size_t i, RegistryRange *range) {
-        LogsCall *logs = container_of(call, LogsCall, base.call);
+        LogsCall *logs = container_of(call, LogsCall, call);
 
         range->key = (RecordKey){ .kind = RECORD_SCHEDULE,
                                   .machine = call->api->options.machine,
@@ -142,31 +148,30 @@ static void assignment_range(ApiCall *call, size_t i, RegistryRange *range) {
 }
 
 static int assignment_take(ApiCall *call, size_t i, const RegistryPage *page) {
-        LogsCall *logs = container_of(call, LogsCall, base.call);
+        LogsCall *logs = container_of(call, LogsCall, call);
 
         if (page->n_records == 0)
                 logs->unscheduled = logs->query.units.items[i];
         return 0;
 }
 
-static void admit(LogsCall *logs) {
-        ApiCall *call = &logs->base.call;
+static int admit(LogsCall *logs) {
+        ApiCall *call = &logs->call;
         unsigned n_max = api_share(call->exchange, call->api->options.max_logs_requests);
 
         if (call->api->n_logs_requests >= n_max)
-                api_call_error(call, 503,
-                               "this machine serves %u readers of journals at a time: try again",
-                               n_max);
-        else
-                reply_begin(logs);
+                return api_call_error(
+                        call, 503,
+                        "this machine serves %u readers of journals at a time: try again", n_max);
+        return reply_begin(logs);
 }
 
 /* The latest stay within the time that was asked for, or NULL. */
 static const Stay *choose_stay(const LogsCall *logs) {
         const LogsRequest *asked = &logs->query.logs;
 
-        for (size_t i = logs->base.stays.n_items; i-- > 0;) {
-                const Stay *stay = &logs->base.stays.items[i];
+        for (size_t i = logs->stays.n_items; i-- > 0;) {
+                const Stay *stay = &logs->stays.items[i];
 
                 if (stay->from_ms <= asked->to_ms)
                         return stay;
@@ -174,19 +179,23 @@ static const Stay *choose_stay(const LogsCall *logs) {
         return NULL;
 }
 
-/* A unit that has gone from here although its stay is open is readable only up to its last event, lest
- * a history that has stopped open the journal of a local unit with the same name. */
-static void on_stays(ApiCall *call) {
-        LogsCall *logs = container_of(call, LogsCall, base.call);
+/* A unit may be gone from here although its stay is still open. Its journal is then readable only up to
+ * its last event: otherwise, if the history stopped, that of a local unit with the same name would be. */
+static int on_stays(ApiCall *call) {
+        LogsCall *logs = container_of(call, LogsCall, call);
         LogsRequest *asked = &logs->query.logs;
-        const Stay *stay = choose_stay(logs);
-        uint64_t to_ms = stay ? stay->to_ms : 0;
+        const Stay *stay;
+        uint64_t to_ms;
 
+        if (stays_find(&logs->stays, logs->first_ms) < 0)
+                return -ENOMEM;
+        stay = choose_stay(logs);
+        to_ms = stay ? stay->to_ms : 0;
         if (stay && stay->is_open && !logs->unscheduled)
                 to_ms = api_call_wall_us(call) / US_PER_MS;
         else if (stay && stay->is_open && logs->n_pauses++ < HISTORY_PAUSES_MAX) {
                 timer_set_in(api_call_loop(call), &logs->pause, HISTORY_PAUSE_US);
-                return;
+                return 0;
         }
 
         if (stay && asked->from_ms < stay->from_ms)
@@ -194,45 +203,92 @@ static void on_stays(ApiCall *call) {
         if (asked->to_ms > to_ms)
                 asked->to_ms = to_ms;
         if (stay && asked->from_ms <= asked->to_ms)
-                admit(logs);
-        else
-                api_call_error(call, 404,
-                               "the history does not show unit %s on this machine at that time",
-                               logs->query.units.items[0]);
+                return admit(logs);
+        return api_call_error(call, 404,
+                              "the history does not show unit %s on this machine at that time",
+                              logs->query.units.items[0]);
+}
+
+static int on_event(Event *event, void *userdata) {
+        LogsCall *logs = userdata;
+
+        if (event->kind != EVENT_GAP && !streq_optional(event->unit, logs->query.units.items[0]))
+                return 0;
+        return stays_note(&logs->stays, event, logs->call.api->options.machine);
+}
+
+static void batch_range(ApiCall *call, size_t i, RegistryRange *range) {
+        LogsCall *logs = container_of(call, LogsCall, call);
+
+        history_number_print(logs->batches[i], logs->number);
+        range->key = (RecordKey){ .kind = RECORD_BATCH, .unit = logs->number };
+        range->revision = logs->revision;
+}
+
+static int batch_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        LogsCall *logs = container_of(call, LogsCall, call);
+        const Record *record = page->records;
+
+        (void)i;
+        if (page->n_records == 0 || record->is_bad)
+                return 0;
+        return history_batch_read(record->text, record->n_text_bytes, logs->query.units.items[0],
+                                  on_event, logs);
+}
+
+static int on_indexes(ApiCall *call, const RegistryPage *page) {
+        LogsCall *logs = container_of(call, LogsCall, call);
+
+        logs->revision = page->revision;
+        logs->batches = calloc(page->n_records + 1, sizeof(*logs->batches));
+        if (!logs->batches)
+                return -ENOMEM;
+        for (size_t i = 0; i < page->n_records; i++) {
+                const Record *record = &page->records[i];
+
+                if (!record->is_bad &&
+                    history_index_may_have(&record->index, logs->query.units.items[0]))
+                        logs->batches[logs->n_batches++] = history_number_parse(record->key.unit);
+        }
+        return api_call_fetch(call, logs->n_batches, batch_range, batch_take, on_stays);
+}
+
+static int on_head(ApiCall *call, const Record *record) {
+        LogsCall *logs = container_of(call, LogsCall, call);
+
+        if (record && !record->is_bad)
+                logs->first_ms = record->head.since_ms;
+        return api_call_read(call, &(RegistryRange){ .key = { .kind = RECORD_INDEX } }, on_indexes);
+}
+
+/* Reads from the history when the unit was on this machine. */
+static int read_stays(LogsCall *logs) {
+        free(TAKE(logs->batches));
+        logs->n_batches = 0;
+        stays_done(&logs->stays);
+        return api_call_get(&logs->call, (RecordKey){ RECORD_HEAD }, on_head);
 }
 
 static void on_pause(LoopTimer *timer) {
         LogsCall *logs = container_of(timer, LogsCall, pause);
 
-        previous_read(&logs->base, logs->query.units.items[0], on_stays);
+        api_call_proceed(&logs->call, read_stays(logs));
 }
 
-static void on_assignments(ApiCall *call) {
-        LogsCall *logs = container_of(call, LogsCall, base.call);
+static int on_assignments(ApiCall *call) {
+        LogsCall *logs = container_of(call, LogsCall, call);
 
         logs->pause.fn = on_pause;
         if (logs->query.is_previous)
-                on_pause(&logs->pause);
-        else if (logs->unscheduled)
-                api_call_error(call, 404, "unit %s is not scheduled on this machine",
-                               logs->unscheduled);
-        else
-                admit(logs);
+                return read_stays(logs);
+        if (logs->unscheduled)
+                return api_call_error(call, 404, "unit %s is not scheduled on this machine",
+                                      logs->unscheduled);
+        return admit(logs);
 }
 
-static void ask_agent(LogsCall *logs) {
-        const int r = api_local_find_foreign(logs->base.call.api, &logs->query.units,
-                                             &logs->unscheduled);
-
-        if (r < 0)
-                api_local_fail(&logs->base.call, r);
-        else
-                on_assignments(&logs->base.call);
-}
-
-static void logs_start(ApiCall *call) {
-        const LogsKind kind = call->handler == &api_journal ? LOGS_JOURNAL : LOGS_STATUS;
-        LogsCall *logs = container_of(call, LogsCall, base.call);
+static int logs_start(ApiCall *call, LogsKind kind) {
+        LogsCall *logs = container_of(call, LogsCall, call);
         const HttpExchange *exchange = call->exchange;
         const Api *api = call->api;
         const char *here = api->options.machine;
@@ -249,17 +305,25 @@ static void logs_start(ApiCall *call) {
         query->logs.any_boot_of = query->logs.follows ? here : NULL;
         query->logs.is_of_user = api->options.has_user_manager;
         if (r == -EINVAL)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (r < 0)
-                api_call_fail(call, r);
-        else if (!here || (query->machine && !streq(query->machine, here)))
-                api_call_error(call, 421, "another machine answers at this address");
-        else if (api_local_is_asked(exchange))
-                ask_agent(logs);
-        else
-                api_call_fetch(call, query->units.n_items, assignment_range, assignment_take,
-                               on_assignments);
+                return api_call_error(call, 400, "%s", diag.message);
+        if (r < 0)
+                return r;
+        if (!here || (query->machine && !streq(query->machine, here)))
+                return api_call_error(call, 421, "another machine answers at this address");
+        if (!api_local_is_asked(exchange))
+                return api_call_fetch(call, query->units.n_items, assignment_range, assignment_take,
+                                      on_assignments);
+        r = api_local_find_foreign(api, &query->units, &logs->unscheduled);
+        return r < 0 ? api_local_fail(call, r) : on_assignments(call);
 }
 
-const ApiHandler api_journal = { logs_start, sizeof(LogsCall), .done = logs_done };
-const ApiHandler api_status = { logs_start, sizeof(LogsCall), .done = logs_done };
+static int journal_start(ApiCall *call) {
+        return logs_start(call, LOGS_JOURNAL);
+}
+
+static int status_start(ApiCall *call) {
+        return logs_start(call, LOGS_STATUS);
+}
+
+const ApiHandler api_journal = { journal_start, sizeof(LogsCall), .done = logs_done };
+const ApiHandler api_status = { status_start, sizeof(LogsCall), .done = logs_done };

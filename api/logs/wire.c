@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "api/events/events.h"
+#include "api/events/query.h"
 #include "lib/http/server.h"
 #include "lib/model/entity/event.h"
 #include "lib/unit/unit-name.h"

@@ -7,8 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "api/gate.h"
-#include "api/maintenance/operation-call.h"
+#include "api/api-private.h"
 #include "lib/backup/entry.h"
 #include "lib/base/system/keyring.h"
 
@@ -86,9 +85,9 @@ static int add_record(BackupCall *backup, const Record *record) {
                                    &backup->page);
 }
 
-static void read_next(BackupCall *backup);
+static int read_next(BackupCall *backup);
 
-static void on_records(ApiCall *call, const RegistryPage *page) {
+static int on_records(ApiCall *call, const RegistryPage *page) {
         BackupCall *backup = backup_of(call);
         int r = 0;
 
@@ -97,36 +96,33 @@ static void on_records(ApiCall *call, const RegistryPage *page) {
         if (!page->more)
                 begin_kind(backup, backup->kind + 1);
         if (r == 0 && backup->kind < _RECORD_KIND_MAX) {
-                if (backup->page.n_bytes < PAGE_BYTES) {
-                        read_next(backup);
-                        return;
-                }
+                if (backup->page.n_bytes < PAGE_BYTES)
+                        return read_next(backup);
                 r = add_token(backup);
         }
-        if (r < 0) {
-                api_call_fail(call, r);
-                return;
-        }
+        if (r < 0)
+                return r;
         if (backup->kind == _RECORD_KIND_MAX && call->api->options.on_backup)
                 call->api->options.on_backup(call->api->options.report_userdata);
-        api_call_reply_as(call, 200, "application/octet-stream", &backup->page);
+        return api_call_reply_as(call, 200, "application/octet-stream", &backup->page);
 }
 
-static void read_next(BackupCall *backup) {
+static int read_next(BackupCall *backup) {
         const RecordFormat *format = record_format(backup->kind);
         const char *rest = backup->after + strlen(format->word);
         const bool is_large = format->flags & RECORD_IS_FILE || backup->kind == RECORD_SECRET ||
                               backup->kind == RECORD_SET || backup->kind == RECORD_RELEASE ||
                               backup->kind == RECORD_BATCH;
 
-        api_call_read(&backup->call,
-                      &(RegistryRange){ .key.kind = backup->kind,
-                                        .after = *rest ? rest : NULL,
-                                        .limit = is_large ? READ_LARGE_RECORDS : READ_RECORDS },
-                      on_records);
+        return api_call_read(
+                &backup->call,
+                &(RegistryRange){ .key.kind = backup->kind,
+                                  .after = *rest ? rest : NULL,
+                                  .limit = is_large ? READ_LARGE_RECORDS : READ_RECORDS },
+                on_records);
 }
 
-static void on_origin(ApiCall *call, const RegistryPage *page) {
+static int on_origin(ApiCall *call, const RegistryPage *page) {
         const uint64_t origin = page->n_records > 0 && !page->records->is_bad
                                         ? page->records->origin.revision
                                         : (uint64_t)registry_base(call->api->registry);
@@ -139,31 +135,29 @@ static void on_origin(ApiCall *call, const RegistryPage *page) {
         r = add_fact(backup, "at", at);
         r = r ?: add_fact(backup, "revision", revision);
         r = r ?: add_fact(backup, "prefix", registry_prefix(call->api->registry));
-        if (r < 0) {
-                api_call_fail(call, r);
-                return;
-        }
+        if (r < 0)
+                return r;
 
         /* It changes nothing, but hands out all that the cluster has. */
         call->change = API_CHANGE_MADE;
         api_call_log(call, (LogSubject){ .action = "backup" }, "of all records");
         call->change = API_CHANGE_NONE;
         begin_kind(backup, 0);
-        read_next(backup);
+        return read_next(backup);
 }
 
-static void backup_start(ApiCall *call) {
+static int backup_start(ApiCall *call) {
         _cleanup_(freep) char *token = http_exchange_parameter(call->exchange, "nextPageToken", 0);
         BackupCall *backup = backup_of(call);
 
         backup->page = buf_make(PAGE_MAX_BYTES);
         if (!token && !http_exchange_query(call->exchange))
-                api_call_read(call, &(RegistryRange){ .key.kind = RECORD_ORIGIN }, on_origin);
-        else if (token && read_token(backup, token))
-                read_next(backup);
-        else
-                api_call_error(call, 400,
-                               "the only parameter is nextPageToken, as the last page has it");
+                return api_call_read(call, &(RegistryRange){ .key.kind = RECORD_ORIGIN },
+                                     on_origin);
+        if (token && read_token(backup, token))
+                return read_next(backup);
+        return api_call_error(call, 400,
+                              "the only parameter is nextPageToken, as the last page has it");
 }
 
 const ApiHandler api_backup = { backup_start, sizeof(BackupCall), .done = backup_done,

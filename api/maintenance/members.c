@@ -19,8 +19,7 @@ struct MembersCheck {
         int64_t cluster_revision; /* of its last change; 0 = there is none */
         Quorum quorum;            /* owned */
         struct {
-                const char
-                        *boot_id; /* owned; NULL unless its machine is in the cluster, and stays */
+                const char *boot_id;     /* owned; NULL if its machine is absent, or leaves */
                 int64_t reboot_revision; /* of the last change; 0 = there is no request */
         } seen[STORE_MEMBERS_MAX];
 };
@@ -61,9 +60,9 @@ static int take_reboot(ApiCall *call, size_t i, const RegistryPage *page) {
         return 0;
 }
 
-static void read_reboots(ApiCall *call) {
-        api_call_fetch(call, call->members->quorum.n_members, range_of_reboot, take_reboot,
-                       call->members->then);
+static int read_reboots(ApiCall *call) {
+        return api_call_fetch(call, call->members->quorum.n_members, range_of_reboot, take_reboot,
+                              call->members->then);
 }
 
 static void range_of_machine(ApiCall *call, size_t i, RegistryRange *range) {
@@ -115,15 +114,16 @@ static int add_member(MembersCheck *check, const StoreMember *asked) {
         return text_copy(asked->version, &member->version);
 }
 
-static int take_answers(MembersCheck *check, const StoreReply *reply) {
-        int r = 0;
+static int take_answers(ApiCall *call, const StoreReply *reply) {
+        MembersCheck *check = call->members;
 
         check->quorum.members = calloc(reply->n_members + 1, sizeof(QuorumMember));
         if (!check->quorum.members)
                 return -ENOMEM;
-        for (size_t i = 0; r == 0 && i < reply->n_members; i++)
-                r = add_member(check, &reply->members[i]);
-        return r;
+        for (size_t i = 0; i < reply->n_members; i++)
+                if (add_member(check, &reply->members[i]) < 0)
+                        return -ENOMEM;
+        return api_call_fetch(call, reply->n_members, range_of_machine, take_machine, read_reboots);
 }
 
 static void on_answers(StoreRequest *request, int status, const StoreReply *reply) {
@@ -132,46 +132,36 @@ static void on_answers(StoreRequest *request, int status, const StoreReply *repl
         if (call->is_cancelled)
                 api_call_ended_one(call);
         else if (status != 0)
-                api_call_fail(call, status == -ENOMEM ? status : REGISTRY_E_UNREACHABLE);
-        else if (take_answers(call->members, reply) < 0)
-                api_call_fail(call, -ENOMEM);
+                api_call_proceed(call, status == -ENOMEM ? status : REGISTRY_E_UNREACHABLE);
         else
-                api_call_fetch(call, call->members->quorum.n_members, range_of_machine,
-                               take_machine, read_reboots);
+                api_call_proceed(call, take_answers(call, reply));
 }
 
-static void on_cluster(ApiCall *call, const RegistryPage *page) {
+static int on_cluster(ApiCall *call, const RegistryPage *page) {
         const Record *record = page->n_records > 0 ? page->records : NULL;
         MembersCheck *check = call->members;
         int r = -EOPNOTSUPP;
 
         check->revision = page->revision;
         check->cluster_revision = record ? record->mod_revision : 0;
-        if (record && record->is_bad) {
-                api_call_error(
+        if (record && record->is_bad)
+                return api_call_error(
                         call, 500,
                         "the record \"cluster\" is damaged, so the members of the store are not known; see: fleetctl doctor");
-                return;
-        }
         if (record && record->cluster.n_members > 0)
                 r = cluster_record_copy(&record->cluster, &check->cluster)
                             ?: store_members(registry_store(call->api->registry), &call->status,
                                              ANSWER_US, on_answers);
-        if (r == -EOPNOTSUPP)
-                check->then(call);
-        else if (r < 0)
-                api_call_fail(call, r);
+        return r == -EOPNOTSUPP ? check->then(call) : r;
 }
 
-void api_call_read_members(ApiCall *call, ApiStep then) {
+int api_call_read_members(ApiCall *call, ApiStep then) {
         members_check_free(call->members);
         call->members = calloc(1, sizeof(*call->members));
-        if (!call->members) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
+        if (!call->members)
+                return -ENOMEM;
         call->members->then = then;
-        api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
+        return api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
 }
 
 /* ---- what follows */
@@ -203,12 +193,66 @@ void api_call_compare_members(ApiCall *call) {
                                               check->seen[i].reboot_revision);
 }
 
-static void show(ApiCall *call) {
-        api_call_reply_value(call, &quorum_schema, api_call_quorum(call));
+static int show(ApiCall *call) {
+        return api_call_reply_value(call, &quorum_schema, api_call_quorum(call));
 }
 
-static void members_start(ApiCall *call) {
-        api_call_read_members(call, show);
+static int members_start(ApiCall *call) {
+        return api_call_read_members(call, show);
 }
 
 const ApiHandler api_members = { members_start };
+
+/* DELETE members/MACHINE asks for a member to be taken out of the replicated store (docs/api.md). It only
+ * marks it in the record `cluster`; fleet-members.service on the others does the rest. */
+
+/* After an interrupted `fleetd join --store`, only etcd may know the member. */
+static int take_out_mark(ClusterRecord *cluster, const char *machine, const QuorumMember *listed) {
+        char host[CLUSTER_HOST_BYTES];
+        uint16_t port;
+        int r = 0;
+
+        if (!cluster_record_member(cluster, machine) && listed && listed->url &&
+            cluster_url_parse(listed->url, host, &port))
+                r = cluster_record_add_member(
+                        cluster, &(ClusterMember){ machine, listed->hostname, listed->url });
+        if (r < 0 || !cluster_record_member(cluster, machine))
+                return r;
+        return cluster_record_mark_removed(cluster, machine);
+}
+
+static int take_out_on_cluster(ApiCall *call, const Record *record) {
+        const ClusterRecord *stored = record ? &record->cluster : &(ClusterRecord){ 0 };
+        _cleanup_(cluster_record_done) ClusterRecord next = { 0 };
+        const char *machine = call->name;
+        int r = cluster_record_copy(stored, &next);
+
+        r = r ?: take_out_mark(&next, machine, quorum_find(api_call_quorum(call), machine));
+        if (r < 0)
+                return r;
+        if (cluster_record_equals(stored, &next))
+                return api_call_reply(call, 204, NULL);
+        if (!api_call_require_quorum(call, machine, QUORUM_REMOVE))
+                return 0;
+        api_call_begin_write(call);
+        api_call_compare_members(call);
+        registry_write_put(&call->write, &(Record){ { RECORD_CLUSTER }, .cluster = next });
+        return api_call_commit(call);
+}
+
+static int take_out_read_cluster(ApiCall *call) {
+        return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, take_out_on_cluster);
+}
+
+static int take_out_attempt(ApiCall *call) {
+        return api_call_read_members(call, take_out_read_cluster);
+}
+
+static int take_out_start(ApiCall *call) {
+        call->logged = (LogSubject){ .action = "remove-member", .machine = call->name };
+        if (!api_call_check_machine(call))
+                return 0;
+        return api_call_attempt(call);
+}
+
+const ApiHandler api_member_delete = { take_out_start, .attempt = take_out_attempt };

@@ -12,7 +12,7 @@
 #include "lib/model/quorum.h"
 
 /* A step: look at the members, then run `then`. */
-void api_call_read_members(ApiCall *call, ApiStep then);
+int api_call_read_members(ApiCall *call, ApiStep then);
 
 /* What that step found last. Borrowed until it runs again. */
 const Quorum *api_call_quorum(const ApiCall *call);
@@ -26,9 +26,3 @@ void api_call_compare_members(ApiCall *call);
 
 /* Free ApiCall.members. Takes NULL. */
 void members_check_free(MembersCheck *check);
-
-/* Handler of GET members. */
-extern const ApiHandler api_members;
-
-/* Handler of DELETE members/MACHINE, in take-out.c. */
-extern const ApiHandler api_member_delete;

@@ -5,7 +5,7 @@
  *
  * Its locks and assignments are left to the leader: an Exclusive unit waits as for any lost machine. */
 
-#include "api/maintenance/operation-call.h"
+#include "api/api-private.h"
 #include "lib/model/entity/removal.h"
 #include "lib/model/machine-name.h"
 
@@ -24,9 +24,9 @@ static void removal_call_done(ApiCall *call) {
 
 /* GET */
 
-static void reply(ApiCall *call) {
-        api_call_reply_value(call, &removal_schema,
-                             &container_of(call, RemovalCall, call)->removal);
+static int reply(ApiCall *call) {
+        return api_call_reply_value(call, &removal_schema,
+                                    &container_of(call, RemovalCall, call)->removal);
 }
 
 static int take_awaited(ApiCall *call, const Record *record) {
@@ -36,10 +36,10 @@ static int take_awaited(ApiCall *call, const Record *record) {
         return 0;
 }
 
-static void read_awaited(ApiCall *call) {
+static int read_awaited(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_AWAITED, .limit = PAGE_RECORDS };
 
-        api_call_scan(call, (ApiScan){ range, take_awaited, reply });
+        return api_call_scan(call, (ApiScan){ range, take_awaited, reply });
 }
 
 static int take_placement(ApiCall *call, const Record *record) {
@@ -51,18 +51,17 @@ static int take_placement(ApiCall *call, const Record *record) {
         return strlist_add(&self->removal.data, record->key.unit);
 }
 
-static void read_placements(ApiCall *call) {
+static int read_placements(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_PLACEMENT, .limit = PAGE_RECORDS };
         const RemovalCall *self = container_of(call, RemovalCall, call);
 
         if (self->is_too_old && !self->removal.is_store_built_in &&
             !self->removal.is_store_replicated)
-                api_call_error(
+                return api_call_error(
                         call, 409,
                         "the fleetd of machine %s is too old to say whether it has the store: upgrade it, or drain it and stop fleet there",
                         self->name.text);
-        else
-                api_call_scan(call, (ApiScan){ range, take_placement, read_awaited });
+        return api_call_scan(call, (ApiScan){ range, take_placement, read_awaited });
 }
 
 static int take_machine(ApiCall *call, const Record *record) {
@@ -81,27 +80,25 @@ static int take_machine(ApiCall *call, const Record *record) {
         return 0;
 }
 
-static void on_cluster(ApiCall *call, const RegistryPage *page) {
+static int on_cluster(ApiCall *call, const Record *record) {
         const RegistryRange range = { .key.kind = RECORD_MACHINE, .limit = PAGE_RECORDS };
         RemovalCall *self = container_of(call, RemovalCall, call);
 
-        self->removal.is_store_replicated = page->n_records > 0 &&
-                                            page->records->cluster.n_members > 0;
-        api_call_scan(call, (ApiScan){ range, take_machine, read_placements });
+        self->removal.is_store_replicated = record && record->cluster.n_members > 0;
+        return api_call_scan(call, (ApiScan){ range, take_machine, read_placements });
 }
 
 /* DELETE */
 
-static void on_member(ApiCall *call, const RegistryPage *page) {
+static int on_member(ApiCall *call, const Record *record) {
         const char *machine = call->name;
         const char *drain = operation_verb_to_string(OPERATION_DRAIN);
         RegistryWrite *write = &call->write;
 
-        if (page->n_records > 0) {
-                api_call_error(call, 409, "machine %s is in the cluster: stop fleet there first",
-                               machine_name(machine, page->records->machine.hostname, false).text);
-                return;
-        }
+        if (record)
+                return api_call_error(call, 409,
+                                      "machine %s is in the cluster: stop fleet there first",
+                                      machine_name(machine, record->machine.hostname, false).text);
         api_call_begin_write(call);
         registry_write_if_absent(write, (RecordKey){ RECORD_MACHINE, machine });
         registry_write_delete(write, (RecordKey){ RECORD_AWAITED, machine });
@@ -109,25 +106,25 @@ static void on_member(ApiCall *call, const RegistryPage *page) {
         registry_write_delete(write, (RecordKey){ RECORD_OPERATION, machine, drain });
         registry_write_delete(write, (RecordKey){ RECORD_PROGRESS, machine, drain });
         registry_write_delete(write, (RecordKey){ RECORD_REBOOT, machine });
-        api_call_commit(call);
+        return api_call_commit(call);
 }
 
-static void read_member(ApiCall *call) {
-        api_call_read(call, &(RegistryRange){ .key = { RECORD_MACHINE, call->name } }, on_member);
+static int read_member(ApiCall *call) {
+        return api_call_get(call, (RecordKey){ RECORD_MACHINE, call->name }, on_member);
 }
 
-static void removal_start(ApiCall *call) {
+static int removal_start(ApiCall *call) {
         Removal *removal = &container_of(call, RemovalCall, call)->removal;
 
         if (!api_call_check_machine(call))
-                return;
+                return 0;
 
         call->logged = (LogSubject){ .action = "remove", .machine = call->name };
         removal->is_server = streq_optional(call->api->options.machine, call->name);
         if (http_exchange_method(call->exchange) == HTTP_GET)
-                api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
-        else
-                api_call_attempt(call, read_member);
+                return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, on_cluster);
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_removal = { removal_start, sizeof(RemovalCall), .done = removal_call_done };
+const ApiHandler api_removal = { removal_start, sizeof(RemovalCall), .attempt = read_member,
+                                 .done = removal_call_done };

@@ -1,13 +1,148 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Prints the OpenAPI document as C source, for the build. Paths, methods and roles come from the table
- * of routes, and the schemas from the tables that encode and decode the bodies. */
+/* Prints the OpenAPI document as C source, for the build. The operations come from api/route-list.h, and
+ * the schemas from the tables that encode and decode the bodies. */
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/openapi/operations.h"
 #include "api/routes.h"
+#include "lib/model/entity/access.h"
+#include "lib/model/entity/endpoint.h"
+#include "lib/model/entity/entity.h"
+#include "lib/model/entity/event.h"
+#include "lib/model/entity/history.h"
+#include "lib/model/entity/logs.h"
+#include "lib/model/entity/removal.h"
+#include "lib/model/entity/secret.h"
+#include "lib/model/entity/service.h"
+#include "lib/model/entity/versions.h"
+#include "lib/model/json/describe.h"
+#include "lib/model/quorum.h"
+#include "lib/model/record/record.h"
+
+/* A body. Without any member, there is none. */
+typedef struct OpenApiBody {
+        const Schema *schema;
+        const char *literal; /* in place of that: a Schema Object, as JSON */
+        const char *type;    /* of the medium; NULL = JSON */
+        bool is_optional;
+} OpenApiBody;
+
+/* A method of a path. */
+typedef struct OpenApiOperation {
+        const char *method; /* "HTTP_GET" */
+        const char *path;
+        Role role;
+        unsigned flags;
+        const char *id, *summary;
+        const char *statuses; /* those of success, separated by blanks; 200 has `reply` */
+        /* Names in openapi_parameters, likewise; a "!" follows those that are required. */
+        const char *parameters;
+        OpenApiBody reply, request;
+} OpenApiOperation;
+
+/* A parameter of queries. */
+typedef struct OpenApiParameter {
+        const char *name, *type, *description;
+} OpenApiParameter;
+
+/* clang-format off */
+#define LINES(schema) { &(schema), .type = "application/x-ndjson" }
+#define BYTES { .literal = "{\"type\":\"string\",\"format\":\"binary\"}", .type = "application/octet-stream" }
+#define DOCUMENT { .literal = "{\"type\":\"object\"}" }
+/* clang-format on */
+
+static const char metadata_changes[] =
+        "{\"type\":\"array\",\"items\":{\"type\":\"object\",\"required\":[\"op\",\"path\"],"
+        "\"properties\":{\"op\":{\"type\":\"string\",\"enum\":[\"add\",\"remove\",\"replace\"]},"
+        "\"path\":{\"type\":\"string\",\"description\":\"/MACHINE/metadata/KEY\"},"
+        "\"value\":{\"type\":\"string\"}}}}";
+
+static const char endpoints[] =
+        "{\"oneOf\":[{\"$ref\":\"#/components/schemas/EndpointList\"},{\"type\":\"array\","
+        "\"description\":\"With format=prometheus\",\"items\":{\"type\":\"object\"}}]}";
+
+static const NamedSchema openapi_schemas[] = {
+        { "Cluster", &cluster_record_schema },
+        { "DoctorOutcome", &doctor_outcome_schema },
+        { "EndpointList", &endpoint_list_schema },
+        { "Event", &event_schema },
+        { "HistoryPage", &history_page_schema },
+        { "Key", &key_entry_schema },
+        { "KeyList", &key_list_schema },
+        { "KeyRequest", &key_request_schema },
+        { "Machine", &machine_schema },
+        { "MemoryUse", &usages_schema },
+        { "Operation", &operation_record_schema },
+        { "Output", &logs_piece_schema },
+        { "Page", &page_schema },
+        { "Progress", &progress_record_schema },
+        { "Reboot", &reboot_record_schema },
+        { "Secret", &secret_entry_schema },
+        { "Set", &set_record_schema },
+        { "Token", &token_entry_schema },
+        { "Unit", &unit_schema },
+        { "UnitState", &unit_state_schema },
+        { 0 },
+};
+
+static const OpenApiParameter openapi_parameters[] = {
+        { "after", "string", "Begin after this revision, or this cursor of the journal" },
+        { "author", "string", "Only requests of this person" },
+        { "back", "integer", "Begin this many revisions ago" },
+        { "by", "string", "Who makes the change" },
+        { "contents", "integer", "Add the contents of the release with this number" },
+        { "current", "boolean", "With order=machine: add currentState" },
+        { "event", "string", "Only events of this kind" },
+        { "facts", "boolean",
+          "Add a machine's facts, version, level and api, or the facts of a state" },
+        { "fields", "string", "journalctl's --output-fields" },
+        { "follow", "boolean", "Do not end at the present" },
+        { "format", "string", "prometheus: answer as its HTTP service discovery expects" },
+        { "from", "integer", "With previous: begin here, in milliseconds since the epoch" },
+        { "generations", "boolean", "Add the generation of the last request" },
+        { "globals", "boolean", "Add the states of global units" },
+        { "health", "boolean", "Show a container's last health check instead" },
+        { "host", "string", "Only machines with this address, or this host name in any domain" },
+        { "limit", "integer", "At most this many" },
+        { "lines", "integer", "journalctl's --lines" },
+        { "list", "boolean", "First describe the state at the beginning" },
+        { "local", "boolean", "Answer without the store" },
+        { "machine", "string", "Only this machine, by ID or host name" },
+        { "machineID", "string", "The ID of a machine" },
+        { "machinePrefix", "string", "Only machines whose IDs have this prefix" },
+        { "name", "string", "Only the copies with this name in DNS" },
+        { "nextPageToken", "string", "That of the previous page" },
+        { "order", "string", "machine: large pages, ordered by machine" },
+        { "output", "string", "journalctl's --output" },
+        { "pages", "string", "large: limit pages by bytes" },
+        { "port", "string", "Only the copies with a port of this name" },
+        { "previous", "boolean", "Read the time that the unit was on this machine before" },
+        { "reboot", "boolean", "Only if the drain was made for a reboot" },
+        { "replaces", "string", "Only if the unit has the content with this hash" },
+        { "set", "string", "Add the members of this set" },
+        { "sets", "boolean", "Add set, healthyMs and failed" },
+        { "since", "string", "journalctl's --since" },
+        { "sinceMs", "integer", "Nothing before this time, in milliseconds since the epoch" },
+        { "states", "boolean", "false: leave out what machines report" },
+        { "terse", "boolean", "Leave out members that are as in the previous state" },
+        { "unit", "string", "Only units that match this name or pattern" },
+        { "to", "integer", "With previous: end here, in milliseconds since the epoch" },
+        { "unitName", "string", "Only this unit" },
+        { "unitPrefix", "string", "Only units whose names have this prefix" },
+        { "units", "string", "Names, separated by commas" },
+        { "untilMs", "integer", "Nothing after this time, in milliseconds since the epoch" },
+        { 0 },
+};
+
+static const OpenApiOperation openapi_operations[] = {
+#define ROUTE(path, name, method, role, handler, class, flags, ...) \
+        { #method, path name, role, flags, __VA_ARGS__ },
+#include "api/route-list.h"
+#undef ROUTE
+};
 
 static const char introduction[] =
         "The API of fleetd, on /run/fleet.sock and, with a client certificate, at api_listen. "
@@ -41,10 +176,6 @@ static const char *next_word(const char **list, size_t *ret_n) {
         *ret_n = strcspn(word, " ");
         *list = word + *ret_n;
         return *word ? word : NULL;
-}
-
-static bool has_body(const OpenApiBody *body) {
-        return body->schema || body->literal;
 }
 
 static json_t *describe_content(const OpenApiBody *body) {
@@ -85,7 +216,7 @@ static json_t *describe_query_parameter(const char *word, size_t n) {
                         return json_pack("{sssssbsss{ss}}", "name", one->name, "in", "query",
                                          "required", is_required, "description", one->description,
                                          "schema", "type", one->type);
-        (void)diag_set(&fault, 0, "the parameter %.*s has no row in operations.c", (int)n, word);
+        (void)diag_set(&fault, 0, "the parameter %.*s is not in openapi_parameters", (int)n, word);
         return NULL;
 }
 
@@ -101,53 +232,32 @@ static json_t *describe_parameters(const OpenApiOperation *operation) {
         return parameters;
 }
 
-static void add_operation(json_t *paths, const OpenApiOperation *operation, const char *role) {
+static void add_operation(json_t *paths, const OpenApiOperation *operation) {
+        const char *role = operation->flags & ROUTE_FOR_ROOT ? "root"
+                                                             : role_to_string(operation->role);
+        const char *method = operation->method + strlen("HTTP_");
         json_t *entry = json_pack("{sssssssoso}", "operationId", operation->id, "summary",
                                   operation->summary, "x-fleet-role", role, "parameters",
                                   describe_parameters(operation), "responses",
                                   describe_responses(operation));
         char verb[sizeof("OPTIONS")] = "";
 
-        if (has_body(&operation->request))
+        if (operation->request.schema || operation->request.literal)
                 put(entry, "requestBody",
                     json_pack("{sbso}", "required", !operation->request.is_optional, "content",
                               describe_content(&operation->request)));
-        for (size_t i = 0; operation->verb[i]; i++)
-                verb[i] = (char)(operation->verb[i] - 'A' + 'a');
+        for (size_t i = 0; method[i]; i++)
+                verb[i] = (char)tolower(method[i]);
         if (!json_object_get(paths, operation->path))
                 put(paths, operation->path, json_object());
         put(json_object_get(paths, operation->path), verb, entry);
 }
 
-static bool is_of_route(const OpenApiOperation *operation, const ApiRouteInfo *route) {
-        const bool takes_name = route->path[strlen(route->path) - 1] == '/';
-
-        return streq(operation->verb, route->verb) &&
-               (takes_name ? begins_with(operation->path, route->path)
-                           : streq(operation->path, route->path));
-}
-
 static json_t *describe_paths(void) {
         json_t *paths = json_object();
-        size_t n_added = 0;
-        ApiRouteInfo route;
 
-        for (size_t i = 0; api_route_info(i, &route); i++) {
-                const size_t n_before = n_added;
-
-                for (const OpenApiOperation *one = openapi_operations; one->verb; one++)
-                        if (is_of_route(one, &route)) {
-                                add_operation(paths, one,
-                                              route.is_for_root ? "root"
-                                                                : role_to_string(route.role));
-                                n_added++;
-                        }
-                (void)diag_set(&fault, 0, "%s %s has no row in api/openapi/operations.c",
-                               route.verb, route.path);
-                check(n_added > n_before);
-        }
-        (void)diag_set(&fault, 0, "api/openapi/operations.c has a row for which there is no route");
-        check(!openapi_operations[n_added].verb);
+        for (size_t i = 0; i < ELEMENTSOF(openapi_operations); i++)
+                add_operation(paths, &openapi_operations[i]);
         return paths;
 }
 

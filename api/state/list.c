@@ -18,6 +18,7 @@
 
 #include "api/list.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/entity.h"
 #include "lib/unit/unit-name.h"
 
@@ -51,10 +52,9 @@ typedef struct StatesCall {
         int64_t chunk;     /* size of the next chunk */
         char *chunk_after; /* owned: the name after which the chunk begins, or NULL */
         char *chunk_last;  /* owned: the last name in the chunk */
-        StrList machines;  /* IDs of all machines, read when first needed */
-        bool has_machines;
-        size_t i_unit;    /* where the walk is: the unit... */
-        size_t i_machine; /* ...and, for a global unit, the machine */
+        bool has_machines; /* ApiCall.machines is read when first needed */
+        size_t i_unit;     /* where the walk is: the unit... */
+        size_t i_machine;  /* ...and, for a global unit, the machine */
         StatesPair pairs[STATES_ROUND];
         UnitState round[STATES_ROUND];
         size_t n_pairs;
@@ -79,7 +79,6 @@ static void states_done(ApiCall *call) {
                 unit_state_done(&states->round[i]);
         for (size_t i = 0; i < states->n_entries; i++)
                 unit_state_done(&states->entries[i]);
-        strlist_done(&states->machines);
         free(states->entries);
         free(states->machine);
         free(states->unit);
@@ -96,7 +95,7 @@ static size_t states_limit(const StatesCall *states) {
 
 /* The answer */
 
-static void states_reply(StatesCall *states) {
+static int states_reply(StatesCall *states) {
         _cleanup_(buf_done) Buf last = buf_make(1024);
         Page page = { .states = states->entries, .n_states = states->n_entries };
         int r = 0;
@@ -106,10 +105,9 @@ static void states_reply(StatesCall *states) {
                 r = buf_printf(&last, "%s/%s", page.states[page.n_states - 1].name,
                                page.states[page.n_states - 1].machine_id);
         }
-        if (r == 0)
-                list_reply(&states->list, page, last.data);
-        else
-                api_call_fail(&states->list.call, r);
+        if (r != 0)
+                return r;
+        return list_reply(&states->list, page, last.data);
 }
 
 static int state_copy(const Record *record, UnitState *ret_state) {
@@ -134,7 +132,7 @@ static int states_add(StatesCall *states, UnitState *state) {
 
 /* The walk */
 
-static void states_next(ApiCall *call);
+static int states_next(ApiCall *call);
 
 static void round_range(ApiCall *call, size_t i, RegistryRange *range) {
         StatesCall *states = container_of(call, StatesCall, list.call);
@@ -152,16 +150,13 @@ static int round_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return state_copy(page->records, &states->round[i]);
 }
 
-static void on_round(ApiCall *call) {
+static int on_round(ApiCall *call) {
         StatesCall *states = container_of(call, StatesCall, list.call);
 
-        for (size_t i = 0; i < states->n_pairs; i++) {
-                if (states->round[i].name && states_add(states, &states->round[i]) < 0) {
-                        api_call_fail(call, -ENOMEM);
-                        return;
-                }
-        }
-        states_next(call);
+        for (size_t i = 0; i < states->n_pairs; i++)
+                if (states->round[i].name && states_add(states, &states->round[i]) < 0)
+                        return -ENOMEM;
+        return states_next(call);
 }
 
 static void round_add(StatesCall *states, const char *unit, const char *machine) {
@@ -175,16 +170,16 @@ static void round_add(StatesCall *states, const char *unit, const char *machine)
  * first. */
 static bool round_add_unit(StatesCall *states) {
         const StatesUnit *unit = &states->units[states->i_unit];
+        const StrList *machines = &states->list.call.machines;
 
         if (unit->machine) {
                 round_add(states, unit->name, unit->machine);
         } else if (unit->is_wanted && !unit->is_placed) {
                 if (!states->has_machines)
                         return true;
-                while (states->i_machine < states->machines.n_items &&
-                       states->n_pairs < STATES_ROUND)
-                        round_add(states, unit->name, states->machines.items[states->i_machine++]);
-                if (states->i_machine < states->machines.n_items)
+                while (states->i_machine < machines->n_items && states->n_pairs < STATES_ROUND)
+                        round_add(states, unit->name, machines->items[states->i_machine++]);
+                if (states->i_machine < machines->n_items)
                         return false;
         }
         states->i_unit++;
@@ -192,58 +187,37 @@ static bool round_add_unit(StatesCall *states) {
         return false;
 }
 
-static void on_all_machines(ApiCall *call, const RegistryPage *page) {
+static int states_read_chunk(StatesCall *states);
+
+static int states_next(ApiCall *call) {
         StatesCall *states = container_of(call, StatesCall, list.call);
-
-        if (list_machine_ids(page, &states->machines) < 0) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
-        states->has_machines = true;
-        states_next(call);
-}
-
-static void states_read_chunk(StatesCall *states);
-
-static void states_next(ApiCall *call) {
-        StatesCall *states = container_of(call, StatesCall, list.call);
-        const RegistryRange machines = { .key = { .kind = RECORD_MACHINE }, .keys_only = true };
         bool needs_machines = false;
 
         states->n_pairs = 0;
-        if (states->n_entries > states_limit(states)) {
-                states_reply(states);
-                return;
-        }
+        if (states->n_entries > states_limit(states))
+                return states_reply(states);
 
         while (!needs_machines && states->n_pairs < STATES_ROUND &&
                states->i_unit < states->n_units)
                 needs_machines = round_add_unit(states);
 
-        if (states->n_pairs > 0) {
-                api_call_fetch(call, states->n_pairs, round_range, round_take, on_round);
-        } else if (needs_machines) {
-                api_call_read(call, &machines, on_all_machines);
-        } else if (states->more_units) {
-                states_read_chunk(states);
-        } else {
-                states_reply(states);
+        if (states->n_pairs > 0)
+                return api_call_fetch(call, states->n_pairs, round_range, round_take, on_round);
+        if (needs_machines) {
+                states->has_machines = true;
+                return api_call_read_machines(call, states_next);
         }
+        if (states->more_units)
+                return states_read_chunk(states);
+        return states_reply(states);
 }
 
 /* Chunks of units */
 
-/* A unit that is removed from a machine counts as being there until it has stopped. */
-static const char *where_it_is(const PlacementRecord *placement) {
-        if (placement->machine || placement->left.n_items == 0)
-                return placement->machine;
-        return placement->left.items[0];
-}
-
 /* Adds what the placement says to the unit of this name, the next one in `units`. If there is none,
  * the unit was destroyed, and counts only while it is still on a machine. */
 static int states_take_placement(StatesCall *states, const Record *record, size_t i) {
-        const char *machine = record->is_bad ? NULL : where_it_is(&record->placement);
+        const char *machine = record->is_bad ? NULL : list_machine_of(&record->placement);
         StatesUnit *unit;
 
         if (i < states->n_units && streq(states->units[i].name, record->key.unit)) {
@@ -261,7 +235,7 @@ static int states_take_placement(StatesCall *states, const Record *record, size_
         return unit->name && unit->machine ? 0 : -ENOMEM;
 }
 
-static void on_placements(ApiCall *call, const RegistryPage *page) {
+static int on_placements(ApiCall *call, const RegistryPage *page) {
         StatesCall *states = container_of(call, StatesCall, list.call);
         size_t i = 0;
 
@@ -270,12 +244,10 @@ static void on_placements(ApiCall *call, const RegistryPage *page) {
 
                 while (i < states->n_units && strcmp(states->units[i].name, record->key.unit) < 0)
                         i++;
-                if (states_take_placement(states, record, i) < 0) {
-                        api_call_fail(call, -ENOMEM);
-                        return;
-                }
+                if (states_take_placement(states, record, i) < 0)
+                        return -ENOMEM;
         }
-        states_next(call);
+        return states_next(call);
 }
 
 static int states_take_units(StatesCall *states, const RegistryPage *page) {
@@ -301,7 +273,7 @@ static int states_take_units(StatesCall *states, const RegistryPage *page) {
         return states->chunk_last ? 0 : -ENOMEM;
 }
 
-static void on_chunk(ApiCall *call, const RegistryPage *page) {
+static int on_chunk(ApiCall *call, const RegistryPage *page) {
         StatesCall *states = container_of(call, StatesCall, list.call);
         RegistryRange range = { .key = { .kind = RECORD_PLACEMENT } };
         const char *single = states->unit          ? states->unit
@@ -309,10 +281,8 @@ static void on_chunk(ApiCall *call, const RegistryPage *page) {
                                                    : NULL;
 
         states->more_units = page->more || (states->is_resuming && !states->unit);
-        if (states_take_units(states, page) < 0) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
+        if (states_take_units(states, page) < 0)
+                return -ENOMEM;
 
         range.key.unit = single;
         if (!single) {
@@ -320,11 +290,11 @@ static void on_chunk(ApiCall *call, const RegistryPage *page) {
                 range.after = states->chunk_after;
                 range.until = states->more_units ? states->chunk_last : NULL;
         }
-        api_call_read(call, &range, on_placements);
+        return api_call_read(call, &range, on_placements);
 }
 
 /* Read the next chunk. */
-static void states_read_chunk(StatesCall *states) {
+static int states_read_chunk(StatesCall *states) {
         RegistryRange range = { .key = { .kind = RECORD_UNIT } };
 
         if (states->chunk_last) {
@@ -332,10 +302,8 @@ static void states_read_chunk(StatesCall *states) {
                 states->chunk_after = states->is_resuming ? strdup(states->from_unit)
                                                           : TAKE(states->chunk_last);
                 states->is_resuming = false;
-                if (!states->chunk_after) {
-                        api_call_fail(&states->list.call, -ENOMEM);
-                        return;
-                }
+                if (!states->chunk_after)
+                        return -ENOMEM;
         }
 
         if (states->unit || states->is_resuming) {
@@ -347,12 +315,12 @@ static void states_read_chunk(StatesCall *states) {
                 states->chunk = 4 * states->chunk < STORE_PAGE_KEYS ? 4 * states->chunk
                                                                     : STORE_PAGE_KEYS;
         }
-        api_call_read(&states->list.call, &range, on_chunk);
+        return api_call_read(&states->list.call, &range, on_chunk);
 }
 
 /* One machine's states */
 
-static void on_machine_states(ApiCall *call, const RegistryPage *page) {
+static int on_machine_states(ApiCall *call, const RegistryPage *page) {
         StatesCall *states = container_of(call, StatesCall, list.call);
         int r = 0;
 
@@ -367,12 +335,11 @@ static void on_machine_states(ApiCall *call, const RegistryPage *page) {
                 unit_state_done(&state);
         }
         if (r < 0)
-                api_call_fail(call, r);
-        else
-                states_reply(states);
+                return r;
+        return states_reply(states);
 }
 
-static void states_read_machine(StatesCall *states) {
+static int states_read_machine(StatesCall *states) {
         const RegistryRange range = {
                 .key = { .kind = RECORD_STATE, .machine = states->machine, .unit = states->unit },
                 .prefix = states->list.unit_prefix,
@@ -380,7 +347,45 @@ static void states_read_machine(StatesCall *states) {
                 .limit = (int64_t)states_limit(states) + 1 + (int64_t)states->n_skip,
         };
 
-        api_call_read(&states->list.call, &range, on_machine_states);
+        return api_call_read(&states->list.call, &range, on_machine_states);
+}
+
+/* GET state?order=machine: the states in the order in which they are stored, so that a page takes a
+ * single read. Unlike the list by unit, it also has copies on machines that a unit is no longer placed
+ * on. */
+
+static int on_machine_order(ApiCall *call, const RegistryPage *page) {
+        ListCall *list = container_of(call, ListCall, call);
+        size_t n_records = list_cut(list, page), n_states = 0;
+        bool more = page->more || n_records < page->n_records;
+        _cleanup_(freep) UnitState *states = calloc(n_records + 1, sizeof(*states));
+        _cleanup_(freep) char *last = more ? api_key_text(&page->records[n_records - 1].key) : NULL;
+
+        if (!states || (more && !last))
+                return -ENOMEM;
+        FOREACH_IN_ARRAY (const Record, record, page->records, n_records) {
+                if (record->is_bad || !begins_with(record->key.unit, list->unit_prefix))
+                        continue;
+                states[n_states] = list_state_of(record);
+                if (list->wants_current)
+                        states[n_states].current = job_state_to_string(record->state.state);
+                n_states++;
+        }
+        return list_reply(list, (Page){ .states = states, .n_states = n_states },
+                          more || !*list->until ? last : list->until);
+}
+
+static int list_states_by_machine(ListCall *list) {
+        _cleanup_(freep) char *unit = list_parameter(list->call.exchange, "unitName");
+        _cleanup_(freep) char *machine = list_parameter(list->call.exchange, "machineID");
+
+        list->is_large = true;
+        list_bound_states(list->machine_prefix ? NULL : list->token.after, list->until);
+        if (unit || machine)
+                return api_call_error(
+                        &list->call, 400,
+                        "order=machine takes unitPrefix and machinePrefix, not unitName or machineID");
+        return list_read(list, RECORD_STATE, on_machine_order);
 }
 
 /* Requests */
@@ -404,7 +409,7 @@ static int states_set_place(StatesCall *states, PageToken *token) {
         return unit_name_check(states->from_unit, NULL) < 0 || !*states->from_machine ? -EINVAL : 0;
 }
 
-static void list_states_by_unit(StatesCall *states) {
+static int list_states_by_unit(StatesCall *states) {
         int r;
 
         states->machine = list_parameter(states->list.call.exchange, "machineID");
@@ -412,27 +417,25 @@ static void list_states_by_unit(StatesCall *states) {
         states->chunk = states->list.call.token_limit + 1;
         r = states_set_place(states, &states->list.token);
         if (r == -EINVAL)
-                api_call_error(&states->list.call, 400, "invalid page token");
-        else if (r < 0)
-                api_call_fail(&states->list.call, r);
-        else if ((states->machine && !record_machine_id_is_valid(states->machine)) ||
-                 (states->unit && unit_name_check(states->unit, NULL) < 0))
-                states_reply(states);
-        else if (states->machine)
-                states_read_machine(states);
-        else
-                states_read_chunk(states);
+                return api_call_error(&states->list.call, 400, "invalid page token");
+        if (r < 0)
+                return r;
+        if ((states->machine && !record_machine_id_is_valid(states->machine)) ||
+            (states->unit && unit_name_check(states->unit, NULL) < 0))
+                return states_reply(states);
+        if (states->machine)
+                return states_read_machine(states);
+        return states_read_chunk(states);
 }
 
-static void states_start(ApiCall *call) {
+static int states_start(ApiCall *call) {
         StatesCall *states = container_of(call, StatesCall, list.call);
 
         if (!list_call_begin(&states->list))
-                return;
+                return 0;
         if (list_parameter_is(call->exchange, "order", "machine"))
-                list_states_by_machine(&states->list);
-        else
-                list_states_by_unit(states);
+                return list_states_by_machine(&states->list);
+        return list_states_by_unit(states);
 }
 
 const ApiHandler api_states_list = { states_start, sizeof(StatesCall), .done = states_done,

@@ -3,10 +3,9 @@
 /* GET local/units and GET local/memory (docs/api.md). They are answered at once and never ask the
  * store, so a store that hangs cannot delay them. */
 
-#include "api/state/local.h"
-
 #include <errno.h>
 
+#include "api/api-private.h"
 #include "api/list.h"
 
 static int read_local(const Api *api, ApiLocal *ret_local) {
@@ -42,11 +41,11 @@ int api_local_find_foreign(const Api *api, const StrList *names, const char **re
         return r;
 }
 
-void api_local_fail(ApiCall *call, int error) {
+int api_local_fail(ApiCall *call, int error) {
         if (error == -EAGAIN)
-                api_call_error(call, 503, "fleetd is not connected to this machine's systemd");
-        else
-                api_call_fail(call, error);
+                return api_call_error(call, 503,
+                                      "fleetd is not connected to this machine's systemd");
+        return error;
 }
 
 /* The entries borrow their strings. */
@@ -74,15 +73,16 @@ static int reply_units(ApiCall *call, const ApiLocal *local) {
                             .api = local->machine.api,
                             .version = local->machine.version };
         Page page = { .machines = &machine, .n_machines = 1, .states = states, .units = units };
+        int r;
 
         if (!states || !units || machine_record_facts(&local->machine, &machine.facts) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < local->n_units; i++)
                 if (local->units[i].has_state)
                         add_unit(&page, &local->units[i]);
-        api_call_reply_value(call, &page_schema, &page);
+        r = api_call_reply_value(call, &page_schema, &page);
         metadata_done(&machine.facts);
-        return 0;
+        return r;
 }
 
 static int reply_memory(ApiCall *call) {
@@ -90,25 +90,20 @@ static int reply_memory(ApiCall *call) {
         const ApiOptions *options = &call->api->options;
         const int r = options->measure(&usages, options->report_userdata);
 
-        if (r == 0)
-                api_call_reply_value(call, &usages_schema, &usages);
-        return r;
+        return r ?: api_call_reply_value(call, &usages_schema, &usages);
 }
 
-static void local_start(ApiCall *call) {
+static int local_start(ApiCall *call) {
         _cleanup_(local_done) ApiLocal local = { 0 };
         int r;
 
-        if (!streq(call->name, "units") && !streq(call->name, "memory")) {
-                api_call_error(call, 404, "%s", "");
-                return;
-        }
+        if (!streq(call->name, "units") && !streq(call->name, "memory"))
+                return api_call_error(call, 404, "%s", "");
 
         r = read_local(call->api, &local);
         if (r == 0)
                 r = streq(call->name, "units") ? reply_units(call, &local) : reply_memory(call);
-        if (r < 0)
-                api_local_fail(call, r);
+        return r < 0 ? api_local_fail(call, r) : 0;
 }
 
 const ApiHandler api_local = { local_start };

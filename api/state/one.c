@@ -8,120 +8,80 @@
 #include <errno.h>
 
 #include "api/list.h"
-#include "lib/model/entity/entity.h"
 #include "lib/unit/unit-name.h"
 
 typedef struct StateCall {
         ApiCall call;
-        StrList machines; /* to read its state on, for a global unit */
-        Buf body;         /* the encoded first state found */
+        Buf body; /* the encoded first state found */
         bool wants_facts;
 } StateCall;
 
 static void state_done(ApiCall *call) {
-        StateCall *state = container_of(call, StateCall, call);
-
-        strlist_done(&state->machines);
-        buf_done(&state->body);
+        buf_done(&container_of(call, StateCall, call)->body);
 }
 
-static void state_reply(ApiCall *call) {
+static int state_reply(ApiCall *call) {
         StateCall *state = container_of(call, StateCall, call);
 
         if (state->body.n_bytes > 0)
-                api_call_reply(call, 200, &state->body);
-        else
-                api_call_error(call, 404, "unit state does not exist");
+                return api_call_reply(call, 200, &state->body);
+        return api_call_error(call, 404, "unit state does not exist");
 }
 
-/* Encode the state, unless one was found before. */
-static int state_keep(StateCall *state, const RegistryPage *page) {
+static void machine_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_STATE, call->machines.items[i], call->name };
+}
+
+/* Encodes the state, unless one was found before. */
+static int machine_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        StateCall *state = container_of(call, StateCall, call);
         const Record *record = page->records;
         UnitState entity;
 
+        (void)i;
         if (page->n_records == 0 || record->is_bad || state->body.n_bytes > 0)
                 return 0;
 
+        /* One copy is enough: start no further reads. */
+        call->fetch.next = call->fetch.n_items;
         entity = list_state_of(record);
         if (!state->wants_facts)
                 entity.facts = (UnitFacts){ 0 };
         return unit_state_encode(&entity, &state->body);
 }
 
-static void on_state(ApiCall *call, const RegistryPage *page) {
-        int r = state_keep(container_of(call, StateCall, call), page);
-
-        if (r < 0)
-                api_call_fail(call, r);
-        else
-                state_reply(call);
-}
-
-static void machine_range(ApiCall *call, size_t i, RegistryRange *range) {
-        StateCall *state = container_of(call, StateCall, call);
-
-        range->key = (RecordKey){ .kind = RECORD_STATE,
-                                  .machine = state->machines.items[i],
-                                  .unit = call->name };
-}
-
-static int machine_take(ApiCall *call, size_t i, const RegistryPage *page) {
-        (void)i;
-        /* One copy is enough: start no further reads. */
-        if (page->n_records > 0 && !page->records->is_bad)
-                call->fetch.next = call->fetch.n_items;
-        return state_keep(container_of(call, StateCall, call), page);
-}
-
-static void on_machines(ApiCall *call, const RegistryPage *page) {
-        StateCall *state = container_of(call, StateCall, call);
-
-        if (list_machine_ids(page, &state->machines) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_fetch(call, state->machines.n_items, machine_range, machine_take,
-                               state_reply);
+/* Looks for the state on call->machines. */
+static int read_states(ApiCall *call) {
+        return api_call_fetch(call, call->machines.n_items, machine_range, machine_take,
+                              state_reply);
 }
 
 /* The unit has no placement. If it should have one, it is global, or about to be placed. */
-static void on_unit(ApiCall *call, const RegistryPage *page) {
-        const RegistryRange machines = { .key = { .kind = RECORD_MACHINE }, .keys_only = true };
-
-        if (page->n_records == 0 || page->records->is_bad ||
-            page->records->unit.desired == JOB_STATE_INACTIVE)
-                state_reply(call);
-        else
-                api_call_read(call, &machines, on_machines);
+static int on_unit(ApiCall *call, const Record *record) {
+        if (!record || record->is_bad || record->unit.desired == JOB_STATE_INACTIVE)
+                return state_reply(call);
+        return api_call_read_machines(call, read_states);
 }
 
-static void on_placement(ApiCall *call, const RegistryPage *page) {
-        RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
-
-        if (page->n_records == 0) {
-                api_call_read(call, &range, on_unit);
-                return;
-        }
-        if (page->records->is_bad || !page->records->placement.machine) {
-                state_reply(call);
-                return;
-        }
-
-        range.key = (RecordKey){ .kind = RECORD_STATE,
-                                 .machine = page->records->placement.machine,
-                                 .unit = call->name };
-        api_call_read(call, &range, on_state);
+static int on_placement(ApiCall *call, const Record *record) {
+        if (!record)
+                return api_call_get(call, (RecordKey){ RECORD_UNIT, .unit = call->name }, on_unit);
+        if (record->is_bad || !record->placement.machine)
+                return state_reply(call);
+        if (strlist_add(&call->machines, record->placement.machine) < 0)
+                return -ENOMEM;
+        return read_states(call);
 }
 
-static void state_start(ApiCall *call) {
-        const RegistryRange range = { .key = { .kind = RECORD_PLACEMENT, .unit = call->name } };
+static int state_start(ApiCall *call) {
         StateCall *state = container_of(call, StateCall, call);
 
         state->body = buf_make(API_REPLY_MAX_BYTES);
         state->wants_facts = list_parameter_is(call->exchange, "facts", "true");
         if (unit_name_check(call->name, NULL) < 0)
-                state_reply(call);
-        else
-                api_call_read(call, &range, on_placement);
+                return state_reply(call);
+        return api_call_get(call, (RecordKey){ RECORD_PLACEMENT, .unit = call->name },
+                            on_placement);
 }
 
 const ApiHandler api_state_get = { state_start, sizeof(StateCall), .done = state_done };

@@ -87,12 +87,11 @@ static int choose(ApiCall *call, bool (*is_wanted)(const Sum *sum)) {
 }
 
 /* A step: read a record for each of these services. */
-static void fetch(ApiCall *call, bool (*is_wanted)(const Sum *sum), ApiFetchRange range,
-                  ApiFetchTake take, ApiStep then) {
+static int fetch(ApiCall *call, bool (*is_wanted)(const Sum *sum), ApiFetchRange range,
+                 ApiFetchTake take, ApiStep then) {
         if (choose(call, is_wanted) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_fetch(call, services_of(call)->n_chosen, range, take, then);
+                return -ENOMEM;
+        return api_call_fetch(call, services_of(call)->n_chosen, range, take, then);
 }
 
 /* A unit that was destroyed may still have a state. */
@@ -135,7 +134,7 @@ static int finish(Sum *sum) {
         return sum->is_unfinished && !entry->update ? text_copy("unfinished", &entry->update) : 0;
 }
 
-static void reply(ApiCall *call) {
+static int reply(ApiCall *call) {
         ServicesCall *services = services_of(call);
         _cleanup_(freep) ServiceEntry *items = calloc(services->sums.n_nodes + 1, sizeof(*items));
         int r = items ? choose(call, exists) : -ENOMEM;
@@ -145,10 +144,9 @@ static void reply(ApiCall *call) {
                 items[i] = sum_at(call, i)->entry;
         }
         if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_reply_value(call, &service_list_schema,
-                                     &(ServiceList){ items, services->n_chosen });
+                return r;
+        return api_call_reply_value(call, &service_list_schema,
+                                    &(ServiceList){ items, services->n_chosen });
 }
 
 /* --- releases --- */
@@ -172,8 +170,8 @@ static int take_releases(ApiCall *call, const Record *record) {
         return r;
 }
 
-static void read_releases(ApiCall *call) {
-        api_call_scan(
+static int read_releases(ApiCall *call) {
+        return api_call_scan(
                 call,
                 (ApiScan){ { { RECORD_RELEASES }, .limit = RELEASES_PAGE }, take_releases, reply });
 }
@@ -186,22 +184,19 @@ static void content_range(ApiCall *call, size_t i, RegistryRange *range) {
 
 static int content_take(ApiCall *call, size_t i, const RegistryPage *page) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        const Record *record = page->records;
-        const int r = page->n_records == 0 || record->is_bad
-                              ? -ENOENT
-                              : unit_file_parse(record->text, record->n_text_bytes, &file, NULL);
+        const int r = api_page_parse(page, &file);
 
-        if (r == 0 && unit_runs_once(file))
+        if (file && unit_runs_once(file))
                 sum_at(call, i)->entry.count.n_healthy += sum_at(call, i)->n_ended;
-        return r == -ENOMEM ? r : 0;
+        return r;
 }
 
 static bool may_be_job(const Sum *sum) {
         return exists(sum) && sum->n_ended > 0;
 }
 
-static void read_contents(ApiCall *call) {
-        fetch(call, may_be_job, content_range, content_take, read_releases);
+static int read_contents(ApiCall *call) {
+        return fetch(call, may_be_job, content_range, content_take, read_releases);
 }
 
 static void versions_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -267,10 +262,10 @@ static const char *prefix_of(ApiCall *call, size_t i, const char *end) {
         return prefix->text;
 }
 
-static void on_units(ApiCall *call);
+static int on_units(ApiCall *call);
 
 /* Up to the next service that was counted. */
-static void read_units(ApiCall *call, const char *after) {
+static int read_units(ApiCall *call, const char *after) {
         const ServicesCall *services = services_of(call);
         const bool is_last = services->i_counted == services->n_chosen;
         const RegistryRange range = { { RECORD_UNIT },
@@ -278,31 +273,29 @@ static void read_units(ApiCall *call, const char *after) {
                                       is_last ? NULL : prefix_of(call, services->i_counted, ""),
                                       .limit = STORE_PAGE_KEYS };
 
-        api_call_scan(call, (ApiScan){ range, take_unit, on_units });
+        return api_call_scan(call, (ApiScan){ range, take_unit, on_units });
 }
 
-static void on_units(ApiCall *call) {
+static int on_units(ApiCall *call) {
         ServicesCall *services = services_of(call);
         ServiceName after;
 
         if (services->i_counted < services->n_chosen) {
                 (void)prefix_of(call, services->i_counted++, "~");
                 after = services->prefix;
-                read_units(call, after.text);
-        } else {
-                fetch(call, exists, versions_range, versions_take, read_contents);
+                return read_units(call, after.text);
         }
+        return fetch(call, exists, versions_range, versions_take, read_contents);
 }
 
 static bool is_counted(const Sum *sum) {
         return sum->is_counted;
 }
 
-static void on_counted(ApiCall *call) {
+static int on_counted(ApiCall *call) {
         if (choose(call, is_counted) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                read_units(call, NULL);
+                return -ENOMEM;
+        return read_units(call, NULL);
 }
 
 static void count_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -345,20 +338,20 @@ static int take_state(ApiCall *call, const Record *record) {
         return *state->hash ? count_version(&sum->entry, state->hash, 1) : 0;
 }
 
-static void on_states(ApiCall *call, const RegistryPage *page);
+static int on_states(ApiCall *call, const RegistryPage *page);
 
-static void read_states(ApiCall *call, const char *after) {
+static int read_states(ApiCall *call, const char *after) {
         char *until = services_of(call)->until;
 
         list_bound_states(after, until);
-        api_call_read(
+        return api_call_read(
                 call,
                 &(RegistryRange){
                         { RECORD_STATE }, after, *until ? until : NULL, .limit = STORE_PAGE_KEYS },
                 on_states);
 }
 
-static void on_states(ApiCall *call, const RegistryPage *page) {
+static int on_states(ApiCall *call, const RegistryPage *page) {
         const bool more = page->more && page->n_records > 0;
         _cleanup_(freep) char *after = more ? api_key_text(&page->records[page->n_records - 1].key)
                                             : strdup(services_of(call)->until);
@@ -367,15 +360,14 @@ static void on_states(ApiCall *call, const RegistryPage *page) {
         for (size_t i = 0; r == 0 && i < page->n_records; i++)
                 r = take_state(call, &page->records[i]);
         if (r < 0)
-                api_call_fail(call, r);
-        else if (*after)
-                read_states(call, after);
-        else
-                fetch(call, is_large_and_steady, count_range, count_take, on_counted);
+                return r;
+        if (*after)
+                return read_states(call, after);
+        return fetch(call, is_large_and_steady, count_range, count_take, on_counted);
 }
 
-static void services_start(ApiCall *call) {
-        read_states(call, NULL);
+static int services_start(ApiCall *call) {
+        return read_states(call, NULL);
 }
 
 const ApiHandler api_services = { services_start, sizeof(ServicesCall), .done = services_done,

@@ -7,8 +7,7 @@
  * only if it is exactly what the store has: for that unit or, if the unit is new, for its template.
  */
 
-#include "api/gate.h"
-#include "api/units/rollout.h"
+#include "api/api-private.h"
 #include "api/units/write.h"
 #include "lib/unit/unit-name.h"
 
@@ -99,7 +98,8 @@ static void log_action(const ApiCall *call, const char *action, const UnitWrite 
         }
 }
 
-void unit_writes_log(const ApiCall *call, const UnitWrite *changes, size_t n_changes) {
+void write_log(ApiCall *call) {
         for (Action action = 0; action < _ACTION_MAX; action++)
-                log_action(call, action_names[action], changes, n_changes);
+                log_action(call, action_names[action], write_of(call)->changes,
+                           write_of(call)->n_changes);
 }

@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "api/units/circles.h"
+/* Refuses content that closes a circle of WaitFor= (lib/unit/start-order.h) with the other units of the
+ * request and those of the cluster. Only the units that the new content leads to are read:
+ *
+ *   names that are not known yet --> their units --> their contents --> more names
+ */
 
 #include <errno.h>
 #include <stdio.h>
 
+#include "api/units/write.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -28,19 +34,8 @@ void circles_done(Circles *circles) {
         *circles = (Circles){ 0 };
 }
 
-int circles_begin(Circles *circles, const UnitWrite *changes, size_t n_changes) {
-        int r = 0;
-
-        circles_done(circles);
-        for (size_t i = 0; r == 0 && i < n_changes; i++)
-                if (changes[i].status == 201)
-                        r = start_order_add(&circles->order, changes[i].asked.name,
-                                            changes[i].asked.options, true);
-        return r;
-}
-
 static int add_keys(Circles *circles, const char *name) {
-        const char *twin;
+        const char *other;
         QuadletName room;
         int r;
 
@@ -49,21 +44,8 @@ static int add_keys(Circles *circles, const char *name) {
         if (start_order_has(&circles->order, name))
                 return 0;
         r = strlist_add(&circles->keys, name);
-        for (size_t i = 0; r == 0 && (twin = quadlet_other_name(name, i, &room)); i++)
-                r = strlist_add(&circles->keys, twin);
-        return r;
-}
-
-int circles_plan(Circles *circles, size_t *ret_n_reads) {
-        const StrList *named = &circles->order.named;
-        int r = 0;
-
-        clear_units(circles);
-        circles->i_key = circles->keys.n_items;
-        while (r == 0 && circles->n_named < named->n_items && circles->keys.n_items < READ_MAX &&
-               circles->n_read < READ_MAX)
-                r = add_keys(circles, named->items[circles->n_named++]);
-        *ret_n_reads = circles->keys.n_items - circles->i_key;
+        for (size_t i = 0; r == 0 && (other = quadlet_other_name(name, i, &room)); i++)
+                r = strlist_add(&circles->keys, other);
         return r;
 }
 
@@ -71,7 +53,8 @@ static bool is_prefix(const char *key) {
         return key[strlen(key) - 1] == '@';
 }
 
-void circles_unit_range(const Circles *circles, size_t i, RegistryRange *range) {
+static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
+        const Circles *circles = &write_of(call)->circles;
         const char *key = circles->keys.items[circles->i_key + i];
 
         if (is_prefix(key))
@@ -80,7 +63,10 @@ void circles_unit_range(const Circles *circles, size_t i, RegistryRange *range) 
                 range->key = (RecordKey){ RECORD_UNIT, .unit = key };
 }
 
-int circles_take_units(Circles *circles, const RegistryPage *page) {
+static int unit_take(ApiCall *call, size_t i_key, const RegistryPage *page) {
+        Circles *circles = &write_of(call)->circles;
+
+        (void)i_key;
         for (size_t i = 0; i < page->n_records && circles->n_read < READ_MAX; i++) {
                 const Record *record = &page->records[i];
                 CircleUnit *unit;
@@ -96,18 +82,63 @@ int circles_take_units(Circles *circles, const RegistryPage *page) {
         return 0;
 }
 
-void circles_file_range(const Circles *circles, size_t i, RegistryRange *range) {
-        range->key = (RecordKey){ RECORD_FILE, .unit = circles->units[i].file };
+static void file_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_FILE, .unit = write_of(call)->circles.units[i].file };
 }
 
-int circles_take_file(Circles *circles, size_t i, const RegistryPage *page) {
+static int file_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        Circles *circles = &write_of(call)->circles;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        const Record *record = page->records;
 
-        if (page->n_records > 0 && !record->is_bad &&
-            unit_file_parse(record->text, record->n_text_bytes, &file, NULL) == -ENOMEM)
+        if (api_page_parse(page, &file) < 0)
                 return -ENOMEM;
         return start_order_add(&circles->order, circles->units[i].name, file, false);
+}
+
+static int find_circle(ApiCall *call);
+
+static int read_files(ApiCall *call) {
+        return api_call_fetch(call, write_of(call)->circles.n_units, file_range, file_take,
+                              find_circle);
+}
+
+/* Begins another round of reads or, if all is known, checks. */
+static int find_circle(ApiCall *call) {
+        WriteCall *write = write_of(call);
+        Circles *circles = &write->circles;
+        const StrList *named = &circles->order.named;
+        const char *name = NULL;
+        Diag diag = { 0 };
+        int r;
+
+        clear_units(circles);
+        circles->i_key = circles->keys.n_items;
+        while (circles->n_named < named->n_items && circles->keys.n_items < READ_MAX &&
+               circles->n_read < READ_MAX)
+                if (add_keys(circles, named->items[circles->n_named++]) < 0)
+                        return -ENOMEM;
+        if (circles->keys.n_items > circles->i_key)
+                return api_call_fetch(call, circles->keys.n_items - circles->i_key, unit_range,
+                                      unit_take, read_files);
+
+        r = start_order_check(&circles->order, &name, &diag);
+        if (r == -ELOOP)
+                return write_refuse(write, 400, name, diag.message);
+        if (r < 0)
+                return r;
+        return write_read_versions(call);
+}
+
+int write_check_circles(ApiCall *call) {
+        WriteCall *write = write_of(call);
+
+        circles_done(&write->circles);
+        FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
+                if (change->status == 201 &&
+                    start_order_add(&write->circles.order, change->asked.name,
+                                    change->asked.options, true) < 0)
+                        return -ENOMEM;
+        return find_circle(call);
 }
 
 /* Without WaitFor= in sight, the comparison would only make other requests conflict. */

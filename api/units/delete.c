@@ -12,7 +12,6 @@
 #include <errno.h>
 
 #include "api/api-private.h"
-#include "api/gate.h"
 
 typedef struct DeleteCall {
         ApiCall call;
@@ -25,52 +24,43 @@ static void delete_done(ApiCall *call) {
 }
 
 /* An entry that is left behind in the index of sets only costs its readers some time. */
-static void on_versions(ApiCall *call, const RegistryPage *page) {
-        const char *set = page->n_records > 0 ? page->records->versions.set : NULL;
+static int on_versions(ApiCall *call, const Record *record) {
+        const char *set = record ? record->versions.set : NULL;
 
         if (set && unit_set_is_valid(set))
                 registry_write_delete(&call->write,
-                                      (RecordKey){ RECORD_IN_SET, set, page->records->key.unit });
-        api_call_commit(call);
+                                      (RecordKey){ RECORD_IN_SET, set, record->key.unit });
+        return api_call_commit(call);
 }
 
-static void on_unit(ApiCall *call, const RegistryPage *page) {
+static int on_unit(ApiCall *call, const Record *record) {
         DeleteCall *delete = container_of(call, DeleteCall, call);
         RecordKey key = { .kind = RECORD_UNIT, .unit = call->name };
 
-        if (page->n_records == 0) {
-                if (call->n_retries > 0)
-                        api_call_reply(call, 204, NULL);
-                else
-                        api_call_error(call, 404, "unit does not exist");
-                return;
-        }
+        if (!record && call->n_retries > 0)
+                return api_call_reply(call, 204, NULL);
+        if (!record)
+                return api_call_error(call, 404, "unit does not exist");
 
-        if (delete->replaces && !page->records->is_bad &&
-            !streq(delete->replaces, page->records->unit.file)) {
-                api_call_error(call, 409, "its content has changed meanwhile");
-                return;
-        }
+        if (delete->replaces && !record->is_bad && !streq(delete->replaces, record->unit.file))
+                return api_call_error(call, 409, "its content has changed meanwhile");
 
         api_call_begin_write(call);
-        registry_write_if_modified_at(&call->write, key, page->records->mod_revision);
+        registry_write_if_modified_at(&call->write, key, record->mod_revision);
         registry_write_delete_unit(
                 &call->write, call->name,
                 &(RemovedRecord){ .by = delete->author, .at_s = api_call_wall_s(call) });
         if (call->api->has_set_index)
-                api_call_read(call, &(RegistryRange){ { RECORD_VERSIONS, .unit = call->name } },
-                              on_versions);
-        else
-                api_call_commit(call);
+                return api_call_get(call, (RecordKey){ RECORD_VERSIONS, .unit = call->name },
+                                    on_versions);
+        return api_call_commit(call);
 }
 
-static void delete_read(ApiCall *call) {
-        const RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
-
-        api_call_read(call, &range, on_unit);
+static int delete_read(ApiCall *call) {
+        return api_call_get(call, (RecordKey){ RECORD_UNIT, .unit = call->name }, on_unit);
 }
 
-static void delete_start(ApiCall *call) {
+static int delete_start(ApiCall *call) {
         DeleteCall *delete = container_of(call, DeleteCall, call);
 
         call->logged = (LogSubject){ .action = "destroy", .unit = call->name };
@@ -78,9 +68,11 @@ static void delete_start(ApiCall *call) {
         delete->replaces = http_exchange_parameter(call->exchange, "replaces", 0);
         if (!delete->replaces &&
             http_query_has(http_exchange_query(call->exchange), "replaces", 0, NULL))
-                api_call_fail(call, -ENOMEM);
-        else if (api_call_check_unit(call))
-                api_call_attempt(call, delete_read);
+                return -ENOMEM;
+        if (!api_call_check_unit(call))
+                return 0;
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_unit_delete = { delete_start, sizeof(DeleteCall), .done = delete_done };
+const ApiHandler api_unit_delete = { delete_start, sizeof(DeleteCall), .attempt = delete_read,
+                                     .done = delete_done };

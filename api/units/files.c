@@ -8,62 +8,51 @@
 #include "api/api-private.h"
 #include "lib/unit/options/attached.h"
 
-static void on_written(ApiCall *call, int status) {
-        if (status == 0)
-                api_call_reply(call, 204, NULL);
-        else
-                api_call_fail(call, status);
+static int on_written(ApiCall *call, int status) {
+        return status ?: api_call_reply(call, 204, NULL);
 }
 
-static void put_start(ApiCall *call) {
+static int put_start(ApiCall *call) {
         char hash[UNIT_HASH_BYTES];
         const char *body;
         size_t n_bytes;
 
         body = http_exchange_body(call->exchange, &n_bytes);
-        if (n_bytes > ATTACHED_MAX_BYTES) {
-                api_call_error(call, 413, "the file is larger than %d bytes", ATTACHED_MAX_BYTES);
-                return;
-        }
+        if (n_bytes > ATTACHED_MAX_BYTES)
+                return api_call_error(call, 413, "the file is larger than %d bytes",
+                                      ATTACHED_MAX_BYTES);
         unit_text_hash(body, n_bytes, hash);
-        if (!streq(hash, call->name)) {
-                api_call_error(call, 400, "the content has the hash %s", hash);
-                return;
-        }
+        if (!streq(hash, call->name))
+                return api_call_error(call, 400, "the content has the hash %s", hash);
 
         call->logged.action = "upload";
         api_call_begin_write(call);
         registry_write_put(
                 &call->write,
                 &(Record){ { RECORD_BLOB, .unit = hash }, .text = body, .n_text_bytes = n_bytes });
-        api_call_write(call, on_written);
+        return api_call_write(call, on_written);
 }
 
 const ApiHandler api_file_put = { put_start };
 
-static void on_read(ApiCall *call, const RegistryPage *page) {
+static int on_read(ApiCall *call, const Record *record) {
         Buf content;
 
-        if (page->n_records == 0) {
-                api_call_error(call, 404, "the store does not have the content of the file");
-                return;
-        }
+        if (!record)
+                return api_call_error(call, 404, "the store does not have the content of the file");
         /* Borrowed, and only read. */
-        content = (Buf){ .data = (char *)page->records->text,
-                         .n_bytes = page->records->n_text_bytes };
-        api_call_reply_as(call, 200, "application/octet-stream", &content);
+        content = (Buf){ .data = (char *)record->text, .n_bytes = record->n_text_bytes };
+        return api_call_reply_as(call, 200, "application/octet-stream", &content);
 }
 
-static void get_start(ApiCall *call) {
+static int get_start(ApiCall *call) {
         if (http_exchange_peer(call->exchange)->kind == HTTP_PEER_ANONYMOUS)
-                api_call_error(
+                return api_call_error(
                         call, 403,
                         "attached files cannot be read over plain TCP: use the socket or TLS");
-        else if (!unit_hash_is_valid(call->name))
-                api_call_error(call, 400, "a file is named by 40 hex digits");
-        else
-                api_call_read(call, &(RegistryRange){ { RECORD_BLOB, .unit = call->name } },
-                              on_read);
+        if (!unit_hash_is_valid(call->name))
+                return api_call_error(call, 400, "a file is named by 40 hex digits");
+        return api_call_get(call, (RecordKey){ RECORD_BLOB, .unit = call->name }, on_read);
 }
 
 const ApiHandler api_file_get = { get_start };

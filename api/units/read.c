@@ -16,6 +16,7 @@
 
 #include <errno.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/options/requirements.h"
 
 void units_call_done(ApiCall *call) {
@@ -30,10 +31,7 @@ void units_call_done(ApiCall *call) {
                 free_text(units->items[i].set);
                 free(units->items[i].rollout);
         }
-        for (HashNode *node = hash_map_first(&units->files), *next; node; node = next) {
-                UnitsFile *file = container_of(node, UnitsFile, node);
-
-                next = hash_map_next(&units->files, node);
+        FOREACH_IN_MAP_SAFE (UnitsFile, file, &units->files, node) {
                 unit_file_free(file->file);
                 free(file);
         }
@@ -47,16 +45,9 @@ void units_call_done(ApiCall *call) {
 
 /* The answer */
 
-static bool item_is_global(const UnitsItem *item, int *ret_error) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-
-        *ret_error = requirements_new(&requirements, item->file->file, item->name);
-        return *ret_error == 0 && requirements->global;
-}
-
 int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_unit) {
-        int r;
-        bool is_global = item_is_global(item, &r);
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        int r = requirements_new(&requirements, item->file->file, item->name);
 
         if (r < 0)
                 return r;
@@ -73,7 +64,7 @@ int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_
                 .former = item->rollout ? item->rollout->former : NULL,
                 .upto = item->rollout ? item->rollout->upto : NULL,
         };
-        if (is_global)
+        if (requirements->global)
                 return 0;
         ret_unit->machine_id = item->machine;
         if (!item->machine || !units->list.is_stateless)
@@ -81,24 +72,22 @@ int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_
         return 0;
 }
 
-static void units_reply_one(UnitsCall *units) {
+static int units_reply_one(ApiCall *call) {
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
         const UnitsItem *item = &units->items[0];
         Unit unit;
         int r;
 
-        if (!item->file->file) {
-                api_call_error(
-                        &units->list.call, 500,
+        if (!item->file->file)
+                return api_call_error(
+                        call, 500,
                         "the content of unit %s (record file/%s) is missing or damaged: submit the unit again (fleetctl start --replace), or destroy it",
                         item->name, item->hash);
-                return;
-        }
 
         r = units_item_to_unit(units, item, &unit);
-        if (r == 0)
-                api_call_reply_value(&units->list.call, &unit_schema, &unit);
-        else
-                api_call_fail(&units->list.call, r);
+        if (r != 0)
+                return r;
+        return api_call_reply_value(call, &unit_schema, &unit);
 }
 
 static bool item_is_shown(const UnitsItem *item) {
@@ -106,7 +95,8 @@ static bool item_is_shown(const UnitsItem *item) {
                (!item->scheduled || streq_optional(item->scheduled, item->machine));
 }
 
-static void units_reply_page(UnitsCall *units) {
+static int units_reply_page(ApiCall *call) {
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
         _cleanup_(freep) Unit *entities = calloc(units->n_shown + 1, sizeof(*entities));
         Page page = { .units = entities };
         int r = entities ? 0 : -ENOMEM;
@@ -114,19 +104,9 @@ static void units_reply_page(UnitsCall *units) {
         for (size_t i = 0; i < units->n_shown && r == 0; i++)
                 if (item_is_shown(&units->items[i]))
                         r = units_item_to_unit(units, &units->items[i], &entities[page.n_units++]);
-        if (r == 0)
-                list_reply(&units->list, page, units->more ? units->last : NULL);
-        else
-                api_call_fail(&units->list.call, r);
-}
-
-static void units_reply(ApiCall *call) {
-        UnitsCall *units = container_of(call, UnitsCall, list.call);
-
-        if (call->name)
-                units_reply_one(units);
-        else
-                units_reply_page(units);
+        if (r != 0)
+                return r;
+        return list_reply(&units->list, page, units->more ? units->last : NULL);
 }
 
 /* States */
@@ -175,20 +155,18 @@ static int units_cut(UnitsCall *units) {
         return units->last ? 0 : -ENOMEM;
 }
 
-static void units_fetch_states(ApiCall *call) {
+static int units_fetch_states(ApiCall *call) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
 
         units->placed = calloc(units->n_items + 1, sizeof(*units->placed));
-        if (!units->placed || units_cut(units) < 0) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
-        for (size_t i = 0; !units->list.is_stateless && i < units->n_shown; i++) {
+        if (!units->placed || units_cut(units) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; !units->list.is_stateless && i < units->n_shown; i++)
                 if (units->items[i].machine)
                         units->placed[units->n_placed++] = i;
-        }
 
-        api_call_fetch(call, units->n_placed, state_range, state_take, units_reply);
+        return api_call_fetch(call, units->n_placed, state_range, state_take,
+                              call->name ? units_reply_one : units_reply_page);
 }
 
 /* One fetch reads the files, then the placements, then the versions. */
@@ -262,8 +240,6 @@ static int range_take(UnitsCall *units, size_t i, const RegistryPage *page) {
 static int content_take(ApiCall *call, size_t i, const RegistryPage *page) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
         const Record *record = page->records;
-        UnitsFile *file;
-        int r;
 
         if (i >= units->files.n_nodes)
                 return range_take(units, (i - units->files.n_nodes) % n_reads_per_kind(units),
@@ -274,9 +250,7 @@ static int content_take(ApiCall *call, size_t i, const RegistryPage *page) {
         units->n_file_bytes += record->n_text_bytes;
         if (units->then && units->n_file_bytes > SELECTION_MAX_BYTES)
                 return -E2BIG;
-        file = container_of(units->fetched[i], UnitsFile, node);
-        r = unit_file_parse(record->text, record->n_text_bytes, &file->file, NULL);
-        return r == -ENOMEM ? r : 0;
+        return api_page_parse(page, &container_of(units->fetched[i], UnitsFile, node)->file);
 }
 
 /* A selection has a fetch for each kind, which reads neighbouring names as one range (api/fetch.c). */
@@ -288,75 +262,153 @@ static int kind_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return content_take(call, container_of(call, UnitsCall, list.call)->n_reads + i, page);
 }
 
-static void fetch_versions(ApiCall *call) {
+static int fetch_versions(ApiCall *call) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
 
         units->n_reads += units->n_items;
-        api_call_fetch(call, units->wants_sets ? units->n_items : 0, kind_range, kind_take,
-                       units->then);
+        return api_call_fetch(call, units->wants_sets ? units->n_items : 0, kind_range, kind_take,
+                              units->then);
 }
 
-static void fetch_placements(ApiCall *call) {
+static int fetch_placements(ApiCall *call) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
 
         units->n_reads = units->files.n_nodes;
-        api_call_fetch(call, units->is_files_only ? 0 : units->n_items, kind_range, kind_take,
-                       fetch_versions);
+        return api_call_fetch(call, units->is_files_only ? 0 : units->n_items, kind_range,
+                              kind_take, fetch_versions);
 }
 
-void units_complete(ApiCall *call) {
+int units_complete(ApiCall *call) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
         const size_t n_kinds = units->wants_sets ? 2 : 1;
         int r = hash_map_sorted(&units->files, &units->fetched);
 
         if (r < 0)
-                api_call_fail(call, r);
-        else if (units->then)
-                api_call_fetch(call, units->files.n_nodes, content_range, content_take,
-                               fetch_placements);
-        else
-                api_call_fetch(call, units->files.n_nodes + n_reads_per_kind(units) * n_kinds,
-                               content_range, content_take, units_fetch_states);
+                return r;
+        if (units->then)
+                return api_call_fetch(call, units->files.n_nodes, content_range, content_take,
+                                      fetch_placements);
+        return api_call_fetch(call, units->files.n_nodes + n_reads_per_kind(units) * n_kinds,
+                              content_range, content_take, units_fetch_states);
 }
 
 /* Records of units */
 
 static int item_set_file(UnitsCall *units, UnitsItem *item) {
         HashNode *node = hash_map_get(&units->files, item->hash);
-        UnitsFile *file;
-        int r;
+        _cleanup_(freep) UnitsFile *file = NULL;
 
-        if (!node) {
-                file = calloc(1, sizeof(*file));
-                if (!file)
-                        return -ENOMEM;
-                memcpy(file->hash, item->hash, sizeof(file->hash));
-                r = hash_map_put(&units->files, &file->node, file->hash);
-                if (r < 0) {
-                        free(file);
-                        return r;
-                }
-                node = &file->node;
+        if (node) {
+                item->file = container_of(node, UnitsFile, node);
+                return 0;
         }
-        item->file = container_of(node, UnitsFile, node);
+        file = calloc(1, sizeof(*file));
+        if (!file)
+                return -ENOMEM;
+        memcpy(file->hash, item->hash, sizeof(file->hash));
+        if (hash_map_put(&units->files, &file->node, file->hash) < 0)
+                return -ENOMEM;
+        item->file = TAKE(file);
         return 0;
 }
 
-static int item_set_rollout(UnitsItem *item, const UnitRollout *rollout) {
-        if (!rollout)
-                return 0;
-        item->rollout = unit_rollout_new(rollout->former, rollout->upto, rollout->generation);
-        return item->rollout ? 0 : -ENOMEM;
-}
-
 int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
-        int r;
+        const UnitRollout *rollout = record->unit.rollout;
 
         item->desired = record->unit.desired;
         item->healthy_ms = units->wants_sets ? record->unit.healthy_ms : 0;
         item->generation = units->wants_generations ? record->unit.generation : 0;
         item->create_revision = record->create_revision;
         memcpy(item->hash, record->unit.file, sizeof(item->hash));
-        r = item_set_rollout(item, record->unit.rollout);
-        return r < 0 ? r : item_set_file(units, item);
+        if (rollout)
+                item->rollout = unit_rollout_new(rollout->former, rollout->upto,
+                                                 rollout->generation);
+        return rollout && !item->rollout ? -ENOMEM : item_set_file(units, item);
 }
+
+/* GET units and GET units/NAME: the units that a request means are a range of unit/, or with
+ * machinePrefix= those that a range of schedule/ names. */
+
+static int add_item(UnitsCall *units, const Record *record) {
+        UnitsItem *item = &units->items[units->n_items++];
+
+        item->name = strdup(record->key.unit);
+        if (!item->name)
+                return -ENOMEM;
+        if (record->key.kind == RECORD_UNIT)
+                return units_take_record(units, item, record);
+        item->scheduled = strdup(record->key.machine);
+        return item->scheduled ? 0 : -ENOMEM;
+}
+
+static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
+
+        range->key = (RecordKey){ .kind = RECORD_UNIT, .unit = units->items[i].name };
+}
+
+static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
+
+        if (page->n_records == 0 || page->records->is_bad)
+                return 0;
+        return units_take_record(units, &units->items[i], page->records);
+}
+
+/* A file may have a megabyte, so even a large page has no more different ones than any other. */
+static int on_names(ApiCall *call, const RegistryPage *page) {
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
+        size_t n = 0;
+
+        units->items = calloc(page->n_records, sizeof(*units->items));
+        if (!units->items)
+                return -ENOMEM;
+
+        do {
+                const Record *record = &page->records[n++];
+
+                if (!record->is_bad && begins_with(record->key.unit, units->list.unit_prefix) &&
+                    add_item(units, record) < 0)
+                        return -ENOMEM;
+        } while (n < page->n_records && units->files.n_nodes < call->token_limit);
+        units->more = page->more || n < page->n_records;
+        units->last = api_key_text(&page->records[n - 1].key);
+        if (!units->last)
+                return -ENOMEM;
+        if (units->list.kind == RECORD_SCHEDULE)
+                return api_call_fetch(call, units->n_items, unit_range, unit_take, units_complete);
+        return units_complete(call);
+}
+
+static int on_unit(ApiCall *call, const RegistryPage *page) {
+        if (page->n_records == 0)
+                return api_call_error(call, 404, "unit does not exist");
+        if (page->records->is_bad)
+                return api_call_error(
+                        call, 500,
+                        "the record of unit %s is damaged (%s): submit or destroy the unit",
+                        call->name, page->records->why_bad);
+        return on_names(call, page);
+}
+
+static int units_start(ApiCall *call) {
+        const RegistryRange one = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
+
+        units->wants_sets = list_parameter_is(call->exchange, "sets", "true");
+        units->wants_generations = list_parameter_is(call->exchange, "generations", "true");
+        if (call->name) {
+                if (!api_call_check_unit(call))
+                        return 0;
+                return api_call_read(call, &one, on_unit);
+        }
+        if (!list_call_begin(&units->list))
+                return 0;
+        /* Assignments do not show how many different files their units have. */
+        units->list.is_large &= !units->list.machine_prefix;
+        return list_read(&units->list, units->list.machine_prefix ? RECORD_SCHEDULE : RECORD_UNIT,
+                         on_names);
+}
+
+const ApiHandler api_units_get = { units_start, sizeof(UnitsCall), .done = units_call_done,
+                                   .is_consistent = true };

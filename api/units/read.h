@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Shared by the files that read units: list.c finds out which units a request means, read.c
- * reads what belongs to them, and answers. */
+/* Reading units, for GET units and GET selection. */
 
 #include "api/list.h"
 #include "lib/base/collections/hash-map.h"
@@ -69,4 +68,4 @@ int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_
 size_t units_item_bytes(const UnitsItem *item);
 
 /* A step: read the rest for all items, and answer. Those without a record are left out. */
-void units_complete(ApiCall *call);
+int units_complete(ApiCall *call);

@@ -9,8 +9,7 @@
 
 #include <errno.h>
 
-#include "api/gate.h"
-#include "api/level-check.h"
+#include "api/api-private.h"
 #include "api/list.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
@@ -43,18 +42,16 @@ static RecordKey release_key(const ReleasesCall *self, uint64_t number,
 }
 
 /* A damaged list counts as none, so that the next apply replaces it. doctor reports it. */
-static int take_list(const RegistryPage *page, ReleasesRecord *ret_record) {
+static int take_list(const Record *record, ReleasesRecord *ret_record) {
         releases_record_done(ret_record);
         ret_record->outcome = RELEASE_COMPLETE;
-        return page->n_records == 0 || page->records->is_bad
-                       ? 0
-                       : releases_record_copy(&page->records->releases, ret_record);
+        return !record || record->is_bad ? 0 : releases_record_copy(&record->releases, ret_record);
 }
 
 /* --- GET --- */
 
-static void reply(ApiCall *call) {
-        api_call_reply_value(call, &releases_record_schema, &releases_of(call)->record);
+static int reply(ApiCall *call) {
+        return api_call_reply_value(call, &releases_record_schema, &releases_of(call)->record);
 }
 
 static void text_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -64,53 +61,40 @@ static void text_range(ApiCall *call, size_t i, RegistryRange *range) {
 
 static int text_take(ApiCall *call, size_t i, const RegistryPage *page) {
         ReleaseContent *content = &releases_of(call)->record.of_one.contents[i];
-        const Record *record = page->records;
 
-        if (page->n_records == 0 || record->is_bad || content->options)
-                return 0;
-        return unit_file_parse(record->text, record->n_text_bytes, &content->options, NULL) ==
-                               -ENOMEM
-                       ? -ENOMEM
-                       : 0;
+        return content->options ? 0 : api_page_parse(page, &content->options);
 }
 
-static void on_release(ApiCall *call, const RegistryPage *page) {
+static int on_release(ApiCall *call, const Record *record) {
         ReleaseRecord *release = &releases_of(call)->record.of_one;
 
-        if (page->n_records > 0 && !page->records->is_bad &&
-            release_record_copy(&page->records->release, release) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_fetch(call, release->n_contents, text_range, text_take, reply);
+        if (record && !record->is_bad && release_record_copy(&record->release, release) < 0)
+                return -ENOMEM;
+        return api_call_fetch(call, release->n_contents, text_range, text_take, reply);
 }
 
-static void on_list(ApiCall *call, const RegistryPage *page) {
+static int on_list(ApiCall *call, const Record *record) {
         ReleasesCall *self = releases_of(call);
         char room[SECRET_VERSION_BYTES];
 
-        if (take_list(page, &self->record) < 0) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
+        if (take_list(record, &self->record) < 0)
+                return -ENOMEM;
         releases_settle(&self->record, api_call_wall_s(call));
         if (releases_find(&self->record, self->wanted))
-                api_call_read(call, &(RegistryRange){ release_key(self, self->wanted, room) },
-                              on_release);
-        else
-                reply(call);
+                return api_call_get(call, release_key(self, self->wanted, room), on_release);
+        return reply(call);
 }
 
-static void get_start(ApiCall *call) {
+static int get_start(ApiCall *call) {
         _cleanup_(freep) char *wanted = list_parameter(call->exchange, "contents");
         ReleasesCall *self = releases_of(call);
 
         if (!api_call_check_set(call))
-                return;
+                return 0;
         self->wanted = wanted ? secret_version_parse(wanted) : 0;
         if (wanted && self->wanted == 0)
-                api_call_error(call, 400, "contents must be the number of a release");
-        else
-                api_call_read(call, &(RegistryRange){ list_key(self) }, on_list);
+                return api_call_error(call, 400, "contents must be the number of a release");
+        return api_call_get(call, list_key(self), on_list);
 }
 
 const ApiHandler api_releases_get = { get_start, sizeof(ReleasesCall), .done = releases_done };
@@ -125,7 +109,7 @@ static ReleasesRecord list_of(const ReleasesCall *self) {
         return list;
 }
 
-static void write_list(ApiCall *call) {
+static int write_list(ApiCall *call) {
         const ReleasesCall *self = releases_of(call);
         const ReleasesRecord *record = &self->record, *stored = &self->stored;
         char room[SECRET_VERSION_BYTES];
@@ -145,7 +129,7 @@ static void write_list(ApiCall *call) {
                 if (!releases_find(record, stored->releases[i].number))
                         registry_write_delete(&call->write,
                                               release_key(self, stored->releases[i].number, room));
-        api_call_commit(call);
+        return api_call_commit(call);
 }
 
 /* Returns 0, 1 if the transaction has no room for it, or a negative errno. */
@@ -170,21 +154,17 @@ static int add_text(RegistryWrite *txn, ReleaseContent *content) {
         return r;
 }
 
-static void write_texts(ApiCall *call);
+static int write_texts(ApiCall *call);
 
-static void on_texts(ApiCall *call, int status) {
+static int on_texts(ApiCall *call) {
         ReleasesCall *self = releases_of(call);
 
-        if (status != 0) {
-                api_call_retry(call, status);
-                return;
-        }
         for (size_t n = call->write.n_ops; n > 0; n--, self->n_texts++)
                 unit_file_free(TAKE(self->record.of_one.contents[self->n_texts].options));
-        write_texts(call);
+        return write_texts(call);
 }
 
-static void write_texts(ApiCall *call) {
+static int write_texts(ApiCall *call) {
         ReleasesCall *self = releases_of(call);
         ReleaseRecord *release = &self->record.of_one;
         int r = 0;
@@ -194,39 +174,38 @@ static void write_texts(ApiCall *call) {
              r == 0 && i < release->n_contents && call->write.n_ops < STORE_TXN_OPS_MAX; i++)
                 r = add_text(&call->write, &release->contents[i]);
         if (r < 0)
-                api_call_fail(call, r);
-        else if (self->n_texts < release->n_contents)
-                api_call_write(call, on_texts);
-        else
-                write_list(call);
+                return r;
+        if (self->n_texts < release->n_contents)
+                return api_call_save(call, on_texts);
+        return write_list(call);
 }
 
 /* Only a set's first release costs a read of all machines. */
-static void on_stored(ApiCall *call, const RegistryPage *page) {
+static int on_stored(ApiCall *call, const Record *record) {
         ReleasesCall *self = releases_of(call);
         const ReleasesRecord list = list_of(self);
 
-        self->mod_revision = page->n_records > 0 ? page->records->mod_revision : 0;
-        if (take_list(page, &self->stored) < 0)
-                api_call_fail(call, -ENOMEM);
-        else if (releases_record_equals(&list, &self->stored) ||
-                 list.n_releases + self->stored.n_releases == 0)
-                api_call_reply(call, 204, NULL); /* as after a write whose answer was lost */
-        else if (list.serial != self->stored.serial + 1)
-                api_call_error(call, 412, "the releases of set %s have changed: read them again",
-                               self->call.name);
-        else if (self->record.of_one.n_contents == 0)
-                write_list(call);
-        else
-                api_call_require_level(call,
-                                       (LevelNeed){ FEATURE_RELEASES, self->mod_revision > 0
-                                                                              ? LEVEL_OF_LEADER
-                                                                              : LEVEL_OF_ALL },
-                                       write_texts);
+        self->mod_revision = record ? record->mod_revision : 0;
+        if (take_list(record, &self->stored) < 0)
+                return -ENOMEM;
+        if (releases_record_equals(&list, &self->stored) ||
+            list.n_releases + self->stored.n_releases == 0)
+                return api_call_reply(call, 204, NULL); /* as after a write whose answer was lost */
+        if (list.serial != self->stored.serial + 1)
+                return api_call_error(call, 412,
+                                      "the releases of set %s have changed: read them again",
+                                      self->call.name);
+        if (self->record.of_one.n_contents == 0)
+                return write_list(call);
+        return api_call_require_level(call,
+                                      (LevelNeed){ FEATURE_RELEASES, self->mod_revision > 0
+                                                                             ? LEVEL_OF_LEADER
+                                                                             : LEVEL_OF_ALL },
+                                      write_texts);
 }
 
-static void read_stored(ApiCall *call) {
-        api_call_read(call, &(RegistryRange){ list_key(releases_of(call)) }, on_stored);
+static int read_stored(ApiCall *call) {
+        return api_call_get(call, list_key(releases_of(call)), on_stored);
 }
 
 static bool has_whole_contents(const ReleasesRecord *record) {
@@ -236,14 +215,13 @@ static bool has_whole_contents(const ReleasesRecord *record) {
         return true;
 }
 
-static void put_start(ApiCall *call) {
+static int put_start(ApiCall *call) {
         ReleasesCall *self = releases_of(call);
         Release *newest;
 
-        if (!api_call_check_type(call) ||
-            !api_call_decode(call, &releases_record_schema, &self->record) ||
+        if (!api_call_decode_json(call, &releases_record_schema, &self->record) ||
             !api_call_check_set(call))
-                return;
+                return 0;
 
         /* The other writes only say how far an update has come. */
         if (self->record.of_one.n_contents > 0)
@@ -256,11 +234,11 @@ static void put_start(ApiCall *call) {
         if (newest)
                 newest->at_s = self->record.at_s;
         if (!has_whole_contents(&self->record))
-                api_call_error(call, 400, "contents need options, and a release");
-        else if (newest && api_call_name_author(call, &newest->by) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_attempt(call, read_stored);
+                return api_call_error(call, 400, "contents need options, and a release");
+        if (newest && api_call_name_author(call, &newest->by) < 0)
+                return -ENOMEM;
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_releases_put = { put_start, sizeof(ReleasesCall), .done = releases_done };
+const ApiHandler api_releases_put = { put_start, sizeof(ReleasesCall), .attempt = read_stored,
+                                      .done = releases_done };

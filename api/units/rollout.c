@@ -16,10 +16,10 @@
  * on that machine. The 2.0.0 preview carries that out, too.
  */
 
-#include "api/units/rollout.h"
-
 #include <errno.h>
 #include <stdlib.h>
+
+#include "api/units/write.h"
 
 bool unit_rollout_is_asked(const Unit *asked) {
         return asked->former || asked->upto;
@@ -32,11 +32,6 @@ static const char *former_of(const UnitRecord *stored) {
 
 static bool is_new_content(const UnitWrite *change, const UnitRecord *stored) {
         return change->text.n_bytes > 0 && !streq(change->hash, stored->file);
-}
-
-static int refuse(int status, const char *why, Diag *diag) {
-        diag_set(diag, 0, "%s", why);
-        return status;
 }
 
 /* Has somebody else moved `upto` since the client saw it? A move that has been made may be repeated. */
@@ -53,28 +48,26 @@ int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *
         if (!unit_rollout_is_asked(asked))
                 return 0;
         if (!stored)
-                return refuse(409, "the unit has no former content", diag);
+                return diag_set(diag, 409, "the unit has no former content");
 
         is_new = is_new_content(change, stored);
         if (!asked->former || (is_new && !asked->upto))
-                return refuse(
-                        400,
-                        "a unit has new content \"upto\" a machine, and \"former\" on the others",
-                        diag);
+                return diag_set(
+                        diag, 400,
+                        "a unit has new content \"upto\" a machine, and \"former\" on the others");
         if (asked->upto && !record_machine_id_is_valid(asked->upto))
-                return refuse(400, "\"upto\" must be a machine ID", diag);
+                return diag_set(diag, 400, "\"upto\" must be a machine ID");
         if (asked->restart || (asked->desired_state && !streq(asked->desired_state, desired)))
-                return refuse(400,
-                              "new content machine by machine leaves the desired state as it is",
-                              diag);
+                return diag_set(diag, 400,
+                                "new content machine by machine leaves the desired state as it is");
         /* Records of the 2.0.0 preview do not say whether the former content is global, too. */
         if (stored->scope == UNIT_SCOPE_SINGLE || (is_new && change->scope != UNIT_SCOPE_GLOBAL))
-                return refuse(400, "only a global unit has new content machine by machine", diag);
+                return diag_set(diag, 400, "only a global unit has new content machine by machine");
         if (!streq(asked->former, former_of(stored)) &&
             (is_new || !streq(asked->former, stored->file)))
-                return refuse(409, "its former content has changed meanwhile", diag);
+                return diag_set(diag, 409, "its former content has changed meanwhile");
         if (is_overtaken(asked, stored->rollout, is_new))
-                return refuse(409, "somebody else has continued its update meanwhile", diag);
+                return diag_set(diag, 409, "somebody else has continued its update meanwhile");
         return 0;
 }
 

@@ -31,8 +31,7 @@ typedef struct SelectionCall {
         StrList prefixes, machines, sets;
         int64_t completed; /* revision at which the index of sets was called complete */
         StrList members;   /* of the sets */
-        StrList all_machines;
-        Copy *copies; /* owned array, in the order of the items */
+        Copy *copies;      /* owned array, in the order of the items */
         size_t n_copies;
 } SelectionCall;
 
@@ -50,15 +49,14 @@ static void selection_done(ApiCall *call) {
         strlist_done(&selection->machines);
         strlist_done(&selection->sets);
         strlist_done(&selection->members);
-        strlist_done(&selection->all_machines);
         units_call_done(call);
 }
 
-static void selection_fail(ApiCall *call, int status) {
+static int selection_fail(ApiCall *call, int status) {
         if (status == -E2BIG)
-                api_call_error(call, 413, "the selection is too large: list all units instead");
-        else
-                api_call_give_up(call, status);
+                return api_call_error(call, 413,
+                                      "the selection is too large: list all units instead");
+        return api_call_give_up(call, status);
 }
 
 static bool is_shown(const UnitsItem *item) {
@@ -86,7 +84,7 @@ static size_t take_states(const SelectionCall *selection, UnitState *states) {
         return n;
 }
 
-static void reply(ApiCall *call) {
+static int reply(ApiCall *call) {
         SelectionCall *selection = selection_of(call);
         const UnitsCall *units = &selection->units;
         _cleanup_(freep) Unit *shown = calloc(units->n_items + 1, sizeof(Unit));
@@ -113,9 +111,8 @@ static void reply(ApiCall *call) {
                         states[page.n_states++] = (UnitState){ item->name, item->machine };
         }
         if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_reply_value(call, &page_schema, &page);
+                return r;
+        return api_call_reply_value(call, &page_schema, &page);
 }
 
 /* States */
@@ -163,7 +160,7 @@ static int add_copies(SelectionCall *selection, UnitsItem *item) {
 
         /* Only global units have no current state. */
         if (r == 0 && !unit.current_state)
-                others = &selection->all_machines;
+                others = &selection->units.list.call.machines;
         else if (r == 0 && item->machine)
                 r = add_copy(selection, item, item->machine);
         for (size_t i = 0; r == 0 && i < others->n_items && !unit_name_is_template(item->name); i++)
@@ -171,7 +168,7 @@ static int add_copies(SelectionCall *selection, UnitsItem *item) {
         return r;
 }
 
-static void read_states(ApiCall *call) {
+static int read_states(ApiCall *call) {
         SelectionCall *selection = selection_of(call);
         int r = 0;
 
@@ -179,22 +176,12 @@ static void read_states(ApiCall *call) {
                 if (is_shown(&selection->units.items[i]))
                         r = add_copies(selection, &selection->units.items[i]);
         if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_fetch(call, selection->n_copies, state_range, state_take, reply);
+                return r;
+        return api_call_fetch(call, selection->n_copies, state_range, state_take, reply);
 }
 
-static void on_machines(ApiCall *call, const RegistryPage *page) {
-        if (list_machine_ids(page, &selection_of(call)->all_machines) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                read_states(call);
-}
-
-static void read_machines(ApiCall *call) {
-        const RegistryRange range = { .key = { .kind = RECORD_MACHINE }, .keys_only = true };
-
-        api_call_read(call, &range, on_machines);
+static int read_machines(ApiCall *call) {
+        return api_call_read_machines(call, read_states);
 }
 
 /* Units */
@@ -245,9 +232,9 @@ static void sort_items(UnitsCall *units) {
                 qsort(units->items, units->n_items, sizeof(UnitsItem), compare_items);
 }
 
-static void on_members(ApiCall *call) {
+static int on_members(ApiCall *call) {
         sort_items(&selection_of(call)->units);
-        units_complete(call);
+        return units_complete(call);
 }
 
 static void member_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -257,7 +244,7 @@ static void member_range(ApiCall *call, size_t i, RegistryRange *range) {
 }
 
 /* Most members of a set have been read by their prefixes. */
-static void read_members(ApiCall *call) {
+static int read_members(ApiCall *call) {
         SelectionCall *selection = selection_of(call);
         UnitsCall *units = &selection->units;
         StrList *members = &selection->members;
@@ -271,7 +258,7 @@ static void read_members(ApiCall *call) {
                 else
                         members->items[n++] = members->items[i];
         members->n_items = n;
-        api_call_fetch(call, n, member_range, range_take, on_members);
+        return api_call_fetch(call, n, member_range, range_take, on_members);
 }
 
 static void term_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -287,30 +274,26 @@ static void term_range(ApiCall *call, size_t i, RegistryRange *range) {
 }
 
 /* What an earlier leader has said of the index does not count (engine/set-index.h). */
-static void on_leader(ApiCall *call, const RegistryPage *page) {
+static int on_leader(ApiCall *call, const Record *record) {
         const SelectionCall *selection = selection_of(call);
 
-        if (page->n_records == 0 || page->records->create_revision > selection->completed)
-                api_call_reply(call, 204, NULL);
-        else
-                api_call_fetch(call,
-                               selection->prefixes.n_items + selection->machines.n_items +
-                                       selection->sets.n_items,
-                               term_range, range_take, read_members);
+        if (!record || record->create_revision > selection->completed)
+                return api_call_reply(call, 204, NULL);
+        return api_call_fetch(call,
+                              selection->prefixes.n_items + selection->machines.n_items +
+                                      selection->sets.n_items,
+                              term_range, range_take, read_members);
 }
 
-static void on_index(ApiCall *call, const RegistryPage *page) {
+static int on_index(ApiCall *call, const Record *index) {
         SelectionCall *selection = selection_of(call);
-        const Record *index = page->n_records > 0 ? page->records : NULL;
 
         call->api->has_set_index = index;
         if (!index || index->n_text_bytes != strlen(SET_INDEX_COMPLETE) ||
-            memcmp(index->text, SET_INDEX_COMPLETE, index->n_text_bytes) != 0) {
-                api_call_reply(call, 204, NULL);
-                return;
-        }
+            memcmp(index->text, SET_INDEX_COMPLETE, index->n_text_bytes) != 0)
+                return api_call_reply(call, 204, NULL);
         selection->completed = index->mod_revision;
-        api_call_read(call, &(RegistryRange){ { RECORD_LEADER } }, on_leader);
+        return api_call_get(call, (RecordKey){ RECORD_LEADER }, on_leader);
 }
 
 /* The request */
@@ -348,7 +331,7 @@ static int read_terms(const HttpExchange *exchange, const char *name,
         return 0;
 }
 
-static void selection_start(ApiCall *call) {
+static int selection_start(ApiCall *call) {
         SelectionCall *selection = selection_of(call);
         const HttpExchange *exchange = call->exchange;
         UnitsCall *units = &selection->units;
@@ -367,14 +350,13 @@ static void selection_start(ApiCall *call) {
                                                                        : read_states;
         if (r == -EINVAL || selection->sets.n_items > 1 ||
             (units->is_files_only && selection->prefixes.n_items + selection->sets.n_items > 0))
-                api_call_error(
+                return api_call_error(
                         call, 400,
                         "a selection takes up to %d valid values of either machineID, or unitPrefix and one set",
                         TERMS_MAX);
-        else if (r < 0)
-                api_call_fail(call, r);
-        else
-                api_call_read(call, &(RegistryRange){ { RECORD_SET_INDEX } }, on_index);
+        if (r < 0)
+                return r;
+        return api_call_get(call, (RecordKey){ RECORD_SET_INDEX }, on_index);
 }
 
 const ApiHandler api_selection = { selection_start, sizeof(SelectionCall), .done = selection_done,

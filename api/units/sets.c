@@ -9,8 +9,7 @@
 
 #include <errno.h>
 
-#include "api/gate.h"
-#include "api/level-check.h"
+#include "api/api-private.h"
 
 typedef struct SetCall {
         ApiCall call;
@@ -21,8 +20,8 @@ typedef struct SetCall {
 static const LevelNeed sets_need = { FEATURE_SET_RECORDS, LEVEL_OF_ALL };
 
 /* The leader keeps an index of sets only while no member is older. That saves reading all machines. */
-static void require_level(ApiCall *call, ApiStep then) {
-        api_call_require_level(
+static int require_level(ApiCall *call, ApiStep then) {
+        return api_call_require_level(
                 call, call->api->has_set_index ? (LevelNeed){ FEATURE_NONE } : sets_need, then);
 }
 
@@ -38,7 +37,7 @@ static void set_done(ApiCall *call) {
         set_record_done(&set_of(call)->record);
 }
 
-static void set_write(SetCall *set, const Record *stored) {
+static int set_write(SetCall *set, const Record *stored) {
         RegistryWrite *txn = &set->call.write;
 
         api_call_begin_write(&set->call);
@@ -48,72 +47,59 @@ static void set_write(SetCall *set, const Record *stored) {
         else if (stored)
                 registry_write_delete(txn, key_of(set));
 
-        api_call_commit(&set->call);
+        return api_call_commit(&set->call);
 }
 
-static void reply_missing(ApiCall *call) {
-        api_call_error(call, 404, "no apply of set %s is recorded", call->name);
+static int reply_missing(ApiCall *call) {
+        return api_call_error(call, 404, "no apply of set %s is recorded", call->name);
 }
 
-static void on_record(ApiCall *call, const RegistryPage *page) {
-        const Record *stored = page->n_records > 0 ? page->records : NULL;
+static int on_record(ApiCall *call, const Record *stored) {
         SetCall *set = set_of(call);
 
         if (set->method != HTTP_GET)
-                set_write(set, stored);
-        else if (!stored)
-                require_level(call, reply_missing);
-        else if (stored->is_bad)
-                api_call_error(
+                return set_write(set, stored);
+        if (!stored)
+                return require_level(call, reply_missing);
+        if (stored->is_bad)
+                return api_call_error(
                         call, 500,
                         "the record of set %s is damaged (%s): the next apply that changes the set replaces it",
                         call->name, stored->why_bad);
-        else
-                api_call_reply_json(call, stored->text, stored->n_text_bytes);
+        return api_call_reply_json(call, stored->text, stored->n_text_bytes);
 }
 
-static void set_read(ApiCall *call) {
-        const RegistryRange range = { .key = key_of(set_of(call)) };
-
-        api_call_read(call, &range, on_record);
+static int set_read(ApiCall *call) {
+        return api_call_get(call, key_of(set_of(call)), on_record);
 }
 
-static void set_start(ApiCall *call) {
-        api_call_attempt(call, set_read);
-}
-
-static void set_put(SetCall *set) {
+static int set_put(SetCall *set) {
         ApiCall *call = &set->call;
-        size_t n_bytes;
 
-        (void)http_exchange_body(call->exchange, &n_bytes);
-        if (n_bytes > SET_RECORD_MAX_BYTES) {
-                api_call_error(call, 413, "the record of a set may have %d bytes at most",
-                               SET_RECORD_MAX_BYTES);
-                return;
-        }
+        if (api_call_body_bytes(call) > SET_RECORD_MAX_BYTES)
+                return api_call_error(call, 413, "the record of a set may have %d bytes at most",
+                                      SET_RECORD_MAX_BYTES);
         if (!api_call_decode(call, &set_record_schema, &set->record))
-                return;
+                return 0;
 
         set->record.at_s = api_call_wall_s(call);
         if (api_call_name_author(call, &set->record.by) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                require_level(call, set_start);
+                return -ENOMEM;
+        return require_level(call, api_call_attempt);
 }
 
-static void set_on_request(ApiCall *call) {
+static int set_on_request(ApiCall *call) {
         SetCall *set = set_of(call);
 
         set->method = http_exchange_method(call->exchange);
         if ((set->method == HTTP_PUT && !api_call_check_type(call)) || !api_call_check_set(call))
-                return;
+                return 0;
 
         call->logged.action = set->method == HTTP_PUT ? "set-record" : "set-delete";
         if (set->method == HTTP_PUT)
-                set_put(set);
-        else
-                set_start(call);
+                return set_put(set);
+        return api_call_attempt(call);
 }
 
-const ApiHandler api_set = { set_on_request, sizeof(SetCall), .done = set_done };
+const ApiHandler api_set = { set_on_request, sizeof(SetCall), .attempt = set_read,
+                             .done = set_done };

@@ -8,11 +8,10 @@
  * listed without its options.
  */
 
-#include "lib/model/entity/versions.h"
-
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "lib/model/entity/versions.h"
 
 typedef struct VersionsCall {
         ApiCall call;
@@ -21,15 +20,26 @@ typedef struct VersionsCall {
         int64_t create_revision;    /* of the unit */
 } VersionsCall;
 
-static void versions_call_done(ApiCall *call) {
-        VersionsCall *versions = container_of(call, VersionsCall, call);
-
-        unit_versions_done(&versions->answer);
+/* If the unit has no valid record, answers, ends the call and returns false. */
+static bool check_unit(ApiCall *call, const Record *unit) {
+        if (!unit)
+                api_call_error(call, 404, "unit does not exist");
+        else if (unit->is_bad)
+                api_call_error(
+                        call, 500,
+                        "the record of the unit is damaged: submit the unit again or destroy it");
+        else
+                return true;
+        return false;
 }
 
-static void versions_reply(ApiCall *call) {
-        api_call_reply_value(call, &unit_versions_schema,
-                             &container_of(call, VersionsCall, call)->answer);
+static void versions_call_done(ApiCall *call) {
+        unit_versions_done(&container_of(call, VersionsCall, call)->answer);
+}
+
+static int versions_reply(ApiCall *call) {
+        return api_call_reply_value(call, &unit_versions_schema,
+                                    &container_of(call, VersionsCall, call)->answer);
 }
 
 /* Where content may be stored. */
@@ -45,13 +55,8 @@ static void text_range(ApiCall *call, size_t i, RegistryRange *range) {
 static int text_take(ApiCall *call, size_t i, const RegistryPage *page) {
         VersionsCall *versions = container_of(call, VersionsCall, call);
         UnitVersion *version = &versions->answer.versions[i / ELEMENTSOF(places)];
-        const Record *record = page->records;
-        int r;
 
-        if (page->n_records == 0 || record->is_bad || version->options)
-                return 0;
-        r = unit_file_parse(record->text, record->n_text_bytes, &version->options, NULL);
-        return r == -ENOMEM ? r : 0;
+        return version->options ? 0 : api_page_parse(page, &version->options);
 }
 
 /* Moves the versions of the record into the answer. */
@@ -76,61 +81,149 @@ static int versions_take(VersionsCall *versions, VersionsRecord *record) {
         return 0;
 }
 
-static void on_versions(ApiCall *call, const RegistryPage *page) {
+static int on_versions(ApiCall *call, const Record *stored) {
         VersionsCall *versions = container_of(call, VersionsCall, call);
         _cleanup_(versions_record_done) VersionsRecord record = { 0 };
-        const Record *stored = page->n_records > 0 ? page->records : NULL;
         int r = 0;
 
         if (stored && !stored->is_bad && stored->mod_revision >= versions->create_revision)
                 r = versions_record_copy(&stored->versions, &record);
         if (r == 0)
                 r = versions_take(versions, &record);
-        if (r < 0) {
-                api_call_fail(call, r);
-                return;
-        }
-        api_call_fetch(call, versions->answer.n_versions * ELEMENTSOF(places), text_range,
-                       text_take, versions_reply);
+        if (r < 0)
+                return r;
+        return api_call_fetch(call, versions->answer.n_versions * ELEMENTSOF(places), text_range,
+                              text_take, versions_reply);
 }
 
-static int take_request(UnitVersions *answer, const UnitRecord *unit) {
-        if (!unit->by || unit->is_claimed)
-                return 0;
-
-        answer->asked_by = strdup(unit->by);
-        answer->asked_for = strdup(job_state_to_string(unit->desired));
-        return answer->asked_by && answer->asked_for ? 0 : -ENOMEM;
-}
-
-static void on_unit(ApiCall *call, const RegistryPage *page) {
+static int on_unit(ApiCall *call, const Record *record) {
         VersionsCall *versions = container_of(call, VersionsCall, call);
-        RegistryRange range = { .key = { .kind = RECORD_VERSIONS, .unit = versions->answer.name } };
 
-        if (page->n_records == 0 || page->records->is_bad) {
-                api_call_error(
-                        call, page->n_records == 0 ? 404 : 500,
-                        page->n_records == 0
-                                ? "unit does not exist"
-                                : "the record of the unit is damaged: submit the unit again or destroy it");
-                return;
-        }
-        memcpy(versions->file, page->records->unit.file, sizeof(versions->file));
-        versions->create_revision = page->records->create_revision;
-        if (take_request(&versions->answer, &page->records->unit) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_read(call, &range, on_versions);
+        if (!check_unit(call, record))
+                return 0;
+        memcpy(versions->file, record->unit.file, sizeof(versions->file));
+        versions->create_revision = record->create_revision;
+        if (record->unit.by && !record->unit.is_claimed &&
+            (text_copy(record->unit.by, &versions->answer.asked_by) < 0 ||
+             text_copy(job_state_to_string(record->unit.desired), &versions->answer.asked_for) < 0))
+                return -ENOMEM;
+        return api_call_get(call, (RecordKey){ RECORD_VERSIONS, .unit = versions->answer.name },
+                            on_versions);
 }
 
-static void versions_start(ApiCall *call) {
-        const RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
-
+static int versions_start(ApiCall *call) {
         if (text_copy(call->name, &container_of(call, VersionsCall, call)->answer.name) < 0)
-                api_call_fail(call, -ENOMEM);
-        else if (api_call_check_unit(call))
-                api_call_read(call, &range, on_unit);
+                return -ENOMEM;
+        if (!api_call_check_unit(call))
+                return 0;
+        return api_call_get(call, (RecordKey){ RECORD_UNIT, .unit = call->name }, on_unit);
 }
 
 const ApiHandler api_versions_get = { versions_start, sizeof(VersionsCall),
                                       .done = versions_call_done, .is_consistent = true };
+
+/* PUT versions/NAME: how an update to one content has ended.
+ *
+ * The versions and the unit are read at one revision, and one transaction compares both. A verdict
+ * that is given twice changes nothing the second time, so after a conflict or a lost answer the call
+ * just starts again. It completes a request and is not one itself: the unit keeps its generation and
+ * its `by`, and nothing is logged.
+ */
+
+typedef struct VerdictCall {
+        ApiCall call;
+        VersionVerdict verdict;
+        VersionsRecord versions;   /* as read; empty if they are missing or damaged */
+        int64_t versions_revision; /* of their last change; 0 = they are missing */
+} VerdictCall;
+
+static VerdictCall *verdict_of(ApiCall *call) {
+        return container_of(call, VerdictCall, call);
+}
+
+static RecordKey key_of(const VerdictCall *verdict, RecordKind kind) {
+        return (RecordKey){ .kind = kind, .unit = verdict->call.name };
+}
+
+static void verdict_done(ApiCall *call) {
+        versions_record_done(&verdict_of(call)->versions);
+}
+
+/* Writes the versions if the verdict changes them or has ended a watch: the history takes it from there. */
+static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
+        bool is_news = !registry_write_is_empty(txn);
+
+        for (size_t i = 0; i < verdict->versions.n_versions; i++) {
+                Version *version = &verdict->versions.versions[i];
+
+                if (streq(version->file, verdict->verdict.hash)) {
+                        is_news |= version->has_failed != verdict->verdict.has_failed;
+                        version->has_failed = verdict->verdict.has_failed;
+                }
+        }
+        memcpy(verdict->versions.judged, verdict->verdict.hash, UNIT_HASH_BYTES);
+        if (is_news)
+                registry_write_put(txn, &(Record){ key_of(verdict, RECORD_VERSIONS),
+                                                   .versions = verdict->versions });
+}
+
+static void end_watch(const VerdictCall *verdict, const UnitRecord *stored, RegistryWrite *txn) {
+        UnitRecord record = *stored; /* borrows */
+
+        if (!streq(stored->file, verdict->verdict.hash) ||
+            (stored->healthy_ms == 0 && !stored->starts_once))
+                return;
+        record.healthy_ms = 0;
+        record.starts_once = false;
+        record.is_judged = true;
+        registry_write_put(txn, &(Record){ key_of(verdict, RECORD_UNIT), .unit = record });
+}
+
+static int verdict_on_unit(ApiCall *call, const Record *unit) {
+        VerdictCall *verdict = verdict_of(call);
+        RegistryWrite *txn = &call->write;
+
+        if (!check_unit(call, unit))
+                return 0;
+        if (verdict->versions_revision < unit->create_revision)
+                versions_record_done(&verdict->versions); /* of a destroyed unit of that name */
+        if (versions_record_correct(&verdict->versions, unit->unit.file) < 0)
+                return -ENOMEM;
+
+        api_call_begin_write(call);
+        registry_write_if_modified_at(txn, key_of(verdict, RECORD_UNIT), unit->mod_revision);
+        registry_write_if_modified_at(txn, key_of(verdict, RECORD_VERSIONS),
+                                      verdict->versions_revision);
+        end_watch(verdict, &unit->unit, txn);
+        mark_version(verdict, txn);
+        return api_call_commit(call);
+}
+
+static int verdict_on_versions(ApiCall *call, const Record *record) {
+        VerdictCall *verdict = verdict_of(call);
+
+        versions_record_done(&verdict->versions);
+        verdict->versions_revision = record ? record->mod_revision : 0;
+        if (record && !record->is_bad &&
+            versions_record_copy(&record->versions, &verdict->versions) < 0)
+                return -ENOMEM;
+        return api_call_get(call, key_of(verdict, RECORD_UNIT), verdict_on_unit);
+}
+
+static int verdict_read(ApiCall *call) {
+        return api_call_get(call, key_of(verdict_of(call), RECORD_VERSIONS), verdict_on_versions);
+}
+
+static int verdict_start(ApiCall *call) {
+        if (!api_call_check_type(call) || !api_call_check_unit(call) ||
+            !api_call_decode(call, &version_verdict_schema, &verdict_of(call)->verdict))
+                return 0;
+        return api_call_attempt(call);
+}
+
+const ApiHandler api_versions_put = { verdict_start,
+                                      sizeof(VerdictCall),
+                                      .attempt = verdict_read,
+                                      .done = verdict_done,
+                                      .fail = api_call_retry_if_compacted,
+                                      .is_consistent = true };

@@ -20,7 +20,6 @@
 
 #include <errno.h>
 
-#include "api/units/rollout.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
@@ -30,22 +29,6 @@
 /* Twice the largest file: text that is printed before the limit is checked may be a little
  * longer. */
 enum { TEXT_MAX_BYTES = 2 * UNIT_FILE_MAX_BYTES };
-
-static void unit_write_done(UnitWrite *change) {
-        unit_done(&change->asked);
-        unit_record_done(&change->record);
-        unit_record_done(&change->sent);
-        versions_record_done(&change->versions);
-        buf_done(&change->text);
-        free(change->template);
-        free_text(change->former_set);
-}
-
-void unit_writes_free(UnitWrite *changes, size_t n_changes) {
-        for (size_t i = 0; i < n_changes; i++)
-                unit_write_done(&changes[i]);
-        free(changes);
-}
 
 static int reparse(const UnitFile *file, Buf *text, UnitFile **ret_file, Diag *diag) {
         int r;
@@ -121,26 +104,20 @@ static int decide_desired(UnitWrite *change, JobState otherwise, Diag *diag) {
 
         if (asked->desired_state) {
                 desired = job_state_from_string(asked->desired_state);
-                if (desired < 0) {
-                        diag_set(diag, 0, "invalid value \"%s\" for JobState",
-                                 asked->desired_state);
-                        return 400;
-                }
+                if (desired < 0)
+                        return diag_set(diag, 400, "invalid value \"%s\" for JobState",
+                                        asked->desired_state);
         }
-        if (desired != JOB_STATE_INACTIVE && unit_name_is_template(asked->name)) {
-                diag_set(diag, 0, "cannot activate template \"%s\"", asked->name);
-                return 400;
-        }
+        if (desired != JOB_STATE_INACTIVE && unit_name_is_template(asked->name))
+                return diag_set(diag, 400, "cannot activate template \"%s\"", asked->name);
         change->record.desired = desired;
         return 0;
 }
 
 /* Create the unit, or replace its content. Returns 0 or an HTTP status. */
 static int decide_content(UnitWrite *change, JobState otherwise, Diag *diag) {
-        if (change->fault) {
-                diag_set(diag, 0, "%s", change->fault);
-                return 400;
-        }
+        if (change->fault)
+                return diag_set(diag, 400, "%s", change->fault);
         memcpy(change->record.file, change->hash, sizeof(change->record.file));
         change->record.scope = change->scope;
         change->status = 201;
@@ -156,26 +133,19 @@ static bool restarts_once(const Unit *asked) {
 
 /* May the stored unit be restarted as requested? Returns 0 or an HTTP status. */
 static int check_restart(const Unit *asked, const UnitRecord *record, Diag *diag) {
-        if (asked->desired_state && !streq(asked->desired_state, "launched")) {
-                diag_set(diag, 0, "a unit is launched by a restart, so desiredState cannot be %s",
-                         asked->desired_state);
-                return 400;
-        }
-        if (asked->machine_id &&
-            (asked->options || !record_machine_id_is_valid(asked->machine_id))) {
-                diag_set(diag, 0,
-                         asked->options ? "a restart on one machine takes no options"
-                                        : "invalid machineID");
-                return 400;
-        }
-        if (!record || record->desired == JOB_STATE_INACTIVE) {
-                diag_set(diag, 0, "unable to restart a unit in state inactive");
-                return 409;
-        }
-        if (asked->machine_id && record->desired != JOB_STATE_LAUNCHED && !restarts_once(asked)) {
-                diag_set(diag, 0, "a unit that is not launched can be restarted only as a whole");
-                return 409;
-        }
+        if (asked->desired_state && !streq(asked->desired_state, "launched"))
+                return diag_set(diag, 400,
+                                "a unit is launched by a restart, so desiredState cannot be %s",
+                                asked->desired_state);
+        if (asked->machine_id && (asked->options || !record_machine_id_is_valid(asked->machine_id)))
+                return diag_set(diag, 400,
+                                asked->options ? "a restart on one machine takes no options"
+                                               : "invalid machineID");
+        if (!record || record->desired == JOB_STATE_INACTIVE)
+                return diag_set(diag, 409, "unable to restart a unit in state inactive");
+        if (asked->machine_id && record->desired != JOB_STATE_LAUNCHED && !restarts_once(asked))
+                return diag_set(diag, 409,
+                                "a unit that is not launched can be restarted only as a whole");
         return 0;
 }
 
@@ -197,18 +167,16 @@ static int decide_restart(UnitWrite *change, const UnitRecord *stored) {
 /* Are the members about content well-formed? Returns 0 or an HTTP status. */
 static int check_origin(const Unit *asked, Diag *diag) {
         if (asked->set && *asked->set && !unit_set_is_valid(asked->set))
-                diag_set(
-                        diag, 0,
+                return diag_set(
+                        diag, 400,
                         "invalid name of a set: it must have at most %d letters, digits and \"-_.\"",
                         UNIT_SET_MAX_BYTES);
-        else if (asked->by && strlen(asked->by) > VERSION_BY_MAX_BYTES)
-                diag_set(diag, 0, "\"by\" is longer than %d bytes", VERSION_BY_MAX_BYTES);
-        else if (asked->replaces && !streq(asked->replaces, "none") &&
-                 !unit_hash_is_valid(asked->replaces))
-                diag_set(diag, 0, "\"replaces\" must be a hash or \"none\"");
-        else
-                return 0;
-        return 400;
+        if (asked->by && strlen(asked->by) > VERSION_BY_MAX_BYTES)
+                return diag_set(diag, 400, "\"by\" is longer than %d bytes", VERSION_BY_MAX_BYTES);
+        if (asked->replaces && !streq(asked->replaces, "none") &&
+            !unit_hash_is_valid(asked->replaces))
+                return diag_set(diag, 400, "\"replaces\" must be a hash or \"none\"");
+        return 0;
 }
 
 /* Does the unit still have the content that the request replaces? What it asks for may also be
@@ -220,12 +188,10 @@ static int check_replaced(const UnitWrite *change, const UnitRecord *stored, Dia
             (stored && streq(change->hash, stored->file)))
                 return 0;
         if (!stored)
-                diag_set(diag, 0, "it has been destroyed meanwhile");
-        else if (streq(replaces, "none"))
-                diag_set(diag, 0, "somebody else has created it meanwhile");
-        else
-                diag_set(diag, 0, "its content has changed meanwhile");
-        return 409;
+                return diag_set(diag, 409, "it has been destroyed meanwhile");
+        if (streq(replaces, "none"))
+                return diag_set(diag, 409, "somebody else has created it meanwhile");
+        return diag_set(diag, 409, "its content has changed meanwhile");
 }
 
 static UnitEdit edit_of(const UnitRecord *record, const UnitRecord *stored) {
@@ -274,8 +240,7 @@ static int check_generation(const UnitWrite *change, const UnitRecord *stored, D
         if (seen == 0 || !stored || seen == stored->generation ||
             (streq(change->hash, stored->file) && is_made_already(change, stored)))
                 return 0;
-        diag_set(diag, 0, "somebody else has started or stopped it meanwhile");
-        return 409;
+        return diag_set(diag, 409, "somebody else has started or stopped it meanwhile");
 }
 
 /* Change a unit that has a valid record. Returns 0 or an HTTP status. */
@@ -301,10 +266,8 @@ static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag
                 return 0;
         }
         if (!change->asked.desired_state && !change->asked.restart &&
-            !unit_rollout_is_asked(&change->asked)) {
-                diag_set(diag, 0, "must provide DesiredState to update existing unit");
-                return 409;
-        }
+            !unit_rollout_is_asked(&change->asked))
+                return diag_set(diag, 409, "must provide DesiredState to update existing unit");
         change->status = 204;
         return decide_desired(change, otherwise, diag);
 }
@@ -315,10 +278,11 @@ static int decide_creation(UnitWrite *change, const Record *record, int64_t revi
         if (change->text.n_bytes > 0)
                 return decide_content(change, JOB_STATE_INACTIVE, diag);
 
-        diag_set(diag, 0,
-                 record ? "the record of the unit is damaged: submit the unit again or destroy it"
-                        : "unit does not exist and options field empty");
-        return record ? 500 : 409;
+        if (record)
+                return diag_set(
+                        diag, 500,
+                        "the record of the unit is damaged: submit the unit again or destroy it");
+        return diag_set(diag, 409, "unit does not exist and options field empty");
 }
 
 int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision, Diag *diag) {

@@ -9,10 +9,10 @@
  * unit that was destroyed.
  */
 
-#include "api/units/write-versions.h"
-
 #include <errno.h>
+#include <stdio.h>
 
+#include "api/units/write.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 
@@ -41,10 +41,6 @@ static void formers_unite(VersionsRead *read) {
                 if (compare_formers(&read->formers[n], &read->formers[i]) != 0)
                         read->formers[++n] = read->formers[i];
         read->n_formers = n + 1;
-}
-
-static RecordKey key_of_secret(const NeededSecret *needed) {
-        return (RecordKey){ RECORD_SECRET, .machine = needed->pin.name, .unit = needed->version };
 }
 
 /* Adds the version that the option pins, if any. Returns 0 or -ENOMEM. */
@@ -85,7 +81,8 @@ static int plan_needed(VersionsRead *read, const UnitWrite *changes, size_t n_ch
         return 0;
 }
 
-int versions_read_plan(VersionsRead *read, UnitWrite *changes, size_t n_changes) {
+/* Find out what to read for these decided changes. Returns 0 or -ENOMEM. */
+static int versions_read_plan(VersionsRead *read, UnitWrite *changes, size_t n_changes) {
         versions_read_done(read);
         for (size_t i = 0; i < n_changes; i++)
                 versions_record_done(&changes[i].versions); /* of an earlier attempt */
@@ -111,14 +108,7 @@ int versions_read_plan(VersionsRead *read, UnitWrite *changes, size_t n_changes)
         return 0;
 }
 
-const UnitWrite *versions_find_unrecorded(const VersionsRead *read, size_t n_changes) {
-        for (size_t i = 0; n_changes > VERSIONS_BATCH_MAX && i < read->n_needed; i++)
-                if (read->needed[i].change->status == 201)
-                        return read->needed[i].change;
-        return NULL;
-}
-
-size_t versions_read_size(const VersionsRead *read) {
+static size_t versions_read_size(const VersionsRead *read) {
         return read->n_changes + read->n_formers + read->n_needed + read->n_secrets;
 }
 
@@ -129,11 +119,12 @@ static const NeededSecret *secret_at(const VersionsRead *read, size_t i) {
         return i >= n_others ? &read->secrets[i - n_others] : NULL;
 }
 
-void versions_read_range(const VersionsRead *read, size_t i, RegistryRange *range) {
+static void versions_range(ApiCall *call, size_t i, RegistryRange *range) {
+        const VersionsRead *read = &write_of(call)->versions;
         const NeededSecret *secret = secret_at(read, i);
 
         if (secret) {
-                range->key = key_of_secret(secret);
+                range->key = needed_secret_key(secret);
                 range->keys_only = true;
         } else if (i < read->n_changes)
                 range->key = (RecordKey){ .kind = RECORD_VERSIONS,
@@ -158,7 +149,8 @@ static int take_former(FormerText *former, const Record *record) {
         return 0;
 }
 
-int versions_read_take(VersionsRead *read, size_t i, const RegistryPage *page) {
+static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        VersionsRead *read = &write_of(call)->versions;
         const Record *record = page->n_records > 0 ? page->records : NULL;
         UnitWrite *change;
 
@@ -182,10 +174,6 @@ int versions_read_take(VersionsRead *read, size_t i, const RegistryPage *page) {
                 return 0; /* of a destroyed unit of that name */
         versions_record_done(&change->versions);
         return versions_record_copy(&record->versions, &change->versions);
-}
-
-static bool same_set(const char *a, const char *b) {
-        return streq(a ? a : "", b ? b : "");
 }
 
 static int change_set(UnitWrite *change) {
@@ -220,13 +208,14 @@ static int add_content(UnitWrite *change, uint64_t now_s) {
         return r;
 }
 
-static int decide_one(UnitWrite *change, uint64_t now_s) {
+/* Decides the versions of the unit after the change. Returns 0 or -ENOMEM. */
+static int decide_versions(UnitWrite *change, uint64_t now_s) {
         const bool has_new_content = change->status == 201;
         VersionsRecord *versions = &change->versions;
         int r = 0;
 
         change->puts_versions = has_new_content;
-        if (change->asked.set && !same_set(change->asked.set, versions->set)) {
+        if (change->asked.set && !streq(change->asked.set, versions->set ?: "")) {
                 change->puts_versions = true;
                 r = change_set(change);
         }
@@ -243,57 +232,49 @@ static int decide_one(UnitWrite *change, uint64_t now_s) {
         return r;
 }
 
-int versions_decide(UnitWrite *changes, size_t n_changes, uint64_t now_s) {
-        int r = 0;
+static int on_versions(ApiCall *call) {
+        WriteCall *write = write_of(call);
+        const NeededFile *missing = write->versions.missing;
+        const NeededSecret *secret = write->versions.missing_secret;
+        char why[256];
 
-        for (size_t i = 0; i < n_changes && r == 0; i++) {
-                changes[i].puts_versions = changes[i].changes_set = false;
-                if (n_changes <= VERSIONS_BATCH_MAX)
-                        r = decide_one(&changes[i], now_s);
+        if (secret) {
+                (void)snprintf(
+                        why, sizeof(why),
+                        "the cluster does not have version %s of the secret %s; see: fleetctl secret list",
+                        secret->version, secret->pin.name);
+                return write_refuse(write, 409, secret->change->asked.name, why);
         }
-        return r;
+        if (missing) {
+                (void)snprintf(
+                        why, sizeof(why),
+                        "File=%.*s: the store does not have its content; submit the unit with fleetctl",
+                        (int)missing->file.n_name_bytes, missing->file.name);
+                return write_refuse(write, 409, missing->change->asked.name, why);
+        }
+
+        FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
+                change->puts_versions = change->changes_set = false;
+                if (write->n_changes <= VERSIONS_BATCH_MAX &&
+                    decide_versions(change, api_call_wall_s(call)) < 0)
+                        return -ENOMEM;
+        }
+        return write_commit(write);
 }
 
-void versions_write_index(RegistryWrite *txn, const UnitWrite *changes, size_t n_changes,
-                          bool has_index) {
-        FOREACH_IN_ARRAY (const UnitWrite, change, changes, n_changes) {
-                const char *name = change->asked.name, *former = change->former_set;
+int write_read_versions(ApiCall *call) {
+        WriteCall *write = write_of(call);
+        VersionsRead *read = &write->versions;
 
-                if (!change->changes_set)
-                        continue;
-                if (!has_index) {
-                        registry_write_if_absent(txn, (RecordKey){ .kind = RECORD_SET_INDEX });
-                        return;
-                }
-                if (former && unit_set_is_valid(former))
-                        registry_write_delete(txn, (RecordKey){ RECORD_IN_SET, former, name });
-                if (change->versions.set)
-                        registry_write_put(txn,
-                                           &(Record){ { RECORD_IN_SET, change->versions.set, name },
-                                                      .text = "" });
-        }
-}
-
-static void compare_records(const VersionsRead *read, RegistryWrite *txn, int64_t revision) {
-        const RecordKey all = { .kind = RECORD_VERSIONS };
-
-        if (read->n_changes == 0)
-                return;
-        if (read->n_changes > STORE_TXN_OPS_MAX / 4) {
-                registry_write_if_unchanged_since(txn, all, read->changes[0]->asked.name,
-                                                  read->changes[read->n_changes - 1]->asked.name,
-                                                  revision);
-                return;
-        }
-        for (size_t i = 0; i < read->n_changes; i++) {
-                const char *name = read->changes[i]->asked.name;
-
-                registry_write_if_unchanged_since(txn, all, name, name, revision);
-        }
-}
-
-void versions_compare(const VersionsRead *read, RegistryWrite *txn, int64_t revision) {
-        compare_records(read, txn, revision);
-        for (size_t i = 0; i < read->n_secrets && txn->n_compares < STORE_TXN_OPS_MAX; i++)
-                registry_write_if_present(txn, key_of_secret(&read->secrets[i]));
+        if (versions_read_plan(read, write->changes, write->n_changes) < 0)
+                return -ENOMEM;
+        /* No record of versions would name the File=, so the leader would remove its content. */
+        for (size_t i = 0; write->n_changes > VERSIONS_BATCH_MAX && i < read->n_needed; i++)
+                if (read->needed[i].change->status == 201)
+                        return api_call_error(
+                                call, 413,
+                                "%s: it has File=, so the request may have at most %d units: send fewer at a time, or use fleetctl apply",
+                                read->needed[i].change->asked.name, VERSIONS_BATCH_MAX);
+        return api_call_fetch(call, versions_read_size(read), versions_range, versions_take,
+                              on_versions);
 }

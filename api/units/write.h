@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A change to one unit by PUT units/NAME or POST units, and the rules that decide it (section 4.6 of
- * tests/compatibility.md). */
+/* PUT units/NAME and POST units: the change of each unit, the rules that decide it (section 4.6 of
+ * tests/compatibility.md), and the steps of the call. */
 
 #include "api/api-private.h"
 #include "lib/base/buf.h"
@@ -10,6 +10,10 @@
 #include "lib/base/diag.h"
 #include "lib/model/entity/entity.h"
 #include "lib/registry/write.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/secret.h"
+#include "lib/unit/quadlet.h"
+#include "lib/unit/start-order.h"
 
 /* One unit of a request. */
 typedef struct UnitWrite {
@@ -28,7 +32,7 @@ typedef struct UnitWrite {
                                  writes it */
         bool is_no_request;      /* at most the set changes: the record stays as it is */
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty = none is */
-        VersionsRecord versions;      /* owned: the unit's versions (write-versions.h) */
+        VersionsRecord versions;      /* owned: the unit's versions   */
         bool puts_versions;
         bool changes_set;          /* the request puts it into another set, or into none */
         const char *former_set;    /* owned: the set that it then leaves, or NULL */
@@ -41,8 +45,118 @@ typedef struct UnitWrite {
         HashNode node;             /* key: hash; used while files are counted */
 } UnitWrite;
 
-/* Free an array of changes. */
-void unit_writes_free(UnitWrite *changes, size_t n_changes);
+enum {
+        /* Units in a request whose versions are recorded: more do not fit into one transaction. Larger
+         * requests name no set, send no new content with File=, and leave the versions as they are. */
+        VERSIONS_BATCH_MAX = 1024,
+};
+
+/* A content that the request replaces. */
+typedef struct FormerText {
+        const char *hash; /* borrowed from its change */
+        char *text;       /* owned; NULL = it is not in the store */
+        size_t n_bytes;
+} FormerText;
+
+/* A file attached to new content. */
+typedef struct NeededFile {
+        const UnitWrite *change;
+        AttachedFile file; /* borrows from the change */
+} NeededFile;
+
+/* A version of a secret that new content pins. */
+typedef struct NeededSecret {
+        const UnitWrite *change; /* the first with it */
+        SecretPin pin;
+        char version[SECRET_VERSION_BYTES];
+} NeededSecret;
+
+/* What one request reads so that the cluster keeps former contents, and knows the sets of its units. */
+typedef struct VersionsRead {
+        UnitWrite **changes; /* owned array of borrowed changes: those whose unit exists, and whose
+                                 content or set may change */
+        size_t n_changes;
+        FormerText *formers; /* owned array: each content once */
+        size_t n_formers;
+        NeededFile *needed; /* owned array */
+        size_t n_needed;
+        const NeededFile *missing; /* the first one that is not in the store, or NULL */
+        NeededSecret *secrets;     /* owned array: each version once */
+        size_t n_secrets;
+        const NeededSecret *missing_secret; /* as `missing` */
+} VersionsRead;
+
+enum { NAME_CONFLICTS_COMPARED_MAX = 8 /* units of a small request */ };
+
+/* A name that must be free for a change.
+ * web.container and web.service make the same service, so only one of them may be created.
+ *
+ * Such name conflicts are rare. So a small request only compares that the other names are absent, and
+ * reads them if the transaction fails. A large one has no room for the comparisons, and reads first. If
+ * the other unit is created in between, whichever of the two reaches a machine second fails there. */
+typedef struct NameConflict {
+        size_t i_change;
+        size_t number; /* for quadlet_other_name() */
+} NameConflict;
+
+/* Those names for a whole request; zeroed is empty. */
+typedef struct NameConflicts {
+        NameConflict *items; /* owned */
+        size_t n_items;
+        QuadletName name; /* that name_conflicts_key() returned last */
+} NameConflicts;
+
+/* A unit of the cluster whose content is to be read. */
+typedef struct CircleUnit {
+        char *name; /* owned */
+        char file[UNIT_HASH_BYTES];
+} CircleUnit;
+
+/* One request's search for circles of WaitFor=. A zeroed one is empty. */
+typedef struct Circles {
+        StartOrder order;
+        size_t n_named;    /* of order.named that have been looked up */
+        StrList keys;      /* names of units that are read; "web@" stands for all that begin so */
+        size_t i_key;      /* the first of this round */
+        CircleUnit *units; /* owned array: found in this round */
+        size_t n_units;
+        size_t n_read; /* in all rounds */
+} Circles;
+
+/* The call. */
+typedef struct WriteCall {
+        ApiCall call;
+        UnitWrite *changes; /* owned, in byte order of the names */
+        size_t n_changes;
+        VersionsRead versions;
+        NameConflicts conflicts;
+        Circles circles;
+        bool reads_names; /* comparing them is not enough (see NameConflict) */
+        bool is_batch;
+        bool is_admin;
+        char author[ACCESS_USER_BYTES];
+        uint32_t at_s;   /* when the request came, since the epoch */
+        bool is_signed;  /* the author is known, and not just claimed */
+        bool maybe_made; /* the outcome of an earlier transaction is unknown */
+        /* The records at the last read that were as that transaction would have written them, and
+         * those that were not. */
+        size_t n_as_sent, n_otherwise;
+        int refusal; /* HTTP status of the first refused unit at the last read, or 0 */
+        size_t i_refused;
+        Diag refusal_diag;
+        int64_t unknown_revision; /* of the read before the first transaction whose outcome is
+                                     unknown */
+        size_t n_texts_done;      /* contents that have been written */
+        bool splits_texts;        /* contents get transactions of their own */
+        uint64_t deadline_us;     /* loop_now_us() until which a batch is retried after conflicts */
+} WriteCall;
+
+/* The object of such a call. */
+static inline WriteCall *write_of(ApiCall *call) {
+        return container_of(call, WriteCall, call);
+}
+
+/* write-check.c and access.c */
 
 /* Work out the canonical text of the options, its hash, and whether the options break a rule.
  * Returns 0 or -ENOMEM. */
@@ -52,13 +166,6 @@ int unit_write_prepare(UnitWrite *change);
  * is the store's. Returns 0 with record, mod_revision, status and puts_file set; or the HTTP status
  * of a refusal, with its message in `diag`; or -ENOMEM. */
 int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision, Diag *diag);
-
-/* Compare in a transaction that none of the units, sorted by name, has changed since `revision`, at
- * which they were read; and that none of those to be created was removed since then, or since
- * `unknown_revision`, if that is not 0: that of the read before the first transaction whose outcome
- * is unknown, which may have created what was destroyed since. */
-void unit_writes_compare(RegistryWrite *txn, const UnitWrite *changes, size_t n_changes,
-                         int64_t revision, int64_t unknown_revision);
 
 /* After the decision: set `template` to the name of the unit's template if the unit is a new instance,
  * else to NULL. Returns 0 or -ENOMEM. */
@@ -73,9 +180,54 @@ const char *unit_write_beyond_operate(const UnitWrite *change, const Record *mod
 const char *unit_write_action(const UnitWrite *change);
 
 /* Log the changes that were sent to the store. */
-void unit_writes_log(const ApiCall *call, const UnitWrite *changes, size_t n_changes);
+void write_log(ApiCall *call);
 
-/* Decode the request into at least one change, sorted by name; the names are valid, and each is there
- * once. Otherwise answers, ends the call and returns false. The outputs are members of the call, which
- * frees the array in either case. */
-bool unit_writes_decode(ApiCall *call, UnitWrite **ret_changes, size_t *ret_n_changes);
+/* rollout.c: new content for a global unit, machine by machine (`former` and `upto` in docs/api.md) */
+
+/* Does the request say which machines have which content? */
+bool unit_rollout_is_asked(const Unit *asked);
+
+/* May it say so? `stored` is the unit's record, or NULL. Returns 0, or an HTTP status with a message
+ * in `diag`. */
+int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *diag);
+
+/* After everything else has been decided: which machines have which content from now on? Changes
+ * `change->record`. Returns 0 or -ENOMEM. */
+int unit_rollout_decide(UnitWrite *change, const UnitRecord *stored);
+
+/* circles.c */
+
+/* A step: refuse content that closes a circle of WaitFor=, or continue with write_read_versions(). */
+int write_check_circles(ApiCall *call);
+
+/* Free everything; it is empty afterwards. */
+void circles_done(Circles *circles);
+
+/* Compare that none of the units that were read has changed since `revision`, as far as the transaction
+ * has room: another request may bring the other half of a circle. */
+void circles_compare(const Circles *circles, RegistryWrite *txn, int64_t revision);
+
+/* write-versions.c */
+
+/* A step: read and decide the versions of the units, then continue with write_commit(). */
+int write_read_versions(ApiCall *call);
+
+/* Free everything; it is empty afterwards. */
+void versions_read_done(VersionsRead *read);
+
+/* The key of that version. Borrows from it. */
+static inline RecordKey needed_secret_key(const NeededSecret *needed) {
+        return (RecordKey){ RECORD_SECRET, .machine = needed->pin.name, .unit = needed->version };
+}
+
+/* write-commit.c */
+
+/* A step: write the changes, and answer. */
+int write_commit(WriteCall *write);
+
+/* Answer with success, or with a refusal because of this unit, and end the call. */
+int write_succeed(WriteCall *write);
+int write_refuse(WriteCall *write, int status, const char *name, const char *message);
+
+/* The key of the `i`-th of write->conflicts, valid until the next call. */
+RecordKey write_conflict_key(WriteCall *write, size_t i);

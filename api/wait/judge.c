@@ -36,6 +36,67 @@ const StateRecord *wait_unit_state(const WaitUnit *unit) {
         return NULL;
 }
 
+/* The machines that are assigned a global unit, for a client that wants to wait for each.
+ *
+ * The engine writes an assignment for each of these machines, with the generation of the request, in
+ * one transaction unless there are more than a hundred. So once an assignment has the awaited
+ * generation and none has an older one, the assignments say where the unit belongs. Assignments of lost
+ * machines stay; nobody can wait for these. If there is no assignment, the placement says why no
+ * machine fits.
+ *
+ * During a rollout only the assignments up to `upto` change, and the engine writes these last. An
+ * outgoing assignment does not count: the machine keeps the former content until the rollout ends. */
+
+/* Is the machine in `hint` present, and is it assigned the unit? Then it will report a state. */
+static bool wait_expects_copy(const WaitUnit *unit) {
+        return unit->is_hint_present && unit->n_assignments > 0;
+}
+
+/* Why the machine in `hint` will not carry out the awaited request during this rollout, or NULL. */
+static const char *wait_why_left_out(const WaitUnit *unit) {
+        for (size_t i = 0; unit->record.rollout && i < unit->n_assignments; i++) {
+                const WaitAssignment *assignment = &unit->assignments[i];
+
+                if (!streq(assignment->machine, unit->hint))
+                        continue;
+                if (assignment->is_outgoing && assignment->generation < unit->hint_generation)
+                        return "the new content does not fit the machine";
+                if (unit->wait->target == WAIT_LAUNCHED &&
+                    assignment->desired < unit->record.desired &&
+                    assignment->generation >= unit_record_generation_on(&unit->record, unit->hint))
+                        return "the former content does not fit the machine";
+        }
+        return NULL;
+}
+
+static bool is_current(const WaitUnit *unit, const WaitAssignment *assignment) {
+        if (assignment->is_outgoing)
+                return unit->record.rollout;
+        return assignment->generation >=
+               unit_record_generation_on(&unit->record, assignment->machine);
+}
+
+/* Has the engine carried out the awaited request: does every machine that the global unit fits have its
+ * assignment, or is it known why it fits none? */
+static bool wait_assignments_are_complete(const WaitUnit *unit) {
+        bool has_assignments = false;
+
+        for (size_t i = 0; i < unit->n_assignments; i++) {
+                if (!is_current(unit, &unit->assignments[i]))
+                        return false;
+                has_assignments |= !unit->assignments[i].is_outgoing;
+        }
+        return has_assignments ||
+               (unit->placement.why && unit->placement.generation >= unit->generation);
+}
+
+/* Why a complete list of machines is empty, or NULL. Borrowed. */
+static const char *wait_why_no_assignments(const WaitUnit *unit) {
+        return unit->n_assignments == 0 || unit->record.rollout ? unit->placement.why : NULL;
+}
+
+/* States */
+
 static bool is_overruled(const WaitUnit *unit, JobState wanted, const char **ret_why) {
         static const char *const reasons[_JOB_STATE_MAX] = {
                 [JOB_STATE_INACTIVE] = "another request set its desired state to inactive",
@@ -99,7 +160,7 @@ static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state, W
                 *ret_why = state->why;
                 return WAIT_FAILED;
         }
-        /* A provisional state has a deadline of its own (healthy.c). */
+        /* A provisional state has a deadline of its own (await_report()). */
         if (state->is_stale && !state->is_provisional) {
                 *ret_why = why_stale;
                 return WAIT_HELD_UP;
@@ -119,10 +180,8 @@ static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state, W
 
 /* A placement for an earlier request may still name the machine that the unit is about to leave. */
 bool wait_misses_machine(const WaitUnit *unit) {
-        const WaitTarget target = unit->wait->target;
-
-        return (target == WAIT_LOADED || target == WAIT_LAUNCHED) && unit->exists &&
-               unit->record.healthy_ms > 0 && wait_unit_machine(unit) && !wait_unit_state(unit) &&
+        return wait_is_for_arrival(unit->wait) && unit->exists && unit->record.healthy_ms > 0 &&
+               wait_unit_machine(unit) && !wait_unit_state(unit) &&
                (is_global(unit) || unit->placement.generation >= unit->record.generation);
 }
 
@@ -209,9 +268,78 @@ static WaitOutcome judge_departure(const WaitUnit *unit, WaitTarget target, cons
         return WAIT_PENDING;
 }
 
-WaitOutcome wait_judge(const WaitUnit *unit, WaitTarget target, const char **ret_why) {
+/* The healthy period of units that are up. Many programs fail only after systemd counts their start as a
+ * success, when they read their configuration or open their port. Within the period, judge_started()
+ * notices if a unit fails or restarts unexpectedly; after it, the unit has reached the client's target.
+ *
+ * A silent machine does not prove that a unit is healthy. If the unit's machine times the period, too,
+ * its state is provisional until it reports again, and that report is awaited. */
+
+/* How long the unit's machine keeps the state provisional; 0 if that is not known. A move has a period
+ * of its own, which the leader times. */
+static uint32_t machine_period_ms(const WaitUnit *unit) {
+        return unit->placement.from ? 0 : unit->record.healthy_ms;
+}
+
+/* Has the unit been up this long? If not, it is evaluated again when it has. */
+static bool has_lasted(WaitUnit *unit, uint64_t ms) {
+        const uint64_t now_us = loop_now_us(wait_loop(unit->wait));
+
+        if (unit->up_since_us == 0)
+                unit->up_since_us = now_us;
+        if (now_us - unit->up_since_us >= ms * US_PER_MS)
+                return true;
+        wait_mark_at(unit->wait, unit->up_since_us + ms * US_PER_MS);
+        return false;
+}
+
+static WaitOutcome await_report(WaitUnit *unit, const char **ret_why) {
+        const uint32_t period_ms = machine_period_ms(unit);
+
+        if (period_ms == 0) {
+                unit->up_since_us = 0;
+                return WAIT_PENDING;
+        }
+        /* The deadline counts from the first provisional state. */
+        if (unit->machine_timed_ms == 0)
+                unit->up_since_us = 0;
+        unit->machine_timed_ms = period_ms;
+        if (!has_lasted(unit, (uint64_t)period_ms + HEALTH_OVERDUE_MS))
+                return WAIT_PENDING;
+        *ret_why = health_why_silent;
+        return WAIT_FAILED;
+}
+
+/* Returns `outcome`, but in place of WAIT_UP: WAIT_REACHED, WAIT_PENDING, or another one with `ret_why`. */
+static WaitOutcome time_health(WaitUnit *unit, WaitOutcome outcome, const char **ret_why) {
+        const StateRecord *state = wait_unit_state(unit);
+
+        if (outcome != WAIT_UP || state->generation != unit->up_generation)
+                unit->up_since_us = unit->machine_timed_ms = 0;
+        if (outcome != WAIT_UP)
+                return outcome;
+
+        unit->up_generation = state->generation;
+        /* A machine that says what it waits for is not silent. */
+        if (state->is_provisional && state->waits && !state->is_stale) {
+                unit->up_since_us = 0;
+                unit->machine_timed_ms = machine_period_ms(unit);
+                *ret_why = state->waits;
+                return WAIT_HELD_UP;
+        }
+        if (state->is_provisional)
+                return await_report(unit, ret_why);
+        return unit->machine_timed_ms >= unit->healthy_ms || has_lasted(unit, unit->healthy_ms)
+                       ? WAIT_REACHED
+                       : WAIT_PENDING;
+}
+
+WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
+        const WaitTarget target = unit->wait->target;
+        WaitOutcome outcome;
+
         *ret_why = NULL;
-        if (target == WAIT_LOADED || target == WAIT_LAUNCHED)
-                return judge_arrival(unit, target, ret_why);
-        return judge_departure(unit, target, ret_why);
+        outcome = wait_is_for_arrival(unit->wait) ? judge_arrival(unit, target, ret_why)
+                                                  : judge_departure(unit, target, ret_why);
+        return time_health(unit, outcome, ret_why);
 }

@@ -58,10 +58,9 @@ void wait_poll_machine(WaitCall *wait, const char *id) {
                 wait_mark_at(wait, machine->read_us + MACHINE_POLL_US);
 }
 
-static void on_machine(ApiCall *call, const RegistryPage *page) {
+static int on_machine(ApiCall *call, const Record *record) {
         WaitCall *wait = container_of(call, WaitCall, call);
         WaitMachine *machine = container_of(list_pop(&wait->unread), WaitMachine, unread);
-        const Record *record = page->n_records > 0 ? page->records : NULL;
 
         machine->is_known = true;
         machine->is_present = record != NULL;
@@ -78,16 +77,17 @@ static void on_machine(ApiCall *call, const RegistryPage *page) {
         }
         wait_mark_all(wait);
         loop_defer(wait_loop(wait), &wait->evaluate);
+        return 0;
 }
 
-static void read_machine(WaitCall *wait) {
+static int read_machine(WaitCall *wait) {
         ListNode *first = list_first(&wait->unread);
-        RegistryRange range = { .key = { .kind = RECORD_MACHINE } };
+        RecordKey key = { RECORD_MACHINE };
 
         if (!first || registry_read_is_pending(&wait->call.read) || timer_is_set(&wait->retry))
-                return;
-        range.key.machine = container_of(first, WaitMachine, unread)->id;
-        api_call_read(&wait->call, &range, on_machine);
+                return 0;
+        key.machine = container_of(first, WaitMachine, unread)->id;
+        return api_call_get(&wait->call, key, on_machine);
 }
 
 const WaitMachine *wait_machine(const WaitCall *wait, const char *id) {
@@ -108,34 +108,33 @@ static int kind_take(ApiCall *call, size_t i, const RegistryPage *page) {
         WaitUnit *unit = container_of(call, WaitCall, call)->kinds[i];
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        int r = 0;
+        int r;
 
         /* The record has changed meanwhile: its new file will be read. */
         if (unit->kind != WAIT_KIND_READING)
                 return 0;
 
         unit->kind = WAIT_KIND_PLAIN;
-        if (page->n_records > 0 && !page->records->is_bad) {
-                r = unit_file_parse(page->records->text, page->records->n_text_bytes, &file, NULL);
-                if (r == 0)
-                        r = requirements_new(&requirements, file, unit->name);
-                if (r == 0 && requirements->global)
-                        unit->kind = WAIT_KIND_GLOBAL;
-        }
+        r = api_page_parse(page, &file);
+        if (file)
+                r = requirements_new(&requirements, file, unit->name);
+        if (file && r == 0 && requirements->global)
+                unit->kind = WAIT_KIND_GLOBAL;
         wait_mark(unit);
         return r == -ENOMEM ? r : 0;
 }
 
-static void on_kinds(ApiCall *call) {
+static int on_kinds(ApiCall *call) {
         WaitCall *wait = container_of(call, WaitCall, call);
 
         wait->n_kinds = 0;
         loop_defer(wait_loop(wait), &wait->evaluate);
+        return 0;
 }
 
-static void read_kinds(WaitCall *wait) {
+static int read_kinds(WaitCall *wait) {
         if (!wait->needs_kinds || wait->call.fetch.n_pending > 0 || timer_is_set(&wait->retry))
-                return;
+                return 0;
 
         wait->needs_kinds = false;
         wait->n_kinds = 0;
@@ -148,11 +147,12 @@ static void read_kinds(WaitCall *wait) {
                 unit->kind = WAIT_KIND_READING;
                 wait->kinds[wait->n_kinds++] = unit;
         }
-        if (wait->n_kinds > 0)
-                api_call_fetch(&wait->call, wait->n_kinds, kind_range, kind_take, on_kinds);
+        if (wait->n_kinds == 0)
+                return 0;
+        return api_call_fetch(&wait->call, wait->n_kinds, kind_range, kind_take, on_kinds);
 }
 
 void wait_read(WaitCall *wait) {
-        read_kinds(wait);
-        read_machine(wait);
+        api_call_proceed(&wait->call, read_kinds(wait));
+        api_call_proceed(&wait->call, read_machine(wait));
 }

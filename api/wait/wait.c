@@ -4,8 +4,8 @@
  *
  *       request -> [read the placements] -> watching -> all units reported, timeout, or client gone
  *
- * Watches mark units (watch.c). In the next turn the marked units are evaluated (judge.c) and reported
- * (report.c), a limited number at a time, so that the lines can be sent in between. Two more things are
+ * Watches mark units (watch.c). In the next turn the marked units are evaluated (judge.c) and reported,
+ * a limited number at a time, so that the lines can be sent in between. Two more things are
  * read (read.c): the files of units that may be global, and the addresses of machines. An address is
  * read as soon as a placement names the machine, so that it is known when the unit gets there. The
  * reply begins before anything is read, so a failed read is retried later, like everything else: the
@@ -14,16 +14,235 @@
 
 #include "api/wait/wait.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 
-#include "api/gate.h"
+#include "api/api-private.h"
+#include "api/list.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/machine-name.h"
+#include "lib/store/space.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/unit-name.h"
 
 enum {
         WAIT_RETRY_US = 500 * US_PER_MS,
         WAIT_REPORTS_PER_TURN = 256,
+        WAIT_LINE_MAX_BYTES = 512 * 1024,
 };
+
+/* Reports: one line of JSON for each outcome */
+
+/* Send bytes, unless the client is gone. */
+static void wait_send(WaitCall *wait, const void *bytes, size_t n_bytes) {
+        int r;
+
+        if (!wait->call.exchange || wait->error < 0)
+                return;
+        r = http_reply_piece(wait->call.exchange, bytes, n_bytes);
+        if (r < 0)
+                wait_abort(wait, r);
+        else
+                timer_set_in(wait_loop(wait), &wait->heartbeat, WAIT_HEARTBEAT_US);
+}
+
+static const char *unit_state_word(const WaitUnit *unit) {
+        const StateRecord *state = wait_unit_state(unit);
+
+        if (!unit->exists || (unit->kind == WAIT_KIND_GLOBAL && !unit->hint) ||
+            !wait_watch_is_synced(unit))
+                return NULL;
+        return job_state_to_string(state ? state->state : JOB_STATE_INACTIVE);
+}
+
+/* Returns NULL if no host name is known. `room` holds the text. */
+static const char *name_of(const WaitUnit *unit, const char *id, MachineName *room) {
+        const WaitMachine *machine = wait_machine(unit->wait, id);
+        const bool is_placed = id && streq_optional(unit->placement.machine, id);
+        const char *hostname = machine ? machine->hostname : NULL;
+        bool is_shared = is_placed && unit->placement.shares_hostname;
+
+        if (!hostname && is_placed)
+                hostname = unit->placement.hostname;
+        if (!id || !hostname)
+                return NULL;
+        for (size_t i = 0; i < unit->n_assignments; i++)
+                is_shared |= unit->assignments[i].shares_hostname &&
+                             streq(unit->assignments[i].machine, id);
+        *room = machine_name(id, hostname, is_shared);
+        return room->text;
+}
+
+/* Sends a line about the unit on machine `id`; that and `why` may be NULL. */
+static void wait_report(WaitUnit *unit, const char *id, const char *outcome, const char *why) {
+        WaitCall *wait = unit->wait;
+        const WaitMachine *machine = wait_machine(wait, id);
+        _cleanup_(buf_done) Buf line = buf_make(WAIT_LINE_MAX_BYTES);
+        MachineName name;
+        WaitResult result = {
+                .name = unit->name,
+                .outcome = outcome,
+                .state = unit_state_word(unit),
+                .machine_id = id,
+                .primary_ip = machine ? machine->address : NULL,
+                .machine_name = why ? name_of(unit, id, &name) : NULL,
+                .why = why,
+                .is_silent = wait_why_is_silence(why),
+        };
+        int r;
+
+        r = wait_result_encode(&result, &line);
+        if (r == 0)
+                r = buf_append_string(&line, "\n");
+        if (r == 0)
+                wait_send(wait, line.data, line.n_bytes);
+        else
+                wait_abort(wait, r);
+}
+
+static void unit_report(WaitUnit *unit, const char *outcome, const char *why) {
+        wait_report(unit, wait_unit_machine(unit), outcome, why);
+}
+
+static void unit_close(WaitUnit *unit, const char *outcome, const char *why) {
+        assert(!unit->is_done);
+
+        unit_report(unit, outcome, why);
+        unit->is_done = true;
+        list_remove(&unit->dirty);
+        unit->wait->n_open--;
+}
+
+/* Reports an outcome that is not final: once, and again if the reason changes. */
+static void unit_report_interim(WaitUnit *unit, const char *outcome, const char *why) {
+        if (unit->reported && streq(unit->reported, why))
+                return;
+
+        free(unit->reported);
+        unit->reported = strdup(why);
+        if (unit->reported)
+                unit_report(unit, outcome, why);
+        else
+                wait_abort(unit->wait, -ENOMEM);
+}
+
+/* The reason that holds for every unit while the store is full; otherwise NULL. Static. */
+static const char *why_full(const WaitCall *wait) {
+        if (!store_space(registry_store(wait->call.api->registry)).is_full)
+                return NULL;
+        return "cannot be placed or reported: the store is full; see: fleetctl doctor";
+}
+
+/* If the store is full, report that once for each open unit. */
+static void wait_report_if_full(WaitCall *wait) {
+        const char *why = why_full(wait);
+
+        for (size_t i = 0; why && i < wait->n_units; i++)
+                if (!wait->units[i].is_done)
+                        unit_report_interim(&wait->units[i], "waiting", why);
+}
+
+/* The last known reason why the unit has not reached its target; borrowed, or NULL. The `why` of a
+ * state that answers an earlier request is not one, unless the unit cannot be stopped. */
+static const char *unit_last_reason(const WaitUnit *unit) {
+        const StateRecord *state = wait_unit_state(unit);
+
+        if (state && state->why && (state->is_stuck || state->generation >= unit->generation))
+                return state->why;
+        return state && state->waits ? state->waits : unit->placement.why;
+}
+
+/* Report that the unit has not reached the target in time. */
+static void wait_time_out(WaitUnit *unit) {
+        const StateRecord *state = wait_unit_state(unit);
+        const char *why = why_full(unit->wait) ?: unit_last_reason(unit);
+        char doing[192];
+
+        if (!why && state && state->active && *state->active) {
+                (void)snprintf(doing, sizeof(doing), "systemd reports it as %.40s (%.40s)%s",
+                               state->active, state->sub ?: "",
+                               state->is_provisional ? ", and its healthy period is not over" : "");
+                why = doing;
+        } else if (!why && !state && unit->placement.machine && wait_watch_is_synced(unit))
+                why = "its machine has not reported it";
+        unit_close(unit, "timeout", why);
+}
+
+/* Is it unknown, and does it matter, whether the unit is global? Then its file must be read. */
+static bool unit_needs_kind(const WaitUnit *unit) {
+        return wait_is_for_arrival(unit->wait) && unit->exists && !unit->is_bad &&
+               !unit->placement.machine && unit->kind == WAIT_KIND_UNKNOWN;
+}
+
+/* Is the address of the unit's machine known, if it has one? If not, it is being read, and all units
+ * are evaluated again once it is known. */
+static bool unit_has_address(const WaitUnit *unit) {
+        const char *id = wait_unit_machine(unit);
+        const WaitMachine *machine;
+
+        if (id)
+                wait_want_machine(unit->wait, id);
+        machine = wait_machine(unit->wait, id);
+        return !machine || machine->is_known;
+}
+
+/* Reports each machine that is present and is assigned the unit. Returns false if it is not known yet
+ * which are present; the unit is evaluated again once it is. */
+static bool wait_report_assignments(WaitUnit *unit) {
+        const WaitMachine *machine;
+        bool is_known = true;
+
+        for (size_t i = 0; i < unit->n_assignments; i++) {
+                wait_want_machine(unit->wait, unit->assignments[i].machine);
+                machine = wait_machine(unit->wait, unit->assignments[i].machine);
+                is_known = is_known && machine && machine->is_known;
+        }
+
+        for (size_t i = 0; is_known && i < unit->n_assignments; i++) {
+                machine = wait_machine(unit->wait, unit->assignments[i].machine);
+                if (machine->is_present && !unit->assignments[i].is_outgoing)
+                        wait_report(unit, machine->id, "scheduled", NULL);
+        }
+        return is_known;
+}
+
+/* Evaluate a unit, and report it if there is something to report. */
+static void wait_evaluate(WaitUnit *unit) {
+        static const char *const words[] = {
+                [WAIT_UNPLACED] = "unplaced",         [WAIT_HELD_UP] = "waiting",
+                [WAIT_REACHED] = "reached",           [WAIT_FAILED] = "failed",
+                [WAIT_UNKNOWN_UNIT] = "unknown-unit",
+        };
+        WaitCall *wait = unit->wait;
+        WaitOutcome outcome;
+        const char *why;
+
+        wait_watch_follow_machines(unit);
+        if (!wait_watch_is_synced(unit))
+                return;
+        if (unit_needs_kind(unit))
+                wait->needs_kinds = true;
+
+        if (wait_misses_machine(unit))
+                wait_poll_machine(wait, wait_unit_machine(unit));
+
+        outcome = wait_judge(unit, &why);
+        if (outcome == WAIT_PENDING && unit->up_since_us > 0)
+                return;
+        if (wait->is_overdue && outcome < WAIT_REACHED) {
+                wait_time_out(unit);
+                return;
+        }
+        if (outcome == WAIT_PENDING || !unit_has_address(unit))
+                return;
+        if (wait->wants_machines && outcome == WAIT_REACHED && !wait_report_assignments(unit))
+                return;
+        if (outcome == WAIT_UNPLACED || outcome == WAIT_HELD_UP)
+                unit_report_interim(unit, words[outcome], why);
+        else
+                unit_close(unit, words[outcome], why);
+}
 
 /* Life cycle */
 
@@ -42,10 +261,7 @@ static void wait_done(ApiCall *call) {
         WaitCall *wait = container_of(call, WaitCall, call);
 
         wait_stop(call);
-        for (HashNode *node = hash_map_first(&wait->machines), *next; node; node = next) {
-                WaitMachine *machine = container_of(node, WaitMachine, node);
-
-                next = hash_map_next(&wait->machines, node);
+        FOREACH_IN_MAP_SAFE (WaitMachine, machine, &wait->machines, node) {
                 free(machine->address);
                 free(machine->hostname);
                 free(machine);
@@ -64,9 +280,26 @@ static void wait_done(ApiCall *call) {
         call->api->n_waits--;
 }
 
-static void wait_start(WaitCall *wait);
+/* A step: start the watches. */
+static int wait_start(ApiCall *call) {
+        WaitCall *wait = container_of(call, WaitCall, call);
+        bool must_be_wide = wait->n_units > API_WAIT_NARROW_MAX && wait->n_spare == 0;
+        int r;
 
-static void wait_fail(ApiCall *call, int status) {
+        /* Without a hint, a leaving unit may be on any machine. Templates have no states. */
+        for (size_t i = 0; i < wait->n_units && !must_be_wide; i++)
+                must_be_wide = !wait_is_for_arrival(wait) && !wait->units[i].hint &&
+                               !unit_name_is_template(wait->units[i].name);
+
+        wait->is_wide = must_be_wide;
+        wait->has_started = true;
+        r = wait_watch_start(wait);
+        if (r < 0)
+                wait_abort(wait, r);
+        return 0;
+}
+
+static int wait_fail(ApiCall *call, int status) {
         WaitCall *wait = container_of(call, WaitCall, call);
 
         for (size_t i = 0; i < wait->n_kinds && call->fetch.n_pending == 0; i++) {
@@ -78,8 +311,7 @@ static void wait_fail(ApiCall *call, int status) {
         else
                 timer_set_in(wait_loop(wait), &wait->retry,
                              registry_retry_us(call->api->registry, WAIT_RETRY_US));
-        if (!wait->has_started)
-                wait_start(wait);
+        return wait->has_started ? 0 : wait_start(call);
 }
 
 static void wait_finish(WaitCall *wait) {
@@ -139,26 +371,6 @@ static void on_retry(LoopTimer *timer) {
 
 /* Starting */
 
-static void wait_start(WaitCall *wait) {
-        bool must_be_wide = wait->n_units > API_WAIT_NARROW_MAX && wait->n_spare == 0;
-        int r;
-
-        /* Without a hint, a leaving unit may be on any machine. Templates have no states. */
-        for (size_t i = 0; i < wait->n_units && !must_be_wide; i++)
-                must_be_wide = (wait->target == WAIT_INACTIVE || wait->target == WAIT_GONE) &&
-                               !wait->units[i].hint && !unit_name_is_template(wait->units[i].name);
-
-        wait->is_wide = must_be_wide;
-        wait->has_started = true;
-        r = wait_watch_start(wait);
-        if (r < 0)
-                wait_abort(wait, r);
-}
-
-static void on_places(ApiCall *call) {
-        wait_start(container_of(call, WaitCall, call));
-}
-
 static void place_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->key = (RecordKey){ .kind = RECORD_PLACEMENT,
                                   .unit = container_of(call, WaitCall, call)->units[i].name };
@@ -167,23 +379,14 @@ static void place_range(ApiCall *call, size_t i, RegistryRange *range) {
 static int place_take(ApiCall *call, size_t i, const RegistryPage *page) {
         WaitUnit *unit = &container_of(call, WaitCall, call)->units[i];
 
-        const PlacementRecord *placement;
-        const char *machine;
-
         if (unit->hint || page->n_records == 0 || page->records->is_bad)
                 return 0;
-        placement = &page->records->placement;
-        machine = placement->machine            ? placement->machine
-                  : placement->left.n_items > 0 ? placement->left.items[0]
-                                                : NULL;
-        return text_copy(machine, &unit->hint);
+        return text_copy(list_machine_of(&page->records->placement), &unit->hint);
 }
 
-static void wait_begin_narrow(WaitCall *wait) {
-        bool is_leaving = wait->target == WAIT_INACTIVE || wait->target == WAIT_GONE;
-
-        api_call_fetch(&wait->call, is_leaving ? wait->n_units : 0, place_range, place_take,
-                       on_places);
+static int wait_begin_narrow(WaitCall *wait) {
+        return api_call_fetch(&wait->call, wait_is_for_arrival(wait) ? 0 : wait->n_units,
+                              place_range, place_take, wait_start);
 }
 
 static bool may_be_narrow(const WaitCall *wait) {
@@ -193,19 +396,17 @@ static bool may_be_narrow(const WaitCall *wait) {
 
 /* If there are more machines than awaited units, a wide wait would mostly receive irrelevant
  * records. */
-static void on_machines(ApiCall *call, const RegistryPage *page) {
+static int on_machines(ApiCall *call, const RegistryPage *page) {
         WaitCall *wait = container_of(call, WaitCall, call);
 
-        if (!page->more || !may_be_narrow(wait)) {
-                wait_start(wait);
-                return;
-        }
+        if (!page->more || !may_be_narrow(wait))
+                return wait_start(call);
         wait->n_spare = wait->n_units;
         call->api->n_spare += wait->n_spare;
-        wait_begin_narrow(wait);
+        return wait_begin_narrow(wait);
 }
 
-static void wait_begin(WaitCall *wait, uint64_t timeout_ms) {
+static int wait_begin(WaitCall *wait, uint64_t timeout_ms) {
         uint64_t timeout_us = timeout_ms > UINT64_MAX / US_PER_MS ? UINT64_MAX
                                                                   : timeout_ms * US_PER_MS;
         const RegistryRange machines = { .key = { .kind = RECORD_MACHINE },
@@ -219,14 +420,15 @@ static void wait_begin(WaitCall *wait, uint64_t timeout_ms) {
         if (timeout_ms > 0)
                 timer_set_in(wait_loop(wait), &wait->timeout, timeout_us);
 
-        if (wait->n_units == 0)
+        if (wait->n_units == 0) {
                 loop_defer(wait_loop(wait), &wait->evaluate);
-        else if (wait->n_units <= API_WAIT_NARROW_MAX)
-                wait_begin_narrow(wait);
-        else if (may_be_narrow(wait))
-                api_call_read(call, &machines, on_machines);
-        else
-                wait_start(wait);
+                return 0;
+        }
+        if (wait->n_units <= API_WAIT_NARROW_MAX)
+                return wait_begin_narrow(wait);
+        if (may_be_narrow(wait))
+                return api_call_read(call, &machines, on_machines);
+        return wait_start(call);
 }
 
 static WaitTarget target_from_string(const char *state) {
@@ -275,7 +477,7 @@ static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
 static bool wait_admit(ApiCall *call, WaitRequest *ret_request) {
         const unsigned n_others = call->api->n_waits++; /* until wait_done() */
 
-        if (!api_call_check_type(call) || !api_call_decode(call, &wait_request_schema, ret_request))
+        if (!api_call_decode_json(call, &wait_request_schema, ret_request))
                 return false;
 
         if (ret_request->n_units > API_WAIT_UNITS_MAX)
@@ -288,14 +490,14 @@ static bool wait_admit(ApiCall *call, WaitRequest *ret_request) {
         return false;
 }
 
-static void wait_on_request(ApiCall *call) {
+static int wait_on_request(ApiCall *call) {
         _cleanup_(wait_request_done) WaitRequest request = { 0 };
         WaitCall *wait = container_of(call, WaitCall, call);
         Diag diag = { 0 };
         int r;
 
         if (!wait_admit(call, &request))
-                return;
+                return 0;
 
         wait->target = target_from_string(request.state);
         wait->wants_machines = request.wants_machines;
@@ -305,11 +507,10 @@ static void wait_on_request(ApiCall *call) {
         wait->retry.fn = on_retry;
         r = wait_take_units(wait, &request, &diag);
         if (r == -EINVAL)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (r < 0)
-                api_call_error(call, 500, "out of memory");
-        else
-                wait_begin(wait, request.timeout_ms);
+                return api_call_error(call, 400, "%s", diag.message);
+        if (r < 0)
+                return api_call_error(call, 500, "out of memory");
+        return wait_begin(wait, request.timeout_ms);
 }
 
 const ApiHandler api_wait = { wait_on_request, sizeof(WaitCall), .cancel = wait_stop,

@@ -5,12 +5,9 @@
  *
  *   marks.c         marks units to be evaluated in the next turn
  *   read.c          reads what no watch delivers: machines and unit files
- *   assignments.c   finds the machines that are assigned a global unit
  *   judge.c         decides what the known records mean for a unit
- *   healthy.c       times the healthy period
  *   watch.c         keeps the records of each unit up to date
- *   report.c        evaluates a unit, and writes the outcome to the client
- *   wait.c          runs the request
+ *   wait.c          runs the request, and writes the outcomes to the client
  */
 
 #include "api/api-private.h"
@@ -36,7 +33,7 @@ typedef enum WaitOutcome {
         WAIT_PENDING,  /* nothing yet */
         WAIT_UNPLACED, /* not final: it is on no machine */
         WAIT_HELD_UP,  /* not final: its machine waits for another one */
-        WAIT_UP,       /* not reported: it runs, and wait_time_health() decides */
+        WAIT_UP,       /* not reported: it runs, and its healthy period decides */
         WAIT_REACHED,
         WAIT_FAILED,
         WAIT_UNKNOWN_UNIT,
@@ -151,6 +148,11 @@ static inline Loop *wait_loop(const WaitCall *wait) {
         return api_call_loop(&wait->call);
 }
 
+/* Does it wait for "loaded" or "launched"? Otherwise the units are to leave their machines. */
+static inline bool wait_is_for_arrival(const WaitCall *wait) {
+        return wait->target == WAIT_LOADED || wait->target == WAIT_LAUNCHED;
+}
+
 /* marks.c */
 
 /* Evaluate the unit, or all units, again in the next turn. */
@@ -180,36 +182,17 @@ const WaitMachine *wait_machine(const WaitCall *wait, const char *id);
 /* Start the reads that are due. */
 void wait_read(WaitCall *wait);
 
-/* assignments.c */
-
-enum { WAIT_ASSIGNMENT_KEYS_MAX = 2 }; /* written by wait_assignment_keys() */
-/* Write the keys to follow in a narrow wait for a global unit. Returns their number; 0 if the
- * assignments do not matter. */
-size_t wait_assignment_keys(const WaitUnit *unit, RegistryFollowKey *ret_keys);
-/* Store an assignment. Returns 0 or -ENOMEM. */
-int wait_take_assignment(WaitUnit *unit, const Record *record);
-/* Forget all assignments of the unit. */
-void wait_clear_assignments(WaitUnit *unit);
-/* Is the machine in `hint` present, and is it assigned the unit? Then it will report a state. */
-bool wait_expects_copy(const WaitUnit *unit);
-/* Why the machine in `hint` will not carry out the awaited request during this rollout, or NULL. */
-const char *wait_why_left_out(const WaitUnit *unit);
-/* Has the engine carried out the awaited request: does every machine that the global unit fits have its
- * assignment, or is it known why it fits none? */
-bool wait_assignments_are_complete(const WaitUnit *unit);
-/* Why a complete list of machines is empty, or NULL. Borrowed. */
-const char *wait_why_no_assignments(const WaitUnit *unit);
 /* judge.c */
 
-/* What can be reported about a unit now. `ret_why` is borrowed from the unit or static, or NULL. */
-WaitOutcome wait_judge(const WaitUnit *unit, WaitTarget target, const char **ret_why);
+/* What can be reported about a unit now; never WAIT_UP. Times its healthy period. `ret_why` is borrowed
+ * from the unit or static, or NULL. */
+WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why);
 
 /* Is the unit being updated on a machine that has no state for it? Then it fails if that machine is
  * lost. */
 bool wait_misses_machine(const WaitUnit *unit);
 
-/* Does this reason, from wait_judge() or wait_time_health(), say that the machine has stopped
- * answering? */
+/* Does this reason, from wait_judge(), say that the machine has stopped answering? */
 bool wait_why_is_silence(const char *why);
 
 /* The machine that matters: the one that the unit is placed on, or, for a global unit, the one that
@@ -219,11 +202,6 @@ const char *wait_unit_machine(const WaitUnit *unit);
 /* The unit's state on that machine, or NULL. */
 const StateRecord *wait_unit_state(const WaitUnit *unit);
 
-/* healthy.c */
-
-/* Call it with each outcome of wait_judge(). Returns that, but in place of WAIT_UP: WAIT_REACHED,
- * WAIT_FAILED with `ret_why`, or WAIT_PENDING. */
-WaitOutcome wait_time_health(WaitUnit *unit, WaitOutcome outcome, const char **ret_why);
 /* watch.c */
 
 /* Start the watches. Returns 0 or -ENOMEM. */
@@ -238,15 +216,3 @@ bool wait_watch_is_synced(const WaitUnit *unit);
 /* For a narrow wait: follow the unit's state on the machines that its placement names, including
  * those where it may still be stopping. */
 void wait_watch_follow_machines(WaitUnit *unit);
-
-/* report.c */
-
-/* Evaluate a unit, and report it if there is something to report. */
-void wait_evaluate(WaitUnit *unit);
-/* Report that the unit has not reached the target in time. */
-void wait_time_out(WaitUnit *unit);
-/* If the store is full, report that once for each open unit. */
-void wait_report_if_full(WaitCall *wait);
-
-/* Send bytes, unless the client is gone. */
-void wait_send(WaitCall *wait, const void *bytes, size_t n_bytes);

@@ -16,7 +16,10 @@
 #include "api/wait/wait.h"
 #include "lib/base/collections/array.h"
 
-enum { NARROW_MACHINES_MAX = 10 /* machines on which one unit's state is followed */ };
+enum {
+        NARROW_MACHINES_MAX = 10, /* machines on which one unit's state is followed */
+        ASSIGNMENT_KEYS_MAX = 2,  /* written by wait_assignment_keys() */
+};
 
 static void unit_clear_record(WaitUnit *unit) {
         unit->exists = unit->is_bad = false;
@@ -102,6 +105,60 @@ static int take_state(WaitUnit *unit, const Record *record) {
                 return -ENOMEM;
         }
         return state_record_copy(&borrowed, &state->record);
+}
+
+/* Write the keys to follow in a narrow wait for a global unit. Returns their number; 0 if the
+ * assignments do not matter. */
+static size_t wait_assignment_keys(const WaitUnit *unit, RegistryFollowKey *ret_keys) {
+        if (!wait_is_for_arrival(unit->wait))
+                return 0;
+        if (unit->hint) {
+                ret_keys[0].key = (RecordKey){ .kind = RECORD_MACHINE, .machine = unit->hint };
+                ret_keys[1].key = (RecordKey){ .kind = RECORD_SCHEDULE,
+                                               .machine = unit->hint,
+                                               .unit = unit->name };
+                return 2;
+        }
+        /* Assignments cannot be selected by unit. */
+        ret_keys[0].key = (RecordKey){ .kind = RECORD_SCHEDULE };
+        return unit->wait->wants_machines;
+}
+
+static void wait_clear_assignments(WaitUnit *unit) {
+        for (size_t i = 0; i < unit->n_assignments; i++)
+                free(unit->assignments[i].machine);
+        free(TAKE(unit->assignments));
+        unit->n_assignments = 0;
+        unit->is_hint_present = false;
+}
+
+static void drop_assignment(WaitUnit *unit, const char *machine) {
+        for (size_t i = 0; i < unit->n_assignments; i++) {
+                if (!streq(unit->assignments[i].machine, machine))
+                        continue;
+                free(unit->assignments[i].machine);
+                unit->assignments[i] = unit->assignments[--unit->n_assignments];
+                return;
+        }
+}
+
+static int wait_take_assignment(WaitUnit *unit, const Record *record) {
+        WaitAssignment assignment = { .generation = record->schedule.generation,
+                                      .desired = record->schedule.desired,
+                                      .is_outgoing = record->schedule.is_outgoing,
+                                      .shares_hostname = record->schedule.shares_hostname };
+
+        drop_assignment(unit, record->key.machine);
+        if (record->is_deleted || record->is_bad)
+                return 0;
+
+        if (ARRAY_RESERVE(unit->assignments, unit->n_assignments + 1) < 0)
+                return -ENOMEM;
+        assignment.machine = strdup(record->key.machine);
+        if (!assignment.machine)
+                return -ENOMEM;
+        unit->assignments[unit->n_assignments++] = assignment;
+        return 0;
 }
 
 static void wait_take(WaitCall *wait, const Record *record) {
@@ -304,7 +361,7 @@ void wait_watch_follow_machines(WaitUnit *unit) {
 }
 
 static int narrow_start(WaitUnit *unit) {
-        RegistryFollowKey keys[2 + WAIT_ASSIGNMENT_KEYS_MAX] = {
+        RegistryFollowKey keys[2 + ASSIGNMENT_KEYS_MAX] = {
                 { .key = { .kind = RECORD_UNIT, .unit = unit->name } },
                 { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name },
                   .is_urgent = is_urgent(unit) },

@@ -3,7 +3,7 @@
 /* Filling transactions. A unit with more assignments than fit in one (a global unit) takes several;
  * its placement goes with the last. During a rollout, so do the assignments up to `upto`: when a
  * client sees that they have changed, it takes the list of machines for complete
- * (api/wait/assignments.c).
+ * (api/wait/judge.c).
  *
  * Units take turns in the order in which they were planned, which spreads them over all machines. In a
  * large cluster each would then cost the store a watch's report, a read and a write of its own. So a

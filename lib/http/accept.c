@@ -80,8 +80,8 @@ void http_server_check_accepting(HttpServer *server) {
 
         server->is_accepting = accept;
         server->is_guarding = guard;
-        for (ListNode *n = list_first(&server->listeners); n; n = list_next(&server->listeners, n))
-                listener_set(container_of(n, HttpListener, node), accept, guard);
+        FOREACH_IN_LIST (HttpListener, listener, &server->listeners, node)
+                listener_set(listener, accept, guard);
 }
 
 static void on_retry(LoopTimer *timer) {
@@ -97,9 +97,9 @@ static void on_room(LoopTimer *timer) {
 static HttpConnection *server_longest_awaited(const HttpServer *server) {
         ListNode *oldest = list_first(&server->waiting);
 
-        for (ListNode *n = oldest; n; n = list_next(&server->waiting, n))
-                if (container_of(n, HttpConnection, waiting)->peer.kind == HTTP_PEER_UNKNOWN)
-                        return container_of(n, HttpConnection, waiting);
+        FOREACH_IN_LIST (HttpConnection, connection, &server->waiting, waiting)
+                if (connection->peer.kind == HTTP_PEER_UNKNOWN)
+                        return connection;
         return oldest ? container_of(oldest, HttpConnection, waiting) : NULL;
 }
 
@@ -119,9 +119,7 @@ static void server_make_room(HttpServer *server) {
                 return;
         }
         http_relay_free(connection->relay); /* lingering, it would keep the place */
-        http_connection_cut(connection, "503 Service Unavailable\r\nRetry-After: 1",
-                            "{\"error\":{\"code\":503,\"message\":\"too many connections: try "
-                            "again\"}}");
+        http_connection_cut(connection, 503, "too many connections: try again");
 }
 
 static void on_connecting(LoopIo *guard, unsigned events) {

@@ -31,47 +31,31 @@ static const char *target_path(const char *uri) {
         return authority ? authority + 3 + strcspn(authority + 3, "/?") : uri;
 }
 
-static HttpExchange *exchange_free(HttpExchange *exchange) {
-        if (!exchange)
-                return NULL;
-
-        if (exchange->connection)
-                exchange->connection->exchange = NULL;
-        free(exchange->path);
+static void exchange_free(HttpExchange *exchange) {
+        exchange->connection->exchange = NULL;
         free(exchange);
-        return NULL;
 }
-DEFINE_CLEANUP(HttpExchange, exchange_free)
 
-static int exchange_new(HttpExchange **ret_exchange, struct evhttp_request *request) {
-        _cleanup_(exchange_freep) HttpExchange *exchange = calloc(1, sizeof(*exchange));
-        struct evbuffer *body = evhttp_request_get_input_buffer(request);
+/* Returns NULL if out of memory. */
+static HttpExchange *exchange_new(HttpConnection *connection, struct evhttp_request *request) {
+        const char *target = target_path(evhttp_request_get_uri(request));
+        struct evbuffer *input = evhttp_request_get_input_buffer(request);
+        const size_t n_bytes = evbuffer_get_length(input);
+        const char *body = n_bytes > 0 ? (const char *)evbuffer_pullup(input, -1) : "";
+        HttpExchange *exchange = body ? malloc(sizeof(*exchange) + strlen(target) + 1) : NULL;
         char *query;
 
         if (!exchange)
-                return -ENOMEM;
+                return NULL;
 
-        exchange->request = request;
-        exchange->path = strdup(target_path(evhttp_request_get_uri(request)));
-        if (!exchange->path)
-                return -ENOMEM;
-
+        *exchange = (HttpExchange){ connection, request, .body = body, .n_body_bytes = n_bytes };
+        memcpy(exchange->path, target, strlen(target) + 1);
         query = strchr(exchange->path, '?');
         if (query) {
                 *query = '\0';
                 exchange->query = query + 1;
         }
-
-        exchange->body = "";
-        exchange->n_body_bytes = evbuffer_get_length(body);
-        if (exchange->n_body_bytes > 0) {
-                exchange->body = (const char *)evbuffer_pullup(body, -1);
-                if (!exchange->body)
-                        return -ENOMEM;
-        }
-
-        *ret_exchange = TAKE(exchange);
-        return 0;
+        return exchange;
 }
 
 /* The reply has been sent: waits for the next request on this connection. */
@@ -89,8 +73,7 @@ static void on_complete(struct evhttp_request *request, void *userdata) {
 /* Refuses a request because other clients leave too many replies unread. */
 static void refuse_for_now(HttpConnection *connection, struct evhttp_request *request) {
         static const char body[] =
-                "{\"error\":{\"code\":503,\"message\":\"other clients have asked "
-                "for more than they take: try again\"}}";
+                "{\"error\":{\"code\":503,\"message\":\"other clients have asked for more than they take: try again\"}}";
         struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
 
         (void)evhttp_add_header(headers, "Server", connection->server->name);
@@ -104,7 +87,6 @@ static void refuse_for_now(HttpConnection *connection, struct evhttp_request *re
 void http_exchange_dispatch(HttpConnection *connection, struct evhttp_request *request) {
         HttpServer *server = connection->server;
         struct timeval idle = { .tv_sec = server->limits.idle_timeout_s };
-        HttpExchange *exchange;
 
         http_connection_serve(connection);
         /* If the target has a scheme and an authority, evhttp takes itself for a proxy: it would
@@ -120,15 +102,14 @@ void http_exchange_dispatch(HttpConnection *connection, struct evhttp_request *r
                 refuse_for_now(connection, request);
                 return;
         }
-        if (exchange_new(&exchange, request) < 0) {
+        connection->exchange = exchange_new(connection, request);
+        if (!connection->exchange) {
                 http_connection_await_taking(connection);
                 evhttp_send_reply(request, 500, NULL, NULL);
                 return;
         }
 
-        exchange->connection = connection;
-        connection->exchange = exchange;
-        server->handler(exchange, server->userdata);
+        server->handler(connection->exchange, server->userdata);
 
         /* If the handler has replied, there is nothing to watch. */
         if (connection->exchange && !connection->exchange->has_begun)
@@ -136,11 +117,10 @@ void http_exchange_dispatch(HttpConnection *connection, struct evhttp_request *r
 }
 
 void http_exchange_abort(HttpExchange *exchange) {
-        void (*closed)(HttpExchange * exchange, void *userdata) = exchange->closed;
         struct evhttp_request *request = exchange->request;
 
-        if (closed)
-                closed(exchange, exchange->closed_userdata);
+        if (exchange->closed)
+                exchange->closed(exchange, exchange->closed_userdata);
         exchange_free(exchange);
         if (!evhttp_request_get_connection(request))
                 evhttp_request_free(request);

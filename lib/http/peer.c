@@ -88,16 +88,12 @@ static bool peer_take_names(HttpPeer *peer, const char *answer, size_t n_bytes) 
 
 /* Resumes the waiting connections of a user, with the names if the answer is complete. */
 static void release_user(HttpServer *server, uid_t uid, const char *answer, size_t n_bytes) {
-        ListNode *next;
-
-        for (ListNode *n = list_first(&server->unnamed); n; n = next) {
-                HttpConnection *connection = container_of(n, HttpConnection, unnamed);
+        FOREACH_IN_LIST_SAFE (HttpConnection, connection, &server->unnamed, unnamed) {
                 HttpPeer *peer = &connection->peer;
 
-                next = list_next(&server->unnamed, n);
                 if (peer->uid != uid)
                         continue;
-                list_remove(n);
+                list_remove(&connection->unnamed);
                 peer->kind = peer_take_names(peer, answer, n_bytes) ? HTTP_PEER_USER
                                                                     : HTTP_PEER_UID;
                 (void)bufferevent_enable(connection->bev, EV_READ);

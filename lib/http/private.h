@@ -7,6 +7,7 @@
 #include <event2/event.h>
 #include <event2/http.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/http/server.h"
 
 typedef struct HttpConnection HttpConnection;
@@ -49,8 +50,7 @@ struct HttpConnection {
 struct HttpExchange {
         HttpConnection *connection;     /* borrowed */
         struct evhttp_request *request; /* evhttp's; ours to free once it has no connection */
-        char *path;                     /* owned: the target up to '?' */
-        const char *query;              /* borrowed from `path`'s allocation, or NULL */
+        const char *query;              /* behind `path`, or NULL */
         const char *body;               /* borrowed from the request */
         size_t n_body_bytes;
         unsigned tag;
@@ -59,6 +59,7 @@ struct HttpExchange {
         void (*closed)(HttpExchange *exchange, void *userdata);
         void *closed_userdata;
         LoopDeferred *taken; /* borrowed, or NULL */
+        char path[];         /* the target up to '?' */
 };
 
 /* The server. */
@@ -107,8 +108,8 @@ void http_connection_serve(HttpConnection *connection);
 void http_server_release(HttpServer *server);
 
 /* End a connection while it is the client's turn. A client that has sent something gets the reason,
- * unless it does not even read. */
-void http_connection_cut(HttpConnection *connection, const char *status_line, const char *body);
+ * unless it does not even read. The status is 408 or 503. */
+void http_connection_cut(HttpConnection *connection, int status, const char *message);
 
 /* accept.c: prepare a new server; turn the listeners on or off after a change of its connections; turn
  * them off permanently. */

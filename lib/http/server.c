@@ -39,24 +39,37 @@ enum {
 
 /* Connections */
 
-void http_connection_cut(HttpConnection *connection, const char *status_line, const char *body) {
-        char text[512];
-        int n;
+enum { ERROR_REPLY_BYTES = 512 };
 
-        n = snprintf(text, sizeof(text),
-                     "HTTP/1.1 %s\r\nServer: %s\r\nContent-Type: application/json\r\n"
-                     "Content-Length: %zu\r\nConnection: close\r\n\r\n%s",
-                     status_line, connection->server->name, strlen(body), body);
-        if (connection->is_receiving && n > 0 && (size_t)n < sizeof(text))
-                (void)send(bufferevent_getfd(connection->bev), text, (size_t)n,
+/* Writes a whole reply that closes the connection. Returns its length, or 0 if it does not fit. */
+static size_t format_error(const HttpServer *server, int status, const char *phrase,
+                           const char *message, char text[static ERROR_REPLY_BYTES]) {
+        char body[128];
+        int n = snprintf(body, sizeof(body), "{\"error\":{\"code\":%d,\"message\":\"%s\"}}", status,
+                         message);
+
+        n = snprintf(text, ERROR_REPLY_BYTES,
+                     "HTTP/1.1 %d %s\r\nServer: %s\r\nContent-Type: application/json\r\n"
+                     "Content-Length: %d\r\nConnection: close\r\n\r\n%s",
+                     status, phrase, server->name, n, body);
+        return n < ERROR_REPLY_BYTES ? (size_t)n : 0;
+}
+
+void http_connection_cut(HttpConnection *connection, int status, const char *message) {
+        const char *phrase = status == 408 ? "Request Timeout"
+                                           : "Service Unavailable\r\nRetry-After: 1";
+        char text[ERROR_REPLY_BYTES];
+        size_t n_bytes = format_error(connection->server, status, phrase, message, text);
+
+        if (connection->is_receiving && n_bytes > 0)
+                (void)send(bufferevent_getfd(connection->bev), text, n_bytes,
                            MSG_DONTWAIT | MSG_NOSIGNAL);
         evhttp_connection_free(connection->evcon);
 }
 
 static void on_deadline(LoopTimer *timer) {
-        http_connection_cut(container_of(timer, HttpConnection, deadline), "408 Request Timeout",
-                            "{\"error\":{\"code\":408,\"message\":\"the request took too long to "
-                            "arrive\"}}");
+        http_connection_cut(container_of(timer, HttpConnection, deadline), 408,
+                            "the request took too long to arrive");
 }
 
 void http_server_release(HttpServer *server) {
@@ -121,12 +134,9 @@ static void connection_count_input(HttpConnection *connection, size_t n_bytes) {
 }
 
 static HttpConnection *server_longest_sender(const HttpServer *server) {
-        for (ListNode *n = list_first(&server->waiting); n; n = list_next(&server->waiting, n)) {
-                HttpConnection *connection = container_of(n, HttpConnection, waiting);
-
+        FOREACH_IN_LIST (HttpConnection, connection, &server->waiting, waiting)
                 if (connection->is_receiving && !connection->is_replying)
                         return connection;
-        }
         return NULL;
 }
 
@@ -137,9 +147,8 @@ static void on_relief(LoopDeferred *deferred) {
 
         while (server->n_input_bytes > server->limits.max_input_bytes &&
                (connection = server_longest_sender(server)))
-                http_connection_cut(connection, "503 Service Unavailable\r\nRetry-After: 1",
-                                    "{\"error\":{\"code\":503,\"message\":\"clients send more than "
-                                    "there is room for: try again\"}}");
+                http_connection_cut(connection, 503,
+                                    "clients send more than there is room for: try again");
 }
 
 void http_connection_await_request(HttpConnection *connection) {
@@ -177,13 +186,9 @@ static void on_input(struct evbuffer *buffer, const struct evbuffer_cb_info *inf
 }
 
 static HttpConnection *connection_find(HttpServer *server, const struct evhttp_connection *evcon) {
-        for (ListNode *n = list_first(&server->connections); n;
-             n = list_next(&server->connections, n)) {
-                HttpConnection *connection = container_of(n, HttpConnection, node);
-
+        FOREACH_IN_LIST (HttpConnection, connection, &server->connections, node)
                 if (connection->evcon == evcon)
                         return connection;
-        }
         return NULL;
 }
 
@@ -214,8 +219,8 @@ static const struct {
 static void on_refusal(LoopDeferred *deferred) {
         HttpConnection *connection = container_of(deferred, HttpConnection, refusal);
         struct evbuffer *out = bufferevent_get_output(connection->bev);
-        char body[128], head[32] = "";
-        int status = 0, n;
+        char text[ERROR_REPLY_BYTES], head[32] = "";
+        int status = 0;
         size_t i = 0;
 
         (void)evbuffer_copyout(out, head, sizeof(head) - 1);
@@ -225,17 +230,13 @@ static void on_refusal(LoopDeferred *deferred) {
 
         while (i < ELEMENTSOF(refusals) - 1 && refusals[i].status != status)
                 i++;
-        n = snprintf(body, sizeof(body), "{\"error\":{\"code\":%d,\"message\":\"%s\"}}",
-                     refusals[i].status, refusals[i].message);
         (void)evbuffer_unfreeze(out, 1);
         (void)evbuffer_drain(out, evbuffer_get_length(out));
         (void)evbuffer_freeze(out, 1);
         connection->is_replying = true;
-        (void)evbuffer_add_printf(
-                out,
-                "HTTP/1.1 %d %s\r\nServer: %s\r\nContent-Type: application/json\r\n"
-                "Content-Length: %d\r\nConnection: close\r\n\r\n%s",
-                refusals[i].status, refusals[i].phrase, connection->server->name, n, body);
+        (void)evbuffer_add(out, text,
+                           format_error(connection->server, refusals[i].status, refusals[i].phrase,
+                                        refusals[i].message, text));
 }
 
 /* Has the client closed both directions? TCP shows that only when writing fails, so there the end
@@ -454,12 +455,7 @@ void http_server_use_tls(HttpServer *server, const HttpTls *tls) {
 
 void http_server_expel(HttpServer *server,
                        bool (*is_unwelcome)(const HttpPeer *peer, void *userdata), void *userdata) {
-        ListNode *next;
-
-        for (ListNode *n = list_first(&server->connections); n; n = next) {
-                HttpConnection *connection = container_of(n, HttpConnection, node);
-
-                next = list_next(&server->connections, n);
+        FOREACH_IN_LIST_SAFE (HttpConnection, connection, &server->connections, node) {
                 if (!is_unwelcome(&connection->peer, userdata))
                         continue;
                 http_relay_free(connection->relay);

@@ -6,18 +6,9 @@
  */
 
 #include <assert.h>
+#include <ctype.h>
 
 #include "lib/http/server.h"
-
-static int hex_value(char c) {
-        if (c >= '0' && c <= '9')
-                return c - '0';
-        if (c >= 'a' && c <= 'f')
-                return c - 'a' + 10;
-        if (c >= 'A' && c <= 'F')
-                return c - 'A' + 10;
-        return -1;
-}
 
 /* The byte at `*at`, which is moved past it; 0 if it is malformed. */
 static char decode_byte(const char **at, const char *end, bool plus_is_blank) {
@@ -25,10 +16,11 @@ static char decode_byte(const char **at, const char *end, bool plus_is_blank) {
 
         if (c != '%')
                 return plus_is_blank && c == '+' ? ' ' : c;
-        if (end - *at < 2 || hex_value((*at)[0]) < 0 || hex_value((*at)[1]) < 0)
+        if (end - *at < 2 || !isxdigit((unsigned char)(*at)[0]) ||
+            !isxdigit((unsigned char)(*at)[1]))
                 return 0;
         *at += 2;
-        return (char)(hex_value((*at)[-2]) * 16 + hex_value((*at)[-1]));
+        return (char)strtoul((char[]){ (*at)[-2], (*at)[-1], '\0' }, NULL, 16);
 }
 
 static char *decode(const char *text, size_t n_bytes, bool plus_is_blank) {

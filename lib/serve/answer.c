@@ -104,8 +104,8 @@ static StoreKv *range_select(Arena *arena, const Etcd__RangeRequest *request,
         return kvs;
 }
 
-Etcd__RangeResponse *serve_range_response(Arena *arena, const Etcd__RangeRequest *request,
-                                          const StoreAnswer *answer) {
+static ProtobufCMessage *range_response(Arena *arena, const Etcd__RangeRequest *request,
+                                        const StoreAnswer *answer, Etcd__Header *header) {
         Etcd__RangeResponse *response = serve_allocate(arena, 1, sizeof(*response));
         size_t n = 0;
         StoreKv *kvs = response ? range_select(arena, request, &answer->rows, &n) : NULL;
@@ -114,6 +114,7 @@ Etcd__RangeResponse *serve_range_response(Arena *arena, const Etcd__RangeRequest
                 return NULL;
 
         etcd__range_response__init(response);
+        response->header = header;
         response->more = answer->more;
         if (request->limit > 0 && n > (uint64_t)request->limit) {
                 n = (size_t)request->limit;
@@ -122,78 +123,67 @@ Etcd__RangeResponse *serve_range_response(Arena *arena, const Etcd__RangeRequest
         response->count = answer->count;
         response->n_kvs = n;
         response->kvs = kvs_of(arena, kvs, n);
-        return response->kvs ? response : NULL;
+        return response->kvs ? &response->base : NULL;
 }
 
 /* ---- writes */
 
-Etcd__PutResponse *serve_put_response(Arena *arena, const StoreAnswer *answer) {
+static ProtobufCMessage *put_response(Arena *arena, const StoreAnswer *answer,
+                                      Etcd__Header *header) {
         Etcd__PutResponse *response = serve_allocate(arena, 1, sizeof(*response));
 
         if (!response)
                 return NULL;
 
         etcd__put_response__init(response);
+        response->header = header;
         if (answer->rows.n_kvs > 0) {
                 response->prev_kv = serve_kv(arena, &answer->rows.kvs[0]);
                 if (!response->prev_kv)
                         return NULL;
         }
-        return response;
+        return &response->base;
 }
 
-Etcd__DeleteRangeResponse *serve_delete_response(Arena *arena, const StoreAnswer *answer) {
+static ProtobufCMessage *delete_response(Arena *arena, const StoreAnswer *answer,
+                                         Etcd__Header *header) {
         Etcd__DeleteRangeResponse *response = serve_allocate(arena, 1, sizeof(*response));
 
         if (!response)
                 return NULL;
 
         etcd__delete_range_response__init(response);
+        response->header = header;
         response->deleted = answer->count;
         response->n_prev_kvs = answer->rows.n_kvs;
         response->prev_kvs = kvs_of(arena, answer->rows.kvs, answer->rows.n_kvs);
-        return response->prev_kvs ? response : NULL;
+        return response->prev_kvs ? &response->base : NULL;
 }
 
 /* ---- transactions */
 
-/* Fills in the answer to one operation. Returns false when out of memory. */
+/* Fills in the answer to one operation, and its header. Returns false when out of memory. */
 static bool op_answer(Arena *arena, const Etcd__RequestOp *op, const StoreAnswer *answer,
                       Etcd__Header *header, Etcd__ResponseOp *response) {
+        static const Etcd__ResponseOp__ResponseCase cases[] = {
+                [STORE_COMMAND_RANGE] = ETCD__RESPONSE_OP__RESPONSE_RANGE,
+                [STORE_COMMAND_PUT] = ETCD__RESPONSE_OP__RESPONSE_PUT,
+                [STORE_COMMAND_DELETE] = ETCD__RESPONSE_OP__RESPONSE_DELETE_RANGE,
+                [STORE_COMMAND_TXN] = ETCD__RESPONSE_OP__RESPONSE_TXN,
+        };
+
+        etcd__header__init(header);
+        header->revision = answer->kind == STORE_COMMAND_TXN ? 0 : answer->revision;
         etcd__response_op__init(response);
-        switch (answer->kind) {
-        case STORE_COMMAND_RANGE:
-                response->response_case = ETCD__RESPONSE_OP__RESPONSE_RANGE;
-                response->range = serve_range_response(arena, op->range, answer);
-                if (response->range)
-                        response->range->header = header;
-                return response->range;
-        case STORE_COMMAND_PUT:
-                response->response_case = ETCD__RESPONSE_OP__RESPONSE_PUT;
-                response->put = serve_put_response(arena, answer);
-                if (response->put)
-                        response->put->header = header;
-                return response->put;
-        case STORE_COMMAND_DELETE:
-                response->response_case = ETCD__RESPONSE_OP__RESPONSE_DELETE_RANGE;
-                response->delete_range = serve_delete_response(arena, answer);
-                if (response->delete_range)
-                        response->delete_range->header = header;
-                return response->delete_range;
-        case STORE_COMMAND_TXN:
-                response->response_case = ETCD__RESPONSE_OP__RESPONSE_TXN;
-                response->txn = serve_txn_response(arena, op->txn, answer);
-                if (response->txn) {
-                        header->revision = 0;
-                        response->txn->header = header;
-                }
-                return response->txn;
-        }
-        return false;
+        response->response_case = cases[answer->kind];
+        /* All kinds of request, and of response, share one member of a union. */
+        response->range = (Etcd__RangeResponse *)serve_response(arena, &op->range->base, answer,
+                                                                header);
+        return response->range;
 }
 
-Etcd__TxnResponse *serve_txn_response(Arena *arena, const Etcd__TxnRequest *request,
-                                      const StoreAnswer *answer) {
+static ProtobufCMessage *txn_response(Arena *arena, const Etcd__TxnRequest *request,
+                                      const StoreAnswer *answer, Etcd__Header *header) {
         Etcd__RequestOp *const *ops = answer->succeeded ? request->success : request->failure;
         size_t n = answer->n_answers;
         Etcd__TxnResponse *response = serve_allocate(arena, 1, sizeof(*response));
@@ -205,15 +195,25 @@ Etcd__TxnResponse *serve_txn_response(Arena *arena, const Etcd__TxnRequest *requ
                 return NULL;
 
         etcd__txn_response__init(response);
+        response->header = header;
         response->succeeded = answer->succeeded;
         response->n_responses = n;
         response->responses = list;
         for (size_t i = 0; i < n; i++) {
-                etcd__header__init(&headers[i]);
-                headers[i].revision = answer->answers[i].revision;
                 if (!op_answer(arena, ops[i], &answer->answers[i], &headers[i], &messages[i]))
                         return NULL;
                 list[i] = &messages[i];
         }
-        return response;
+        return &response->base;
+}
+
+ProtobufCMessage *serve_response(Arena *arena, const ProtobufCMessage *request,
+                                 const StoreAnswer *answer, Etcd__Header *header) {
+        if (answer->kind == STORE_COMMAND_RANGE)
+                return range_response(arena, (const Etcd__RangeRequest *)request, answer, header);
+        if (answer->kind == STORE_COMMAND_PUT)
+                return put_response(arena, answer, header);
+        if (answer->kind == STORE_COMMAND_DELETE)
+                return delete_response(arena, answer, header);
+        return txn_response(arena, (const Etcd__TxnRequest *)request, answer, header);
 }

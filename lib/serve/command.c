@@ -19,7 +19,7 @@ static bool range_needs_postprocessing(const Etcd__RangeRequest *request) {
                request->min_create_revision != 0 || request->max_create_revision != 0;
 }
 
-int serve_command_of_range(const Etcd__RangeRequest *request, StoreCommand *ret_command) {
+static int command_of_range(const Etcd__RangeRequest *request, StoreCommand *ret_command) {
         bool sorts = request->sort_target != ETCD__RANGE_REQUEST__SORT_TARGET__KEY;
         bool wants_values = request->sort_target == ETCD__RANGE_REQUEST__SORT_TARGET__VALUE;
         int64_t limit = request->limit > 0 && !range_needs_postprocessing(request) ? request->limit
@@ -37,7 +37,7 @@ int serve_command_of_range(const Etcd__RangeRequest *request, StoreCommand *ret_
                 .end = etcd_bytes_of(request->range_end),
                 .revision = request->revision > 0 ? request->revision : 0,
                 /* With a target but no order, etcd sorts the rows it has read, which are one more
-                 * than the limit; see serve_range_response(). */
+                 * than the limit; see range_response() in answer.c. */
                 .limit = limit > 0 && limit < INT64_MAX && sorts ? limit + 1 : limit,
                 .keys_only = request->keys_only && !wants_values,
                 .counts_all = true,
@@ -46,7 +46,7 @@ int serve_command_of_range(const Etcd__RangeRequest *request, StoreCommand *ret_
         return 0;
 }
 
-void serve_command_of_put(const Etcd__PutRequest *request, StoreCommand *ret_command) {
+static void command_of_put(const Etcd__PutRequest *request, StoreCommand *ret_command) {
         *ret_command = (StoreCommand){
                 .kind = STORE_COMMAND_PUT,
                 .key = etcd_bytes_of(request->key),
@@ -58,7 +58,7 @@ void serve_command_of_put(const Etcd__PutRequest *request, StoreCommand *ret_com
         };
 }
 
-void serve_command_of_delete(const Etcd__DeleteRangeRequest *request, StoreCommand *ret_command) {
+static void command_of_delete(const Etcd__DeleteRangeRequest *request, StoreCommand *ret_command) {
         *ret_command = (StoreCommand){
                 .kind = STORE_COMMAND_DELETE,
                 .key = etcd_bytes_of(request->key),
@@ -114,23 +114,6 @@ static int test_fill(StoreTest *test, const Etcd__Compare *compare) {
         return 0;
 }
 
-static int command_of_op(const Etcd__RequestOp *op, Arena *arena, StoreCommand *ret_command) {
-        switch (op->request_case) {
-        case ETCD__REQUEST_OP__REQUEST_RANGE:
-                return serve_command_of_range(op->range, ret_command);
-        case ETCD__REQUEST_OP__REQUEST_PUT:
-                serve_command_of_put(op->put, ret_command);
-                return 0;
-        case ETCD__REQUEST_OP__REQUEST_DELETE_RANGE:
-                serve_command_of_delete(op->delete_range, ret_command);
-                return 0;
-        case ETCD__REQUEST_OP__REQUEST_TXN:
-                return serve_command_of_txn(op->txn, arena, ret_command);
-        default:
-                return STORE_E_ABSENT; /* as etcd answers an empty operation */
-        }
-}
-
 static int commands_of_ops(Etcd__RequestOp *const *ops, size_t n_ops, Arena *arena,
                            const StoreCommand **ret_commands) {
         StoreCommand *commands = serve_allocate(arena, n_ops, sizeof(*commands));
@@ -139,7 +122,10 @@ static int commands_of_ops(Etcd__RequestOp *const *ops, size_t n_ops, Arena *are
                 return -ENOMEM;
 
         for (size_t i = 0; i < n_ops; i++) {
-                int r = command_of_op(ops[i], arena, &commands[i]);
+                /* An empty operation is answered as etcd does. The others share one member of a union. */
+                int r = ops[i]->request_case == ETCD__REQUEST_OP__REQUEST__NOT_SET
+                                ? STORE_E_ABSENT
+                                : serve_command_of(&ops[i]->range->base, arena, &commands[i]);
 
                 if (r != 0)
                         return r;
@@ -148,7 +134,8 @@ static int commands_of_ops(Etcd__RequestOp *const *ops, size_t n_ops, Arena *are
         return 0;
 }
 
-int serve_command_of_txn(const Etcd__TxnRequest *request, Arena *arena, StoreCommand *ret_command) {
+static int command_of_txn(const Etcd__TxnRequest *request, Arena *arena,
+                          StoreCommand *ret_command) {
         StoreTest *tests = serve_allocate(arena, request->n_compare, sizeof(*tests));
         StoreCommand command = {
                 .kind = STORE_COMMAND_TXN,
@@ -172,4 +159,16 @@ int serve_command_of_txn(const Etcd__TxnRequest *request, Arena *arena, StoreCom
         if (r == 0)
                 *ret_command = command;
         return r;
+}
+
+int serve_command_of(const ProtobufCMessage *request, Arena *arena, StoreCommand *ret_command) {
+        if (request->descriptor == &etcd__range_request__descriptor)
+                return command_of_range((const Etcd__RangeRequest *)request, ret_command);
+        if (request->descriptor == &etcd__txn_request__descriptor)
+                return command_of_txn((const Etcd__TxnRequest *)request, arena, ret_command);
+        if (request->descriptor == &etcd__put_request__descriptor)
+                command_of_put((const Etcd__PutRequest *)request, ret_command);
+        else
+                command_of_delete((const Etcd__DeleteRangeRequest *)request, ret_command);
+        return 0;
 }

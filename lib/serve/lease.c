@@ -30,13 +30,9 @@ void serve_on_grant(GrpcServerCall *call, GrpcMessage *message, void *service) {
         serve_request_start(request, (SqliteTask){ CALL_GRANT, grant->id, grant->ttl });
 }
 
-static void revoke_answer(ServeRequest *request, SqliteReply *reply) {
-        serve_answer_done(request, reply->revision);
-}
-
 void serve_on_revoke(GrpcServerCall *call, GrpcMessage *message, void *service) {
-        ServeRequest *request = serve_request_new(service, call, message,
-                                                  &etcd__lease_request__descriptor, revoke_answer);
+        ServeRequest *request = serve_request_new(
+                service, call, message, &etcd__lease_request__descriptor, serve_answer_done);
 
         if (!request)
                 return;

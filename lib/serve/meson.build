@@ -8,7 +8,6 @@ serve = static_library('serve', [
     'request.c',
     'scan.c',
     'serve.c',
-    'status.c',
     'watch.c',
   ], etcd_proto[1],
   dependencies: protobuf_c,

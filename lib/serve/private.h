@@ -4,10 +4,10 @@
 /* What the files of the server share. Only lib/serve includes this. */
 
 #include "lib/builtin/serving.h"
+#include "lib/etcd/outcome.h"
 #include "lib/grpc/server.h"
 #include "lib/serve/codec.h"
 #include "lib/serve/serve.h"
-#include "lib/serve/status.h"
 
 /* Time limit for a request in the store, as in etcd. */
 enum { SERVE_TIMEOUT_US = 7 * US_PER_S };
@@ -31,6 +31,12 @@ struct Serve {
         bool is_shut; /* all connections and the `watched` client have closed */
 };
 
+/* A status with its text, which is static. */
+typedef struct ServeEnd {
+        GrpcCode code;
+        const char *words;
+} ServeEnd;
+
 typedef struct ServeRequest ServeRequest;
 
 /* Sends the answer after the store has carried out a request, and ends the call unless it
@@ -48,8 +54,8 @@ struct ServeRequest {
         Arena arena;          /* the decoded message and the answer */
         ProtobufCMessage *message;
         ServeAnswerFn answer;
-        void (*failed)(ServeRequest *request,
-                       int status); /* or NULL: the call ends with the status */
+        /* Or NULL: the call ends with the status. */
+        void (*failed)(ServeRequest *request, int status);
         void *stream; /* borrowed; state of a call with several requests, whose `call` is NULL
                          here */
 };
@@ -82,7 +88,7 @@ int serve_send(GrpcServerCall *call, const ProtobufCMessage *message);
  * for the answer. */
 void serve_answer(GrpcServerCall *call, const ProtobufCMessage *message);
 
-/* End a call with a nonzero status. */
+/* End a call with a nonzero outcome of lib/builtin/command.h or store.h, or a negative errno. */
 void serve_end(GrpcServerCall *call, int status);
 
 /* Can calls be answered at present? If the file cannot be used, ends the call and returns false. */
@@ -91,14 +97,8 @@ bool serve_is_usable(Serve *serve, GrpcServerCall *call);
 /* The header of an answer at this revision; 0 = the header has no revision. */
 Etcd__Header serve_header(const Serve *serve, int64_t revision);
 
-/* The same, allocated in the request's arena; NULL when out of memory. */
-Etcd__Header *serve_request_header(ServeRequest *request, int64_t revision);
-
-/* The member ID that etcd's API reports; never 0. */
-uint64_t serve_member_id(const Serve *serve);
-
-/* Answer with only a header. */
-void serve_answer_done(ServeRequest *request, int64_t revision);
+/* A ServeAnswerFn that answers with only a header. */
+void serve_answer_done(ServeRequest *request, SqliteReply *reply);
 
 /* ---- the services: GrpcMethod.message and the other callbacks of their rows */
 

@@ -11,41 +11,69 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/etcd/outcome.h"
 #include "lib/serve/private.h"
 #include "lib/serve/scan.h"
 
 enum { TERM = 2 }; /* as in an etcd of one member after its election */
 
-uint64_t serve_member_id(const Serve *serve) {
-        return ~builtin_state(serve->builtin).identity | 1;
-}
-
 Etcd__Header serve_header(const Serve *serve, int64_t revision) {
         Etcd__Header header = ETCD__HEADER__INIT;
 
         header.cluster_id = builtin_state(serve->builtin).identity;
-        header.member_id = serve_member_id(serve);
+        header.member_id = ~header.cluster_id | 1; /* never 0 */
         header.revision = revision;
         header.raft_term = TERM;
         return header;
 }
 
-Etcd__Header *serve_request_header(ServeRequest *request, int64_t revision) {
-        Etcd__Header *header = serve_allocate(&request->arena, 1, sizeof(*header));
-
-        if (header)
-                *header = serve_header(request->serve, revision);
-        return header;
-}
-
 /* ---- ending calls */
 
+/* The gRPC status that a client receives for a request that was refused or failed: etcd's
+ * codes and texts (api/v3rpc/rpctypes/error.go, identical from 3.4 to 3.6), by which
+ * clients distinguish errors. */
+static const struct {
+        int status;
+        ServeEnd end;
+} ends[] = {
+        { STORE_E_NO_KEY, { GRPC_INVALID_ARGUMENT, "etcdserver: key is not provided" } },
+        { STORE_E_ABSENT, { GRPC_INVALID_ARGUMENT, "etcdserver: key not found" } },
+        { STORE_E_VALUE_GIVEN, { GRPC_INVALID_ARGUMENT, "etcdserver: value is provided" } },
+        { STORE_E_LEASE_GIVEN, { GRPC_INVALID_ARGUMENT, "etcdserver: lease is provided" } },
+        { STORE_E_TWICE,
+          { GRPC_INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request" } },
+        { STORE_E_TOO_MANY,
+          { GRPC_INVALID_ARGUMENT, "etcdserver: too many operations in txn request" } },
+        { STORE_E_TOO_LARGE, { GRPC_INVALID_ARGUMENT, "etcdserver: request is too large" } },
+        { STORE_E_INVALID, { GRPC_INVALID_ARGUMENT, "the request is malformed" } },
+        { STORE_E_COMPACTED,
+          { GRPC_OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted" } },
+        { STORE_E_FUTURE,
+          { GRPC_OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision" } },
+        { STORE_E_LEASE_TOO_LONG, { GRPC_OUT_OF_RANGE, "etcdserver: too large lease TTL" } },
+        { STORE_E_LEASE_EXISTS, { GRPC_FAILED_PRECONDITION, "etcdserver: lease already exists" } },
+        { STORE_E_NO_LEASE, { GRPC_NOT_FOUND, "etcdserver: requested lease not found" } },
+        { STORE_E_NO_SPACE,
+          { GRPC_RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded" } },
+        { STORE_E_UNREACHABLE, { GRPC_UNAVAILABLE, "etcdserver: request timed out" } },
+        { STORE_E_UNKNOWN,
+          { GRPC_UNAVAILABLE,
+            "the disk failed while this was written: it may or may not have been applied" } },
+        { -EBADMSG, { GRPC_INTERNAL, "the message cannot be decoded" } },
+        { -ENOMEM, { GRPC_UNAVAILABLE, "out of memory" } },
+        { -EBUSY, { GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests" } },
+        { -ENOBUFS, { GRPC_RESOURCE_EXHAUSTED, "the client does not read its answers" } },
+        { -EMSGSIZE,
+          { GRPC_RESOURCE_EXHAUSTED, "the answer is too large for a message: ask with a limit" } },
+};
+
 void serve_end(GrpcServerCall *call, int status) {
-        ServeEnd end = serve_end_of(status);
+        ServeEnd end = { GRPC_UNAVAILABLE, "the request was given up" };
 
         assert(status != 0);
 
+        for (size_t i = 0; i < ELEMENTSOF(ends); i++)
+                if (ends[i].status == status)
+                        end = ends[i].end;
         grpc_server_call_end(call, end.code, end.words);
 }
 
@@ -81,8 +109,8 @@ void serve_answer(GrpcServerCall *call, const ProtobufCMessage *message) {
                 serve_end(call, r);
 }
 
-void serve_answer_done(ServeRequest *request, int64_t revision) {
-        Etcd__Header header = serve_header(request->serve, revision);
+void serve_answer_done(ServeRequest *request, SqliteReply *reply) {
+        Etcd__Header header = serve_header(request->serve, reply->revision);
         Etcd__Done done = ETCD__DONE__INIT;
 
         done.header = &header;
@@ -110,10 +138,6 @@ static void serve_request_end(ServeRequest *request, int status) {
         serve_request_free(request);
 }
 
-static bool is_transaction(const ProtobufCMessageDescriptor *type) {
-        return type == &etcd__txn_request__descriptor;
-}
-
 /* Counts the request's memory towards the server's total. Returns 0, or -EBUSY if that would
  * exceed the limit. */
 static int serve_request_count(ServeRequest *request) {
@@ -128,7 +152,7 @@ static int serve_request_count(ServeRequest *request) {
 
 static int serve_request_decode(ServeRequest *request, const GrpcMessage *message,
                                 const ProtobufCMessageDescriptor *type) {
-        int r = is_transaction(type)
+        int r = type == &etcd__txn_request__descriptor
                         ? serve_scan_txn(message->bytes, message->n_bytes, STORE_TXN_OPS_MAX)
                         : 0;
 

@@ -3,9 +3,8 @@
 /* The server: its methods, starting and closing.
  *
  * The parts: command.c and answer.c (conversion between etcd's messages and the store's commands),
- * scan.c (limits checked before decoding), request.c (the path of a request), kv.c, lease.c,
- * watch.c and member.c (the services), status.c (statuses and error texts). Connections and calls
- * are in lib/grpc/server.h.
+ * scan.c (limits checked before decoding), request.c (the path of a request, and error texts),
+ * kv.c, lease.c, watch.c and member.c (the services). Connections and calls are in lib/grpc/server.h.
  */
 
 #include "lib/serve/serve.h"
@@ -118,7 +117,15 @@ static int serve_listen(Serve *serve, const ServeOptions *options, Diag *diag) {
         return 0;
 }
 
-static void serve_on_closing(LoopDeferred *deferred);
+static void serve_on_closing(LoopDeferred *deferred) {
+        Serve *serve = container_of(deferred, Serve, closing);
+        void (*closed)(Serve * serve, void *userdata) = serve->closed;
+
+        if (!serve->is_shut || !list_is_empty(&serve->requests) || !closed)
+                return;
+        serve->closed = NULL;
+        closed(serve, serve->closed_userdata);
+}
 
 int serve_new(Serve **ret_serve, Loop *loop, Builtin *builtin, const ServeOptions *options,
               Diag *diag) {
@@ -174,16 +181,6 @@ bool serve_network(const Serve *serve, char ret_address[static ADDRESS_BYTES]) {
 }
 
 /* ---- closing: first the connections, then the store client for watches, then pending requests */
-
-static void serve_on_closing(LoopDeferred *deferred) {
-        Serve *serve = container_of(deferred, Serve, closing);
-        void (*closed)(Serve * serve, void *userdata) = serve->closed;
-
-        if (!serve->is_shut || !list_is_empty(&serve->requests) || !closed)
-                return;
-        serve->closed = NULL;
-        closed(serve, serve->closed_userdata);
-}
 
 static void serve_on_store_closed(Store *store, void *userdata) {
         Serve *serve = userdata;

@@ -20,6 +20,7 @@
 
 #include <errno.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/builtin/rules.h"
 #include "lib/serve/private.h"
 #include "lib/store/watch.h"
@@ -74,19 +75,19 @@ static int64_t watch_stream_revision(const WatchStream *stream) {
         return builtin_state(stream->serve->builtin).revision;
 }
 
-/* Sends a small message about a watch, for which there is room even if the queue is full. On
- * failure returns false, and the stream has to be ended. */
-static bool watch_stream_notify(WatchStream *stream, int64_t revision,
-                                Etcd__WatchResponse *response) {
+/* Sends a small message about a watch, for which there is room even if the queue is full. Returns 0,
+ * or -ENOBUFS: then the stream has to be ended. */
+static int watch_stream_notify(WatchStream *stream, int64_t revision,
+                               Etcd__WatchResponse *response) {
         Etcd__Header header = serve_header(stream->serve, revision);
         uint8_t *bytes;
 
         response->header = &header;
         if (grpc_server_call_add_notice(
                     stream->call, protobuf_c_message_get_packed_size(&response->base), &bytes) < 0)
-                return false;
+                return -ENOBUFS;
         (void)protobuf_c_message_pack(&response->base, bytes);
-        return true;
+        return 0;
 }
 
 /* ---- ending a stream */
@@ -100,10 +101,8 @@ static void watch_free(ServeWatch *w) {
 }
 
 static void watch_stream_free(WatchStream *stream) {
-        ListNode *n;
-
-        while ((n = list_first(&stream->watches)))
-                watch_free(container_of(n, ServeWatch, node));
+        FOREACH_IN_LIST_SAFE (ServeWatch, w, &stream->watches, node)
+                watch_free(w);
         timer_clear(&stream->held);
         timer_clear(&stream->progress);
         free(stream);
@@ -221,7 +220,7 @@ static bool watch_cancel(ServeWatch *w, const char *why, int64_t compacted) {
         response.compact_revision = compacted;
         watch_free(w);
         if (watch_stream_notify(stream, compacted > 0 ? 0 : watch_stream_revision(stream),
-                                &response))
+                                &response) == 0)
                 return true;
         watch_stream_end(stream, -ENOBUFS);
         return false;
@@ -280,8 +279,7 @@ void serve_on_watch_drained(GrpcServerCall *call, void *service) {
                 return;
 
         timer_clear(&stream->held);
-        for (ListNode *n = list_first(&stream->watches); n; n = list_next(&stream->watches, n)) {
-                ServeWatch *w = container_of(n, ServeWatch, node);
+        FOREACH_IN_LIST (ServeWatch, w, &stream->watches, node) {
                 int r = w->held_at > 0 ? watch_start(w, w->held_at) : 0;
 
                 if (r < 0) {
@@ -291,19 +289,11 @@ void serve_on_watch_drained(GrpcServerCall *call, void *service) {
         }
 }
 
-static ServeWatch *watch_stream_first_held(const WatchStream *stream) {
-        for (ListNode *n = list_first(&stream->watches); n; n = list_next(&stream->watches, n))
-                if (container_of(n, ServeWatch, node)->held_at > 0)
-                        return container_of(n, ServeWatch, node);
-        return NULL;
-}
-
 static void watch_stream_on_held(LoopTimer *timer) {
         WatchStream *stream = container_of(timer, WatchStream, held);
-        ServeWatch *w;
 
-        while ((w = watch_stream_first_held(stream)))
-                if (!watch_cancel(w, "the client does not read its events", 0))
+        FOREACH_IN_LIST_SAFE (ServeWatch, w, &stream->watches, node)
+                if (w->held_at > 0 && !watch_cancel(w, "the client does not read its events", 0))
                         return;
 }
 
@@ -313,8 +303,7 @@ static void watch_stream_on_held(LoopTimer *timer) {
 static int64_t watch_stream_progress(const WatchStream *stream) {
         int64_t revision = watch_stream_revision(stream);
 
-        for (ListNode *n = list_first(&stream->watches); n; n = list_next(&stream->watches, n)) {
-                const ServeWatch *w = container_of(n, ServeWatch, node);
+        FOREACH_IN_LIST (const ServeWatch, w, &stream->watches, node) {
                 int64_t delivered = w->held_at > 0 ? w->held_at - 1
                                                    : sqlite_watch_delivered(&w->watch);
 
@@ -327,8 +316,7 @@ static int64_t watch_stream_progress(const WatchStream *stream) {
 static void watch_stream_on_progress(LoopTimer *timer) {
         WatchStream *stream = container_of(timer, WatchStream, progress);
 
-        for (ListNode *n = list_first(&stream->watches); n; n = list_next(&stream->watches, n)) {
-                ServeWatch *w = container_of(n, ServeWatch, node);
+        FOREACH_IN_LIST (ServeWatch, w, &stream->watches, node) {
                 Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
 
                 /* A stream that is full needs no notification. */
@@ -341,7 +329,7 @@ static void watch_stream_on_progress(LoopTimer *timer) {
         timer_set_in(stream->serve->loop, timer, PROGRESS_US);
 }
 
-static bool watch_stream_answer_progress(WatchStream *stream) {
+static int watch_stream_answer_progress(WatchStream *stream) {
         Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
 
         response.watch_id = NO_WATCH;
@@ -351,9 +339,9 @@ static bool watch_stream_answer_progress(WatchStream *stream) {
 /* ---- requests */
 
 static ServeWatch *watch_stream_find(const WatchStream *stream, int64_t id) {
-        for (ListNode *n = list_first(&stream->watches); n; n = list_next(&stream->watches, n))
-                if (container_of(n, ServeWatch, node)->id == id)
-                        return container_of(n, ServeWatch, node);
+        FOREACH_IN_LIST (ServeWatch, w, &stream->watches, node)
+                if (w->id == id)
+                        return w;
         return NULL;
 }
 
@@ -422,7 +410,7 @@ static int watch_stream_create(WatchStream *stream, const Etcd__WatchCreateReque
                 response.watch_id = NO_WATCH;
                 response.canceled = true;
                 response.cancel_reason = etcd_lend_text(refusal);
-                return watch_stream_notify(stream, revision, &response) ? 0 : -ENOBUFS;
+                return watch_stream_notify(stream, revision, &response);
         }
 
         w = watch_new(stream, request);
@@ -433,7 +421,7 @@ static int watch_stream_create(WatchStream *stream, const Etcd__WatchCreateReque
         stream->n_watches++;
         stream->serve->n_watches++;
         response.watch_id = w->id;
-        if (!watch_stream_notify(stream, revision, &response))
+        if (watch_stream_notify(stream, revision, &response) < 0)
                 return -ENOBUFS;
         if (w->wants_progress && !timer_is_set(&stream->progress))
                 timer_set_in(stream->serve->loop, &stream->progress, PROGRESS_US);
@@ -453,7 +441,7 @@ static int watch_stream_cancel(WatchStream *stream, int64_t id) {
         watch_free(w);
         response.watch_id = id;
         response.canceled = true;
-        return watch_stream_notify(stream, watch_stream_revision(stream), &response) ? 0 : -ENOBUFS;
+        return watch_stream_notify(stream, watch_stream_revision(stream), &response);
 }
 
 static int watch_stream_dispatch(WatchStream *stream, const Etcd__WatchRequest *request) {
@@ -463,7 +451,7 @@ static int watch_stream_dispatch(WatchStream *stream, const Etcd__WatchRequest *
         case ETCD__WATCH_REQUEST__REQUEST_CANCEL:
                 return watch_stream_cancel(stream, request->cancel->watch_id);
         case ETCD__WATCH_REQUEST__REQUEST_PROGRESS:
-                return watch_stream_answer_progress(stream) ? 0 : -ENOBUFS;
+                return watch_stream_answer_progress(stream);
         default:
                 return 0;
         }

@@ -202,8 +202,8 @@ class Roles(LockedTest):
         return self.desk.fleetctl(*words)
 
     def test_the_tables_of_roles_are_complete(self):
-        table = re.search(r"routes\[\] = \{(.*?)\n\};", (TOP / "api/routes.c").read_text(), re.S)[1]
-        routes = {(method, path) for path, method in re.findall(r'"(/\w+/?)", HTTP_(\w+)', table)}
+        table = (TOP / "api/route-list.h").read_text()
+        routes = {(method, path) for path, method in re.findall(r'"(/\w+/?)", "[^"]*", HTTP_(\w+)', table)}
         self.assertIn(("DELETE", "/units/"), routes)
         self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, {("PUT", "/cluster/"), *(("POST", path) for path in FOR_ROOT)})
         commands = re.findall(r"(?m)^    (\S+)", re.search(r"COMMANDS:\n(.*?)\n\n", self.desk.fleetctl("help").ok(), re.S)[1])

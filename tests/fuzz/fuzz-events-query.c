@@ -2,7 +2,7 @@
 
 /* The query of GET events: a refusal has a reason, and an accepted one names one start. */
 
-#include "api/events/events.h"
+#include "api/events/query.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

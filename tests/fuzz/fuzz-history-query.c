@@ -3,7 +3,7 @@
 /* The first line is a query of GET history, and the second an event. Neither an index nor the search for
  * text may hide an event that matches. */
 
-#include "api/events/history.h"
+#include "api/events/query.h"
 #include "tests/fuzz/fuzz.h"
 
 static int on_event(Event *event, void *userdata) {

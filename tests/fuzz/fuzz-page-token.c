@@ -3,7 +3,7 @@
 /* Page tokens: a rejected one must have a reason; an accepted one must encode again, with the same
  * position. */
 
-#include "api/page-token.h"
+#include "api/list.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

@@ -39,7 +39,7 @@ static void ask_txn(const GrpcMessage *message) {
                 return;
 
         check_txn((const Etcd__TxnRequest *)request, STORE_TXN_OPS_MAX);
-        if (serve_command_of_txn((const Etcd__TxnRequest *)request, &arena, &command) == 0)
+        if (serve_command_of(request, &arena, &command) == 0)
                 (void)store_command_check(&command, STORE_TXN_OPS_MAX);
 }
 
@@ -49,7 +49,7 @@ static void ask_range(const GrpcMessage *message) {
         StoreCommand command;
 
         if (etcd_message_decode(&etcd__range_request__descriptor, message, &arena, &request) == 0 &&
-            serve_command_of_range((const Etcd__RangeRequest *)request, &command) == 0)
+            serve_command_of(request, &arena, &command) == 0)
                 (void)store_command_check(&command, STORE_TXN_OPS_MAX);
 }
 

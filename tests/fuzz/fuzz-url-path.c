@@ -3,6 +3,7 @@
 /* Paths of requests: percent-decoding and normalisation. */
 
 #include "api/routes.h"
+#include "lib/http/server.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

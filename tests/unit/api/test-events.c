@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "api/api-private.h"
-#include "api/events/events.h"
+#include "api/events/query.h"
 #include "tests/unit/api/waiting.h"
 #include "tests/unit/fault.h"
 

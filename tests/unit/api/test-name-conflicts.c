@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "api/units/name-conflicts.h"
+#include "api/units/write.h"
 #include "tests/unit/api/fixture.h"
 #include "tests/unit/fault.h"
 

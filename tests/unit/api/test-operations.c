@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "api/maintenance/operation-call.h"
+#include "api/api-private.h"
 #include "tests/unit/api/fixture.h"
 #include "tests/unit/fault.h"
 

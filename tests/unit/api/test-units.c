@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 
-#include "api/routes.h"
 #include "tests/unit/api/fixture.h"
 #include "tests/unit/fault.h"
 
@@ -90,20 +89,27 @@ START_TEST(test_malformed_parameters) {
                 { "reboot=yes", "reboot must be true or false" },
                 { "%72eboot", "reboot must be true or false" },
         };
+        static const struct {
+                const char *path, *method;
+        } routes[] = {
+#define ROUTE(path, name, method, ...) { path, #method },
+#include "api/route-list.h"
+#undef ROUTE
+        };
         Fixture *f = fixture_new(100);
-        ApiRouteInfo route;
 
-        for (size_t i = 0; api_route_info(i, &route); i++)
+        for (size_t i = 0; i < ELEMENTSOF(routes); i++)
                 for (size_t k = 0; k < ELEMENTSOF(rows); k++) {
-                        const bool takes_name = route.path[strlen(route.path) - 1] == '/';
+                        const char *verb = routes[i].method + strlen("HTTP_");
+                        const bool takes_name = routes[i].path[strlen(routes[i].path) - 1] == '/';
                         char path[128];
                         Reply reply;
 
-                        (void)snprintf(path, sizeof(path), "/fleet/v1%s%s?%s", route.path,
+                        (void)snprintf(path, sizeof(path), "/fleet/v1%s%s?%s", routes[i].path,
                                        takes_name ? "a.service" : "", rows[k][0]);
-                        reply = request(f, route.verb, path, NULL, NULL);
+                        reply = request(f, verb, path, NULL, NULL);
                         ck_assert_msg(reply.status == 400 && strstr(reply.body, rows[k][1]),
-                                      "%s %s: %d", route.verb, path, reply.status);
+                                      "%s %s: %d", verb, path, reply.status);
                         reply_free(&reply);
                 }
         fixture_free(f);

@@ -1,10 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* GET history (docs/api.md); private to api/. */
+/* The parameters of GET events and GET history (docs/api.md). Pure. */
 
-#include "api/api-private.h"
+#include "lib/base/diag.h"
 #include "lib/model/entity/history.h"
+#include "lib/model/record/event.h"
+
+/* Parse the text after '?' of GET events, which may be NULL. Returns 0, or -EINVAL with a message. */
+int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag);
+
+/* Read a parameter that is a number from 1 up; without it, `*number` stays. Returns 0, or -EINVAL with a
+ * message that it must be `what`, or (NULL) such a number. */
+int events_parameter(const char *query, const char *name, const char *what, uint64_t *number,
+                     Diag *diag);
 
 /* The place of an event in the order of the reply. The last two members make it unique. */
 typedef struct HistoryPosition {
@@ -12,7 +21,7 @@ typedef struct HistoryPosition {
         uint64_t batch, line;
 } HistoryPosition;
 
-/* The parameters. It must not be moved, since `query` points to the lists. */
+/* The parameters of GET history. It must not be moved, since `query` points to the lists. */
 typedef struct HistoryRequest {
         HistoryQuery query; /* with a limit */
         StrList units, machines, authors;
@@ -36,6 +45,3 @@ enum { HISTORY_NEEDLE_BYTES = 256 /* with the NUL */ };
 /* Text that the line of each matching event contains; it may be empty. Returns `text`. */
 const char *history_request_needle(const HistoryRequest *request,
                                    char text[static HISTORY_NEEDLE_BYTES]);
-
-/* The handler. */
-extern const ApiHandler api_history;

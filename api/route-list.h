@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Every method of every path, sorted by path. Define ROUTE before including this. api/routes.c uses the
+ * arguments up to `flags`; the rest is for api/openapi/generate.c, and does not get into fleetd.
+ *
+ *   path      below a prefix; with a '/' at the end a name follows
+ *   name      that name in the OpenAPI document: a placeholder, or one of its fixed values
+ *   method    a 405 lists the methods of a path in the order of their rows
+ *   role      the least that a client needs
+ *   handler   its ApiHandler
+ *   class     for the metrics; the same in all rows of a path
+ *   flags     ROUTE_*; likewise
+ *   ...       the members of OpenApiOperation from `id` on
+ */
+/* clang-format off */
+ROUTE("/backup", "", HTTP_GET, ROLE_ADMIN, api_backup, API_CLASS_OPERATIONS, 0, "getBackup",
+      "Fetch a page of the entries of a backup", "200", "nextPageToken", .reply = BYTES)
+ROUTE("/cluster", "", HTTP_GET, ROLE_VIEW, api_cluster_get, API_CLASS_OPERATIONS, 0, "getCluster",
+      "Show the epoch, the store's members and the last backup", "200", .reply = { &cluster_record_schema })
+ROUTE("/cluster/", "{revision}", HTTP_PUT, ROLE_ADMIN, api_cluster_put, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "replaceCluster",
+      "Replace that record, if this was its last change", "204", .request = { &cluster_record_schema })
+ROUTE("/discard", "", HTTP_POST, ROLE_ADMIN, api_discard, API_CLASS_ACCESS, ROUTE_FOR_ROOT, "discardAccess",
+      "Delete tokens and the keys of people", "204", .request = { &discard_request_schema })
+ROUTE("/discovery", "", HTTP_GET, ROLE_VIEW, api_discovery, API_CLASS_DISCOVERY, 0, "getDiscovery",
+      "Describe the routes of fleet 1.0", "200", .reply = DOCUMENT)
+ROUTE("/doctor", "", HTTP_GET, ROLE_VIEW, api_doctor, API_CLASS_DOCTOR, ROUTE_LOCAL, "runDoctor",
+      "Check the cluster", "200", .reply = { &doctor_outcome_schema })
+ROUTE("/drains", "", HTTP_GET, ROLE_VIEW, api_drains_list, API_CLASS_OPERATIONS, 0, "listDrains",
+      "List the drained machines", "200", .reply = { &page_schema })
+ROUTE("/drains/", "{machine}", HTTP_GET, ROLE_VIEW, api_drain, API_CLASS_OPERATIONS, 0, "getDrain",
+      "Show the progress of a drain", "200 202 204", .reply = { &progress_record_schema })
+ROUTE("/drains/", "{machine}", HTTP_PUT, ROLE_OPERATE, api_drain, API_CLASS_OPERATIONS, 0, "drain",
+      "Move all units off a machine", "204", .request = { &operation_record_schema, .is_optional = true })
+ROUTE("/drains/", "{machine}", HTTP_DELETE, ROLE_OPERATE, api_drain, API_CLASS_OPERATIONS, 0, "undrain",
+      "Let a machine take units again", "204", "reboot")
+ROUTE("/endpoints", "", HTTP_GET, ROLE_VIEW, api_endpoints, API_CLASS_ENDPOINTS, 0, "listEndpoints",
+      "List the addresses and ports of healthy units", "200", "name port format", .reply = { .literal = endpoints })
+ROUTE("/events", "", HTTP_GET, ROLE_VIEW, api_events, API_CLASS_EVENTS, 0, "listEvents",
+      "Read what happens, an event on each line", "200", "after back list follow", .reply = LINES(event_schema))
+ROUTE("/evictions", "", HTTP_GET, ROLE_VIEW, api_evictions_list, API_CLASS_EVICTIONS, 0, "getEvictionPause",
+      "List missing machines that keep their units", "200", .reply = { &pause_record_schema })
+ROUTE("/evictions/", "{machine}", HTTP_PUT, ROLE_ADMIN, api_eviction_put, API_CLASS_EVICTIONS, 0, "evict",
+      "Give up a missing machine", "204")
+ROUTE("/files/", "{hash}", HTTP_GET, ROLE_ADMIN, api_file_get, API_CLASS_FILES, 0, "getFile",
+      "Fetch the content of an attached file", "200", .reply = BYTES)
+ROUTE("/files/", "{hash}", HTTP_PUT, ROLE_ADMIN, api_file_put, API_CLASS_FILES, 0, "putFile",
+      "Upload the content of an attached file", "204", .request = BYTES)
+ROUTE("/history", "", HTTP_GET, ROLE_VIEW, api_history, API_CLASS_EVENTS, 0, "listHistory",
+      "List the events of the last days, the latest first", "200",
+      "sinceMs untilMs unit machine author event limit nextPageToken", .reply = { &history_page_schema })
+ROUTE("/journal", "", HTTP_GET, ROLE_VIEW, api_journal, API_CLASS_LOGS, 0, "getJournal",
+      "Run journalctl for units on this machine", "200",
+      "units! local machineID lines since after output fields follow previous from to", .reply = LINES(logs_piece_schema))
+ROUTE("/keys", "", HTTP_GET, ROLE_VIEW, api_keys_list, API_CLASS_ACCESS, 0, "listKeys",
+      "List the keys of machines and people", "200", .reply = { &key_list_schema })
+ROUTE("/local/", "memory", HTTP_GET, ROLE_VIEW, api_local, API_CLASS_STATES, ROUTE_LOCAL, "getLocalMemory",
+      "Show this machine's use of memory", "200", .reply = { &usages_schema })
+ROUTE("/local/", "units", HTTP_GET, ROLE_VIEW, api_local, API_CLASS_STATES, ROUTE_LOCAL, "listLocalUnits",
+      "List this machine's units, without the store", "200", .reply = { &page_schema })
+ROUTE("/machines", "", HTTP_GET, ROLE_VIEW, api_machines_list, API_CLASS_MACHINES, 0, "listMachines",
+      "List machines", "200", "nextPageToken machinePrefix host pages facts", .reply = { &page_schema })
+ROUTE("/machines", "", HTTP_PATCH, ROLE_ADMIN, api_machines_patch, API_CLASS_MACHINES, 0, "changeMetadata",
+      "Change the metadata of machines", "204", .request = { .literal = metadata_changes })
+ROUTE("/members", "", HTTP_GET, ROLE_VIEW, api_members, API_CLASS_OPERATIONS, 0, "listMembers",
+      "Ask the members of a replicated store for their state", "200", .reply = { &quorum_schema })
+ROUTE("/members/", "{machine}", HTTP_DELETE, ROLE_ADMIN, api_member_delete, API_CLASS_OPERATIONS, 0, "removeMember",
+      "Have a member of a replicated store taken out", "204")
+ROUTE("/memory", "", HTTP_GET, ROLE_VIEW, api_memory, API_CLASS_DOCTOR, 0, "getMemory",
+      "Show reserved and used memory, in MiB", "200", .reply = { &usages_schema })
+ROUTE("/openapi", "", HTTP_GET, ROLE_VIEW, api_openapi, API_CLASS_DISCOVERY, ROUTE_LOCAL, "getOpenAPI",
+      "Fetch this document", "200", .reply = DOCUMENT)
+ROUTE("/rebalance/", "{what}", HTTP_GET, ROLE_VIEW, api_rebalance, API_CLASS_OPERATIONS, 0, "getRebalance",
+      "Show the progress of run, preview or auto", "200 202 204", .reply = { &progress_record_schema })
+ROUTE("/rebalance/", "{what}", HTTP_PUT, ROLE_OPERATE, api_rebalance, API_CLASS_OPERATIONS, 0, "rebalance",
+      "Begin run, preview or auto", "204", .request = { &operation_record_schema, .is_optional = true })
+ROUTE("/rebalance/", "{what}", HTTP_DELETE, ROLE_OPERATE, api_rebalance, API_CLASS_OPERATIONS, 0, "cancelRebalance",
+      "Cancel run, preview or auto", "204")
+ROUTE("/reboots", "", HTTP_GET, ROLE_VIEW, api_reboots_list, API_CLASS_OPERATIONS, 0, "listReboots",
+      "List the machines that are asked to reboot", "200", .reply = { &page_schema })
+ROUTE("/reboots/", "{machine}", HTTP_GET, ROLE_VIEW, api_reboot, API_CLASS_OPERATIONS, 0, "getReboot",
+      "Show the stage of a reboot", "200", .reply = { &reboot_record_schema })
+ROUTE("/reboots/", "{machine}", HTTP_PUT, ROLE_OPERATE, api_reboot, API_CLASS_OPERATIONS, 0, "reboot",
+      "Ask for a reboot, or make it due", "204", .request = { &reboot_record_schema })
+ROUTE("/reboots/", "{machine}", HTTP_DELETE, ROLE_OPERATE, api_reboot, API_CLASS_OPERATIONS, 0, "endReboot",
+      "Delete the request to reboot", "204")
+ROUTE("/redemptions", "", HTTP_POST, ROLE_ADMIN, api_redeem, API_CLASS_ACCESS, ROUTE_FOR_ROOT, "redeemToken",
+      "Record the key that has redeemed a token", "200", .request = { &key_request_schema },
+      .reply = { &key_entry_schema })
+ROUTE("/releases/", "{name}", HTTP_GET, ROLE_VIEW, api_releases_get, API_CLASS_SETS, 0, "listReleases",
+      "List the releases of a set", "200", "contents", .reply = { &releases_record_schema })
+ROUTE("/releases/", "{name}", HTTP_PUT, ROLE_ADMIN, api_releases_put, API_CLASS_SETS, 0, "putReleases",
+      "Replace that list, if it has the serial before", "204", .request = { &releases_record_schema })
+ROUTE("/removals/", "{machine}", HTTP_GET, ROLE_ADMIN, api_removal, API_CLASS_OPERATIONS, 0, "checkRemoval",
+      "Show what the cluster would lose with a machine", "200", .reply = { &removal_schema })
+ROUTE("/removals/", "{machine}", HTTP_DELETE, ROLE_ADMIN, api_removal, API_CLASS_OPERATIONS, 0, "forgetMachine",
+      "Delete the records of a machine that is gone", "204")
+ROUTE("/renewals", "", HTTP_POST, ROLE_ADMIN, api_renew, API_CLASS_ACCESS, ROUTE_FOR_ROOT, "checkRenewal",
+      "Ask whether a key may get a new certificate", "200", .request = { &key_request_schema },
+      .reply = { &key_entry_schema })
+ROUTE("/revocations", "", HTTP_POST, ROLE_ADMIN, api_revoke, API_CLASS_ACCESS, 0, "revoke",
+      "Revoke a key, or those of a person or machine", "200", .request = { &revocation_request_schema },
+      .reply = { &key_list_schema })
+ROUTE("/secrets", "", HTTP_GET, ROLE_VIEW, api_secrets_list, API_CLASS_SECRETS, 0, "listSecrets",
+      "List secrets, without their values", "200", .reply = { &secret_list_schema })
+ROUTE("/secrets/", "{name}", HTTP_POST, ROLE_ADMIN, api_secret_reencrypt, API_CLASS_SECRETS, 0, "reencryptSecret",
+      "Encrypt all versions with the first key", "204")
+ROUTE("/secrets/", "{name}", HTTP_PUT, ROLE_ADMIN, api_secret_put, API_CLASS_SECRETS, 0, "setSecret",
+      "Store a value", "200", "by", .request = BYTES, .reply = { &secret_entry_schema })
+ROUTE("/secrets/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_secret_delete, API_CLASS_SECRETS, 0, "removeSecret",
+      "Remove all versions", "204")
+ROUTE("/secrets/", "{name}", HTTP_PATCH, ROLE_ADMIN, api_secret_revert, API_CLASS_SECRETS, 0, "revertSecret",
+      "Make a stored version current", "204", .request = { &secret_revert_schema })
+ROUTE("/selection", "", HTTP_GET, ROLE_VIEW, api_selection, API_CLASS_UNITS, 0, "selectUnits",
+      "Fetch some units of a large cluster, with their states", "200 204", "unitPrefix set globals machineID",
+      .reply = { &page_schema })
+ROUTE("/services", "", HTTP_GET, ROLE_VIEW, api_services, API_CLASS_STATES, 0, "listServices",
+      "List the services, with the numbers of their copies", "200", .reply = { &service_list_schema })
+ROUTE("/sets/", "{name}", HTTP_GET, ROLE_VIEW, api_set, API_CLASS_SETS, 0, "getSet",
+      "Show what the last apply of a set changed", "200", .reply = { &set_record_schema })
+ROUTE("/sets/", "{name}", HTTP_PUT, ROLE_ADMIN, api_set, API_CLASS_SETS, 0, "putSet",
+      "Store what an apply changes", "204", .request = { &set_record_schema })
+ROUTE("/sets/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_set, API_CLASS_SETS, 0, "deleteSet",
+      "Delete that record", "204")
+ROUTE("/state", "", HTTP_GET, ROLE_VIEW, api_states_list, API_CLASS_STATES, 0, "listStates",
+      "List what systemd says of the units", "200",
+      "nextPageToken unitName machineID unitPrefix machinePrefix order terse current facts", .reply = { &page_schema })
+ROUTE("/state/", "{name}", HTTP_GET, ROLE_VIEW, api_state_get, API_CLASS_STATE, 0, "getState",
+      "Show what systemd says of a unit", "200", "facts", .reply = { &unit_state_schema })
+ROUTE("/status", "", HTTP_GET, ROLE_VIEW, api_status, API_CLASS_LOGS, 0, "getStatus",
+      "Run systemctl status for units on this machine", "200", "units! local machineID lines health",
+      .reply = LINES(logs_piece_schema))
+ROUTE("/tokens", "", HTTP_GET, ROLE_ADMIN, api_tokens_list, API_CLASS_ACCESS, 0, "listTokens",
+      "List join tokens and invitations", "200", .reply = { &token_list_schema })
+ROUTE("/tokens/", "{id}", HTTP_PUT, ROLE_ADMIN, api_token_put, API_CLASS_ACCESS, 0, "createToken",
+      "Create a join token or an invitation", "200", .request = { &token_request_schema },
+      .reply = { &token_entry_schema })
+ROUTE("/tokens/", "{id}", HTTP_DELETE, ROLE_ADMIN, api_token_delete, API_CLASS_ACCESS, 0, "revokeToken",
+      "Revoke a token", "204")
+ROUTE("/units", "", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNITS, 0, "listUnits",
+      "List units", "200", "nextPageToken unitPrefix machinePrefix pages states sets generations",
+      .reply = { &page_schema })
+ROUTE("/units", "", HTTP_POST, ROLE_OPERATE, api_units_write, API_CLASS_UNITS, 0, "putUnits",
+      "Create or change several units: all or none", "204", .request = { &page_schema })
+ROUTE("/units/", "{name}", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNIT, 0, "getUnit",
+      "Show a unit", "200", "sets generations", .reply = { &unit_schema })
+ROUTE("/units/", "{name}", HTTP_PUT, ROLE_OPERATE, api_units_write, API_CLASS_UNIT, 0, "putUnit",
+      "Create, change or restart a unit", "201 204", .request = { &unit_schema })
+ROUTE("/units/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_unit_delete, API_CLASS_UNIT, 0, "destroyUnit",
+      "Destroy a unit", "204", "replaces")
+ROUTE("/users/", "{name}", HTTP_PUT, ROLE_ADMIN, api_user_put, API_CLASS_ACCESS, 0, "setRole",
+      "Give a person a role", "200", .request = { &role_request_schema }, .reply = { &key_list_schema })
+ROUTE("/versions/", "{name}", HTTP_GET, ROLE_VIEW, api_versions_get, API_CLASS_VERSIONS, 0, "listVersions",
+      "List the latest contents of a unit", "200", .reply = { &unit_versions_schema })
+ROUTE("/versions/", "{name}", HTTP_PUT, ROLE_OPERATE, api_versions_put, API_CLASS_VERSIONS, 0, "judgeVersion",
+      "Give the verdict on an update", "204", .request = { &version_verdict_schema })
+ROUTE("/wait", "", HTTP_POST, ROLE_VIEW, api_wait, API_CLASS_WAIT, 0, "wait",
+      "Wait for units to reach a state, an outcome on each line", "200", .request = { &wait_request_schema },
+      .reply = LINES(wait_result_schema))
+ROUTE("/whoami", "", HTTP_GET, ROLE_VIEW, api_whoami, API_CLASS_ACCESS, ROUTE_LOCAL, "whoami",
+      "Show the client's name and role", "200", .reply = { &whoami_schema })
+/* clang-format on */

@@ -1,0 +1,568 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The requests that list, set, revert, encrypt again and remove secrets (docs/api.md). */
+
+#include <errno.h>
+
+#include "api/api-private.h"
+#include "lib/base/collections/array.h"
+#include "lib/loop/cipher.h"
+#include "lib/model/entity/secret.h"
+#include "lib/unit/options/secret.h"
+
+/* A step that follows a job of the cipher. */
+typedef int (*CipherStep)(ApiCall *call, const CipherResult *result);
+
+/* A change of one secret. Embed it first. */
+typedef struct SecretCall {
+        ApiCall call;
+        CipherCall *cipher; /* owned, or NULL */
+        CipherStep then;
+} SecretCall;
+
+/* The key of the record that names the current version. Borrows from the call. */
+static RecordKey secret_call_current(const SecretCall *secret) {
+        return (RecordKey){ .kind = RECORD_CURRENT, .unit = secret->call.name };
+}
+
+/* The key of a version, or with NULL of all. Borrows from both. */
+static RecordKey secret_call_version(const SecretCall *secret, const char *version) {
+        return (RecordKey){ RECORD_SECRET, .machine = secret->call.name, .unit = version };
+}
+
+/* Set the action for the log, a static string. If the name is invalid, or the client has come by plain
+ * TCP, answers, ends the call and returns false. */
+static bool secret_call_admit(ApiCall *call, const char *action) {
+        call->logged.action = action;
+        if (http_exchange_peer(call->exchange)->kind == HTTP_PEER_ANONYMOUS)
+                api_call_error(call, 403,
+                               "secrets cannot be changed over plain TCP: use the socket or TLS");
+        else if (!secret_name_is_valid(call->name))
+                api_call_error(
+                        call, 400,
+                        "invalid name of a secret: it must have at most %d letters, digits and \"-_.\", and begin with a letter or digit",
+                        SECRET_NAME_MAX_BYTES);
+        else
+                return true;
+        return false;
+}
+
+static void secret_call_cancel(ApiCall *call) {
+        SecretCall *secret = container_of(call, SecretCall, call);
+
+        secret->cipher = cipher_cancel(secret->cipher);
+}
+
+static void on_cipher(const CipherResult *result, void *userdata) {
+        SecretCall *secret = userdata;
+
+        secret->cipher = NULL;
+        api_call_proceed(&secret->call, secret->then(&secret->call, result));
+}
+
+/* A step: have the cipher do a job for this secret, then run `then`. */
+static int secret_call_cipher(SecretCall *secret, CipherJob job, CipherStep then) {
+        job.name = secret->call.name;
+        job.userdata = secret;
+        secret->then = then;
+        return cipher_call(&secret->call.api->cipher, &job, on_cipher, &secret->cipher);
+}
+
+/* GET secrets: their names and versions, read at one revision. Even the ciphertext stays here. */
+
+enum { VERSIONS_PAGE_KEYS = 16 /* each may have CIPHER_DATA_MAX_BYTES */ };
+
+typedef struct SecretsCall {
+        ApiCall call;
+        SecretList list;
+} SecretsCall;
+
+static SecretList *list_of(ApiCall *call) {
+        return &container_of(call, SecretsCall, call)->list;
+}
+
+static void secrets_done(ApiCall *call) {
+        secret_list_done(list_of(call));
+}
+
+/* Returns NULL if out of memory. */
+static SecretEntry *entry_add(SecretList *list, const char *name) {
+        SecretEntry *entry = ARRAY_APPEND(list->items, list->n_items);
+
+        if (entry)
+                entry->name = strdup(name);
+        return entry && entry->name ? entry : NULL;
+}
+
+static int list_take_current(ApiCall *call, const Record *record) {
+        SecretEntry *entry = entry_add(list_of(call), record->key.unit);
+
+        if (!entry)
+                return -ENOMEM;
+        entry->current = record->current;
+        return 0;
+}
+
+static int list_take_version(ApiCall *call, const Record *record) {
+        SecretList *list = list_of(call);
+        SecretEntry *entry = secret_list_find(list, record->key.machine)
+                                     ?: entry_add(list, record->key.machine);
+
+        if (!entry)
+                return -ENOMEM;
+        if (record->is_bad)
+                return 0;
+        if (secret_version_parse(record->key.unit) == entry->current.version) {
+                entry->at_s = record->secret.at_s;
+                if (record->secret.by && !(entry->by = strdup(record->secret.by)))
+                        return -ENOMEM;
+        }
+        if (strlist_add_once(&list->keys, record->secret.key) < 0)
+                return -ENOMEM;
+        return strlist_add(&entry->versions, record->key.unit);
+}
+
+static int list_answer(ApiCall *call) {
+        return api_call_reply_value(call, &secret_list_schema, list_of(call));
+}
+
+static int list_read_versions(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_SECRET, .limit = VERSIONS_PAGE_KEYS };
+
+        return api_call_scan(call, (ApiScan){ range, list_take_version, list_answer });
+}
+
+static int list_start(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_CURRENT, .limit = STORE_PAGE_KEYS };
+
+        return api_call_scan(call, (ApiScan){ range, list_take_current, list_read_versions });
+}
+
+const ApiHandler api_secrets_list = { list_start, sizeof(SecretsCall), .done = secrets_done,
+                                      .is_consistent = true };
+
+/* PUT secrets/NAME gives a secret a value; PATCH makes another stored version the current one.
+ *
+ * A PUT first has the cipher compare the value with the current one, so that repeating it makes no new
+ * version. Only admins learn the result, and they can obtain every secret anyway. Versions are random:
+ * a counter would repeat itself after a removal, or after a restore of the store. */
+
+static const uint64_t version_min = 100000000000; /* all have twelve digits */
+
+typedef struct ValueCall {
+        SecretCall secret;
+        int64_t mod_revision; /* of current/<name>; 0 = it does not exist */
+        CurrentRecord stored; /* zeroed if it is missing or damaged */
+        CurrentRecord wanted;
+        uint64_t replaces; /* of a PATCH */
+        const char *by;    /* owned, or NULL */
+        uint8_t *value;    /* of a PUT; owned */
+        size_t n_bytes;
+} ValueCall;
+
+static ValueCall *value_of(ApiCall *call) {
+        return container_of(call, ValueCall, secret.call);
+}
+
+static void value_done(ApiCall *call) {
+        ValueCall *set = value_of(call);
+
+        if (set->value)
+                explicit_bzero(set->value, set->n_bytes);
+        free(set->value);
+        free_text(set->by);
+}
+
+static void value_take_current(ValueCall *set, const Record *record) {
+        set->mod_revision = record ? record->mod_revision : 0;
+        set->stored = record ? record->current : (CurrentRecord){ 0 };
+}
+
+static int value_read_version(ValueCall *set, uint64_t version, ApiRecordStep then) {
+        char room[SECRET_VERSION_BYTES];
+
+        return api_call_get(&set->secret.call,
+                            secret_call_version(&set->secret, secret_version_format(version, room)),
+                            then);
+}
+
+static void value_begin_write(ValueCall *set) {
+        RegistryWrite *txn = &set->secret.call.write;
+        const RecordKey key = secret_call_current(&set->secret);
+
+        api_call_begin_write(&set->secret.call);
+        registry_write_if_modified_at(txn, key, set->mod_revision);
+        registry_write_put(txn, &(Record){ key, .current = set->wanted });
+        if (set->mod_revision > 0)
+                registry_write_put(txn, &(Record){ { RECORD_BLOB, .unit = SECRET_NOTICE_HASH },
+                                                   .text = SECRET_NOTICE_TEXT,
+                                                   .n_text_bytes = strlen(SECRET_NOTICE_TEXT) });
+}
+
+static int put_reply(ValueCall *set, CurrentRecord current) {
+        const SecretEntry entry = { .name = set->secret.call.name,
+                                    .current = current,
+                                    .is_unchanged = current.version != set->wanted.version };
+
+        /* The log also has those that change nothing. */
+        set->secret.call.change = API_CHANGE_SENT;
+        return api_call_reply_value(&set->secret.call, &secret_entry_schema, &entry);
+}
+
+static int put_on_written(ApiCall *call) {
+        return put_reply(value_of(call), value_of(call)->wanted);
+}
+
+static int put_on_encrypted(ApiCall *call, const CipherResult *result) {
+        ValueCall *set = value_of(call);
+        char room[SECRET_VERSION_BYTES];
+        const RecordKey key = secret_call_version(&set->secret,
+                                                  secret_version_format(set->wanted.version, room));
+
+        if (result->status < 0)
+                return api_call_error(call, result->status == -ENOKEY ? 409 : 500,
+                                      "cannot encrypt the secret %s: %s", call->name,
+                                      result->why.message);
+        set->wanted.former = set->stored.version;
+        value_begin_write(set);
+        registry_write_put(&call->write,
+                           &(Record){ key, .secret = { .key = result->key,
+                                                       .data = result->data,
+                                                       .by = set->by,
+                                                       .at_s = api_call_wall_s(call) } });
+        return api_call_save(call, put_on_written);
+}
+
+static int encrypt_value(ValueCall *set) {
+        return secret_call_cipher(&set->secret,
+                                  (CipherJob){ CIPHER_ENCRYPT, .version = set->wanted.version,
+                                               .input = set->value, .n_input_bytes = set->n_bytes },
+                                  put_on_encrypted);
+}
+
+/* Runs in the cipher's child. The time does not show how much of the values is the same. */
+static int compare_value(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
+        const ValueCall *set = userdata;
+        volatile uint8_t difference = n_bytes != set->n_bytes;
+
+        (void)diag;
+        for (size_t i = 0; i < n_bytes && i < set->n_bytes; i++)
+                difference |= ((const uint8_t *)value)[i] ^ set->value[i];
+        return difference ? -ESTALE : 0;
+}
+
+/* A version that cannot be decrypted is replaced, too: that is how a lost key is overcome. */
+static int put_on_compared(ApiCall *call, const CipherResult *result) {
+        ValueCall *set = value_of(call);
+
+        if (result->status == 0)
+                return put_reply(set, set->stored);
+        return encrypt_value(set);
+}
+
+static int put_on_version(ApiCall *call, const Record *record) {
+        ValueCall *set = value_of(call);
+
+        if (!record || record->is_bad)
+                return encrypt_value(set);
+        return secret_call_cipher(
+                &set->secret,
+                (CipherJob){ CIPHER_DECRYPT, .version = set->stored.version,
+                             .key = record->secret.key, .input = record->secret.data,
+                             .n_input_bytes = strlen(record->secret.data), .use = compare_value },
+                put_on_compared);
+}
+
+static int put_on_current(ApiCall *call, const Record *record) {
+        ValueCall *set = value_of(call);
+
+        value_take_current(set, record);
+        if (set->stored.version == 0)
+                return encrypt_value(set);
+        return value_read_version(set, set->stored.version, put_on_version);
+}
+
+static int put_read(ApiCall *call) {
+        return api_call_get(call, secret_call_current(&value_of(call)->secret), put_on_current);
+}
+
+static int put_start(ApiCall *call) {
+        ValueCall *set = value_of(call);
+        const char *body = http_exchange_body(call->exchange, &set->n_bytes);
+
+        if (set->n_bytes == 0 || set->n_bytes > CIPHER_VALUE_MAX_BYTES)
+                return api_call_error(call, set->n_bytes == 0 ? 400 : 413,
+                                      "the value of a secret must have from 1 to %d bytes",
+                                      CIPHER_VALUE_MAX_BYTES);
+        if (!secret_call_admit(call, "secret-set"))
+                return 0;
+        set->value = malloc(set->n_bytes);
+        if (!set->value)
+                return -ENOMEM;
+        memcpy(set->value, body, set->n_bytes);
+        explicit_bzero((char *)body, set->n_bytes);
+
+        set->wanted.version = version_min +
+                              env_random_below(loop_env(api_call_loop(call)), 9 * version_min);
+        set->by = http_exchange_parameter(call->exchange, "by", 0);
+        if (set->by && strlen(set->by) > VERSION_BY_MAX_BYTES)
+                return api_call_error(call, 400, "\"by\" is longer than %d bytes",
+                                      VERSION_BY_MAX_BYTES);
+        if (api_call_name_author(call, &set->by) < 0)
+                return -ENOMEM;
+        return api_call_require_level(call, (LevelNeed){ FEATURE_SECRETS, LEVEL_OF_ALL },
+                                      api_call_attempt);
+}
+
+const ApiHandler api_secret_put = { put_start, sizeof(ValueCall), .attempt = put_read,
+                                    .cancel = secret_call_cancel, .done = value_done };
+
+static int revert_on_version(ApiCall *call, const Record *record) {
+        ValueCall *set = value_of(call);
+
+        if (!record || record->is_bad)
+                return api_call_error(call, 409,
+                                      "the store no longer has that version of the secret %s",
+                                      call->name);
+        value_begin_write(set);
+        registry_write_if_present(&call->write, record->key);
+        return api_call_commit(call);
+}
+
+static int revert_on_current(ApiCall *call, const Record *record) {
+        ValueCall *set = value_of(call);
+
+        value_take_current(set, record);
+        if (set->stored.version == 0)
+                return api_call_error(call, 404, "the cluster has no secret %s", call->name);
+        if (set->stored.version == set->wanted.version)
+                return api_call_reply(call, 204, NULL);
+        if (set->stored.version != set->replaces)
+                return api_call_error(call, 409, "somebody else has set the secret %s meanwhile",
+                                      call->name);
+        return value_read_version(set, set->wanted.version, revert_on_version);
+}
+
+static int revert_read(ApiCall *call) {
+        return api_call_get(call, secret_call_current(&value_of(call)->secret), revert_on_current);
+}
+
+static int revert_start(ApiCall *call) {
+        ValueCall *set = value_of(call);
+        SecretRevert asked = { 0 };
+
+        if (!api_call_decode_json(call, &secret_revert_schema, &asked))
+                return 0;
+        set->wanted.version = asked.version;
+        set->replaces = asked.replaces;
+        if (asked.version == 0 || asked.replaces == 0)
+                return api_call_error(call, 400, "\"version\" and \"replaces\" must be given");
+        if (!secret_call_admit(call, "secret-revert"))
+                return 0;
+        return api_call_attempt(call);
+}
+
+const ApiHandler api_secret_revert = { revert_start, sizeof(ValueCall), .attempt = revert_read };
+
+/* POST secrets/NAME: encrypts each version of a secret with this machine's first key, one after the
+ * other. The versions keep their numbers, so no unit changes. */
+
+typedef struct ReencryptCall {
+        SecretCall secret;
+        char after[SECRET_VERSION_BYTES];   /* the last version that is done; empty = none */
+        char version[SECRET_VERSION_BYTES]; /* the present one... */
+        SecretRecord record;                /* ...its record, owned... */
+        int64_t mod_revision;               /* ...and its revision */
+} ReencryptCall;
+
+static ReencryptCall *reencrypt_of(ApiCall *call) {
+        return container_of(call, ReencryptCall, secret.call);
+}
+
+static void reencrypt_done(ApiCall *call) {
+        secret_record_done(&reencrypt_of(call)->record);
+}
+
+static int reencrypt_next(ApiCall *call) {
+        ReencryptCall *self = reencrypt_of(call);
+
+        memcpy(self->after, self->version, sizeof(self->after));
+        return api_call_attempt(call);
+}
+
+static int reencrypt_on_encrypted(ApiCall *call, const CipherResult *result) {
+        ReencryptCall *self = reencrypt_of(call);
+        Record record = { secret_call_version(&self->secret, self->version),
+                          .secret = self->record }; /* borrows */
+
+        if (result->status < 0)
+                return api_call_error(call, result->status == -ENOKEY ? 409 : 500,
+                                      "cannot encrypt version %s of the secret %s again: %s",
+                                      self->version, call->name, result->why.message);
+        if (streq(result->key, self->record.key))
+                return reencrypt_next(call);
+        record.secret.key = result->key;
+        record.secret.data = result->data;
+        api_call_begin_write(call);
+        registry_write_if_modified_at(&call->write, record.key, self->mod_revision);
+        registry_write_put(&call->write, &record);
+        return api_call_save(call, reencrypt_next);
+}
+
+static int reencrypt_on_version(ApiCall *call, const RegistryPage *page) {
+        ReencryptCall *self = reencrypt_of(call);
+        const Record *record = page->records;
+        uint64_t version;
+
+        if (page->n_records == 0)
+                return api_call_reply(call, 204, NULL);
+        version = secret_version_parse(record->key.unit);
+        (void)secret_version_format(version, self->version);
+        self->mod_revision = record->mod_revision;
+        secret_record_done(&self->record);
+
+        if (record->is_bad)
+                return reencrypt_next(call);
+        if (secret_record_copy(&record->secret, &self->record) < 0)
+                return -ENOMEM;
+        return secret_call_cipher(&self->secret,
+                                  (CipherJob){ CIPHER_REENCRYPT, .version = version,
+                                               .key = self->record.key, .input = self->record.data,
+                                               .n_input_bytes = strlen(self->record.data) },
+                                  reencrypt_on_encrypted);
+}
+
+static int reencrypt_read(ApiCall *call) {
+        const ReencryptCall *self = reencrypt_of(call);
+        const RegistryRange range = { .key = secret_call_version(&self->secret, NULL),
+                                      .after = *self->after ? self->after : NULL,
+                                      .limit = 1 };
+
+        return api_call_read(call, &range, reencrypt_on_version);
+}
+
+static int reencrypt_start(ApiCall *call) {
+        if (!secret_call_admit(call, "secret-reencrypt"))
+                return 0;
+        return api_call_attempt(call);
+}
+
+const ApiHandler api_secret_reencrypt = { reencrypt_start, sizeof(ReencryptCall),
+                                          .attempt = reencrypt_read, .cancel = secret_call_cancel,
+                                          .done = reencrypt_done };
+
+/* DELETE secrets/NAME: removes all versions of a secret, unless a unit pins one.
+ *
+ * It reads the contents, the units if a content pins the secret, and the versions, all at one revision.
+ * Whoever gives a unit a content writes that again, so the removal compares that none was written
+ * since. */
+
+enum {
+        FILES_PAGE_KEYS = 16,
+        REMOVALS_MAX = 64, /* versions that one transaction removes */
+};
+
+typedef struct RemoveCall {
+        SecretCall secret;
+        char *user;    /* owned: a unit that has one of `files`, or NULL */
+        StrList files; /* hashes of the contents that pin it */
+        bool has_more; /* versions remain after the present transaction */
+} RemoveCall;
+
+static RemoveCall *remove_of(ApiCall *call) {
+        return container_of(call, RemoveCall, secret.call);
+}
+
+static void remove_done(ApiCall *call) {
+        free(remove_of(call)->user);
+        strlist_done(&remove_of(call)->files);
+}
+
+static int remove_on_written(ApiCall *call) {
+        if (remove_of(call)->has_more)
+                return api_call_attempt(call);
+        return api_call_reply(call, 204, NULL);
+}
+
+static int remove_on_versions(ApiCall *call, const RegistryPage *page) {
+        RemoveCall *self = remove_of(call);
+        RegistryWrite *txn = &call->write;
+
+        api_call_begin_write(call);
+        registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_FILE }, "0", "g",
+                                          page->revision);
+        registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_CURRENT }, call->name,
+                                          call->name, page->revision);
+        registry_write_delete(txn, secret_call_current(&self->secret));
+        for (size_t i = 0; i < page->n_records; i++)
+                registry_write_delete(txn, page->records[i].key);
+        self->has_more = page->more;
+        return api_call_save(call, remove_on_written);
+}
+
+static int remove_read_versions(ApiCall *call) {
+        const RemoveCall *self = remove_of(call);
+        const RegistryRange range = { .key = secret_call_version(&self->secret, NULL),
+                                      .limit = REMOVALS_MAX,
+                                      .keys_only = true };
+
+        if (self->user)
+                return api_call_error(call, 409,
+                                      "%s uses the secret %s: change or destroy the unit first",
+                                      self->user, call->name);
+        return api_call_read(call, &range, remove_on_versions);
+}
+
+static int remove_take_unit(ApiCall *call, const Record *record) {
+        RemoveCall *self = remove_of(call);
+        const UnitRecord *unit = &record->unit;
+
+        if (!strlist_has(&self->files, unit->file) &&
+            !(unit->rollout && strlist_has(&self->files, unit->rollout->former)))
+                return 0;
+        call->scan.is_stopped = true;
+        self->user = strdup(record->key.unit);
+        return self->user ? 0 : -ENOMEM;
+}
+
+static int remove_take_file(ApiCall *call, const Record *record) {
+        RemoveCall *self = remove_of(call);
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        int r;
+
+        if (record->is_bad || record->n_text_bytes == 0)
+                return 0;
+        r = unit_file_parse(record->text, record->n_text_bytes, &file, NULL);
+        if (r < 0)
+                return r == -ENOMEM ? r : 0;
+        return secret_pinned(file, call->name) > 0 ? strlist_add(&self->files, record->key.unit)
+                                                   : 0;
+}
+
+static int remove_read_units(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_UNIT, .limit = STORE_PAGE_KEYS };
+
+        if (remove_of(call)->files.n_items == 0)
+                return remove_read_versions(call);
+        return api_call_scan(call, (ApiScan){ range, remove_take_unit, remove_read_versions });
+}
+
+static int remove_read(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_FILE, .limit = FILES_PAGE_KEYS };
+
+        strlist_done(&remove_of(call)->files);
+        return api_call_scan(call, (ApiScan){ range, remove_take_file, remove_read_units });
+}
+
+static int remove_start(ApiCall *call) {
+        if (!secret_call_admit(call, "secret-remove"))
+                return 0;
+        return api_call_attempt(call);
+}
+
+const ApiHandler api_secret_delete = { remove_start,
+                                       sizeof(RemoveCall),
+                                       .attempt = remove_read,
+                                       .done = remove_done,
+                                       .fail = api_call_retry_if_compacted,
+                                       .is_consistent = true };
