@@ -129,7 +129,6 @@ static void read_ahead(const char *path) {
 /* Runs in the child. Errors are left to on_files_read(), which reads the same files. */
 static void read_files(int fd, void *userdata) {
         const Daemon *daemon = userdata;
-        StrList notices = { 0 };
         Config next = { 0 };
 
         (void)fd;
@@ -137,7 +136,7 @@ static void read_files(int fd, void *userdata) {
         read_ahead(daemon->config->api_cafile);
         read_ahead(daemon->config->api_certfile);
         read_ahead(daemon->config->api_keyfile);
-        if (config_load(&next, daemon->config_path, environ, &notices, NULL) < 0)
+        if (config_load(&next, daemon->config_path, environ, NULL, NULL) < 0)
                 return;
 
         read_ahead(next.etcd_cafile);

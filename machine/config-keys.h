@@ -1,27 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The table of keys, for config.c. */
+/* The table of keys, and the parsers of their values. */
 
 #include "machine/config.h"
 
 enum { CONFIG_KEYS_MAX = 64 /* rows of the table */ };
 
-/* Parses a value into `target`; see config-value.h. */
+/* Parses `text` and stores the value at `target`, freeing the old one. Returns 0, -ENOMEM, or -EINVAL
+ * with a message that says what is wrong and what is allowed; on an error the target is unchanged. */
 typedef int (*ConfigValueFn)(const char *text, void *target, Diag *diag);
 
-/* The type of a member of Config, for comparing and exchanging values. */
+/* The type of a member of Config, for comparing and freeing values. */
 typedef enum ConfigKind {
-        KIND_STRING, /* char *; the default kind */
-        KIND_LIST,   /* StrList */
+        KIND_PLAIN, /* owns no memory */
+        KIND_STRING,
+        KIND_LIST,
         KIND_METADATA,
-        KIND_BOOL,
-        KIND_INT,
-        KIND_UINT16,
-        KIND_UINT64,
-        KIND_SECONDS, /* double */
-        KIND_RULE,    /* EvictRule */
-        _KIND_MAX,
 } ConfigKind;
 
 /* A key. */
@@ -29,6 +24,7 @@ typedef struct ConfigKey {
         const char *name;
         ConfigValueFn parse;
         size_t offset;       /* offset of the member of Config that `parse` sets */
+        size_t n_bytes;      /* its size */
         ConfigKind kind;     /* its type */
         bool needs_restart;  /* a change takes effect only after a restart of the daemon */
         const char *initial; /* the default, as written in a file */
@@ -40,3 +36,10 @@ typedef struct ConfigKey {
 /* In the order in which they are shown. */
 extern const ConfigKey config_keys[];
 extern const size_t config_n_keys;
+
+/* StrList: URLs http://HOST:PORT or https://HOST:PORT, separated by commas; brackets around the
+ * list and quotes around a URL are allowed. An empty text names no server. */
+int config_value_endpoints(const char *text, void *target, Diag *diag);
+
+/* EvictRule: a number of machines from 0 to 65535, or a share of them from 1% to 100%. */
+int config_value_evictions(const char *text, void *target, Diag *diag);

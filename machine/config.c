@@ -24,7 +24,6 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "machine/config-keys.h"
-#include "machine/config-value.h"
 
 enum {
         FILE_MAX_BYTES = 1024 * 1024,
@@ -36,7 +35,7 @@ static const char environment_prefix[] = "FLEET_";
 /* A configuration while it is read. */
 typedef struct ConfigReader {
         Config *config;                  /* borrowed */
-        StrList *notices;                /* borrowed */
+        StrList *notices;                /* borrowed; or NULL */
         const char *path;                /* borrowed; the file being read */
         unsigned lines[CONFIG_KEYS_MAX]; /* the line of each key in the file, 0 = not in it */
 } ConfigReader;
@@ -52,29 +51,24 @@ static int key_set(const ConfigKey *key, Config *config, const char *text, Diag 
         return key->parse(text, (char *)config + key->offset, diag);
 }
 
-static int notice_add(StrList *notices, const char *format, ...)
-        __attribute__((format(printf, 2, 3)));
-
-static int notice_add(StrList *notices, const char *format, ...) {
+__attribute__((format(printf, 2, 3))) static int notice_add(StrList *notices, const char *format,
+                                                            ...) {
         char text[512];
         va_list args;
 
         va_start(args, format);
         (void)vsnprintf(text, sizeof(text), format, args);
         va_end(args);
-        return strlist_add(notices, text);
+        return notices ? strlist_add(notices, text) : 0;
 }
 
 /* Sets a key to a value that the user wrote, and adds a notice if the key has no effect. */
 static int key_apply(const ConfigKey *key, ConfigReader *reader, const char *where,
                      const char *text, Diag *diag) {
-        int r;
+        const int r = key_set(key, reader->config, text, diag);
 
-        r = key_set(key, reader->config, text, diag);
-        if (r < 0)
+        if (r < 0 || !key->unused)
                 return r;
-        if (!key->unused)
-                return 0;
         return notice_add(reader->notices,
                           "%s: Config option %s is no longer supported - ignoring: %s", where,
                           key->name, key->unused);
@@ -105,12 +99,10 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
                 return diag_set(diag, -EINVAL,
                                 "there is no key \"%s\"; fleetd --help lists all keys", name);
 
-        if (reader->lines[key - config_keys] > 0) {
-                r = notice_add(reader->notices, "%s:%u: %s is set again; line %u does not count",
-                               reader->path, line, name, reader->lines[key - config_keys]);
-                if (r < 0)
-                        return r;
-        }
+        if (reader->lines[key - config_keys] > 0 &&
+            notice_add(reader->notices, "%s:%u: %s is set again; line %u does not count",
+                       reader->path, line, name, reader->lines[key - config_keys]) < 0)
+                return -ENOMEM;
         reader->lines[key - config_keys] = line;
 
         (void)snprintf(where, sizeof(where), "%s:%u", reader->path, line);
@@ -128,7 +120,7 @@ static int on_variable(ConfigReader *reader, const char *variable, Diag *diag) {
         size_t n;
         int r;
 
-        if (!equals || strncmp(variable, environment_prefix, strlen(environment_prefix)) != 0)
+        if (!equals || !begins_with(variable, environment_prefix))
                 return 0;
 
         n = (size_t)(equals - variable) - strlen(environment_prefix);
@@ -252,14 +244,6 @@ static int check(const Config *config, Diag *diag) {
         return r < 0 ? r : check_tls(config, diag);
 }
 
-static const size_t kind_sizes[_KIND_MAX] = {
-        [KIND_STRING] = sizeof(char *),     [KIND_LIST] = sizeof(StrList),
-        [KIND_METADATA] = sizeof(Metadata), [KIND_BOOL] = sizeof(bool),
-        [KIND_INT] = sizeof(int),           [KIND_UINT16] = sizeof(uint16_t),
-        [KIND_UINT64] = sizeof(uint64_t),   [KIND_SECONDS] = sizeof(double),
-        [KIND_RULE] = sizeof(EvictRule),
-};
-
 static bool key_is_same(const ConfigKey *key, const Config *config, const Config *other) {
         const void *a = (const char *)config + key->offset, *b = (const char *)other + key->offset;
 
@@ -271,7 +255,7 @@ static bool key_is_same(const ConfigKey *key, const Config *config, const Config
         case KIND_METADATA:
                 return metadata_equal(a, b);
         default:
-                return memcmp(a, b, kind_sizes[key->kind]) == 0;
+                return memcmp(a, b, key->n_bytes) == 0;
         }
 }
 
@@ -279,24 +263,19 @@ static void key_exchange(const ConfigKey *key, Config *config, Config *other) {
         void *a = (char *)config + key->offset, *b = (char *)other + key->offset;
         char kept[sizeof(Config)];
 
-        memcpy(kept, a, kind_sizes[key->kind]);
-        memcpy(a, b, kind_sizes[key->kind]);
-        memcpy(b, kept, kind_sizes[key->kind]);
+        memcpy(kept, a, key->n_bytes);
+        memcpy(a, b, key->n_bytes);
+        memcpy(b, kept, key->n_bytes);
 }
 
 int config_compare(const Config *config, const Config *other, StrList *changed,
                    StrList *to_restart) {
-        for (size_t i = 0; i < config_n_keys; i++) {
-                int r;
+        int r = 0;
 
-                if (config_keys[i].unused || key_is_same(&config_keys[i], config, other))
-                        continue;
-                r = strlist_add(config_keys[i].needs_restart ? to_restart : changed,
-                                config_keys[i].name);
-                if (r < 0)
-                        return r;
-        }
-        return 0;
+        for (const ConfigKey *key = config_keys; r == 0 && key < config_keys + config_n_keys; key++)
+                if (!key->unused && !key_is_same(key, config, other))
+                        r = strlist_add(key->needs_restart ? to_restart : changed, key->name);
+        return r;
 }
 
 void config_replace(Config *config, Config *next) {
@@ -309,23 +288,12 @@ int config_read(Config *ret_config, const char *path, char *text, size_t n_bytes
                 char *const *environment, StrList *notices, Diag *diag) {
         _cleanup_(config_done) Config config = { 0 };
         ConfigReader reader = { .config = &config, .notices = notices, .path = path };
-        int r;
+        int r = set_defaults(&config);
 
-        r = set_defaults(&config);
-        if (r < 0)
-                return r;
-
-        r = config_text_parse(path, text, n_bytes, on_assignment, &reader, diag);
-        if (r < 0)
-                return r;
-
-        for (; *environment; environment++) {
+        r = r ?: config_text_parse(path, text, n_bytes, on_assignment, &reader, diag);
+        for (; r == 0 && *environment; environment++)
                 r = on_variable(&reader, *environment, diag);
-                if (r < 0)
-                        return r;
-        }
-
-        r = check(&config, diag);
+        r = r ?: check(&config, diag);
         if (r < 0)
                 return r;
 
@@ -340,14 +308,11 @@ int config_load(Config *ret_config, const char *path, char *const *environment, 
         _cleanup_(freep) char *text = NULL;
         char nothing[] = "";
         size_t n_bytes = 0;
-        int r;
+        const int r = file_read(name, FILE_MAX_BYTES, &text, &n_bytes);
 
-        r = file_read(name, FILE_MAX_BYTES, &text, &n_bytes);
-        if (r == -ENOENT && !path)
-                n_bytes = 0;
-        else if (r == -ENOMEM)
+        if (r == -ENOMEM)
                 return r;
-        else if (r < 0)
+        if (r < 0 && (path || r != -ENOENT))
                 return diag_set(diag, r, "cannot read the configuration %s: %s", name,
                                 strerror(-r));
         return config_read(ret_config, name, text ? text : nothing, n_bytes, environment, notices,
@@ -360,27 +325,16 @@ void config_log_warnings(const Config *config) {
 }
 
 void config_done(Config *config) {
-        strlist_done(&config->store_listen);
-        free(config->store_certfile);
-        free(config->store_keyfile);
-        free(config->store_cafile);
-        strlist_done(&config->etcd_servers);
-        free(config->etcd_username);
-        free(config->etcd_password);
-        free(config->etcd_cafile);
-        free(config->etcd_certfile);
-        free(config->etcd_keyfile);
-        free(config->etcd_key_prefix);
-        free(config->access_file);
-        free(config->api_listen);
-        free(config->api_certfile);
-        free(config->api_keyfile);
-        free(config->api_cafile);
-        free(config->metrics_listen);
-        free(config->public_ip);
-        metadata_done(&config->metadata);
-        free(config->units_directory);
-        free(config->unused.text);
+        for (size_t i = 0; i < config_n_keys; i++) {
+                void *member = (char *)config + config_keys[i].offset;
+
+                if (config_keys[i].kind == KIND_STRING)
+                        free(TAKE(*(char **)member)); /* keys without effect share theirs */
+                else if (config_keys[i].kind == KIND_LIST)
+                        strlist_done(member);
+                else if (config_keys[i].kind == KIND_METADATA)
+                        metadata_done(member);
+        }
         strlist_done(&config->warnings);
         *config = (Config){ 0 };
 }

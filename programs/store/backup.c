@@ -81,9 +81,8 @@ static void print_restored(const char *path, const char *from, const SqliteResto
  * that they know. A missing file is created. */
 static int prepare_copy(const char *path, const ClusterRecord *cluster, int64_t base, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
-        _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
-        int r = config_load(&config, NULL, environ, &notices, diag);
+        int r = config_load(&config, NULL, environ, NULL, diag);
         const StorePlaceOptions options = { path, config.etcd_key_prefix, &config,
                                             .creates = true };
 

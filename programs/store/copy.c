@@ -42,9 +42,7 @@ static const Option copy_options[] = {
 };
 
 static int read_config(Config *ret_config, const char *path, Diag *diag) {
-        _cleanup_(strlist_done) StrList notices = { 0 };
-
-        return config_load(ret_config, path, environ, &notices, diag);
+        return config_load(ret_config, path, environ, NULL, diag);
 }
 
 static void describe_copier(char *text, size_t n_bytes) {

@@ -10,7 +10,7 @@
 
 #include "lib/base/system/state.h"
 #include "lib/etcd/client.h"
-#include "machine/config-value.h"
+#include "machine/config-keys.h"
 
 enum { TIMEOUT_US = 5 * US_PER_S };
 

@@ -10,7 +10,7 @@ MUTATIONS = [
      "identity->hostname = copy;\n        return 1;",
      "identity->hostname = copy; return 0;",
      "tests/unit/fleetd/test-identity", "a new host name reaches the cluster"),
-    ("empty-servers-kept", "machine/config-value.c",
+    ("empty-servers-kept", "machine/config-keys.c",
      "if (!*text) {\n                strlist_done(target);",
      "if (!*text) {",
      "tests/unit/fleetd/test-config", "an empty FLEET_ETCD_SERVERS overrides the file"),

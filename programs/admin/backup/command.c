@@ -268,9 +268,8 @@ static int make_with_retries(Run *run, Diag *diag) {
 }
 
 static int make_now(Run *run, PkiCertificate *certificate, Diag *diag) {
-        _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
-        int r = config_load(&config, NULL, environ, &notices, diag);
+        int r = config_load(&config, NULL, environ, NULL, diag);
 
         if (r < 0)
                 return r;

@@ -144,13 +144,12 @@ static int check_port(const char *key, const char *listen, Diag *diag) {
 
 static int parse_edit(const Setup *setup, Config *ret_config, Diag *diag) {
         _cleanup_(freep) char *text = strdup(setup->edit.text ? setup->edit.text : "");
-        _cleanup_(strlist_done) StrList notices = { 0 };
 
         if (!text || setup->edit.error < 0)
                 return diag_set(diag, -EBADMSG, "cannot change " CONFIG_DEFAULT_PATH ": %s",
                                 strerror(text ? -setup->edit.error : ENOMEM));
         if (config_read(ret_config, CONFIG_DEFAULT_PATH, text, strlen(text), (char *[]){ NULL },
-                        &notices, diag) < 0)
+                        NULL, diag) < 0)
                 return diag_wrap(diag, -EBADMSG, "the new configuration would be invalid");
         return 0;
 }

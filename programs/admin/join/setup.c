@@ -32,8 +32,7 @@ static int take_lock(Setup *setup, Diag *diag) {
 }
 
 static int read_config(Setup *setup, Diag *diag) {
-        _cleanup_(strlist_done) StrList notices = { 0 };
-        int r = config_load(&setup->config, NULL, (char *[]){ NULL }, &notices, diag);
+        int r = config_load(&setup->config, NULL, (char *[]){ NULL }, NULL, diag);
 
         if (r < 0)
                 return -EBADMSG;

@@ -20,7 +20,7 @@
 #include "lib/base/system/keyring.h"
 #include "lib/model/machine-name.h"
 #include "lib/pki/sign.h"
-#include "machine/config-value.h"
+#include "machine/config-keys.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/authority.h"

@@ -88,11 +88,10 @@ static int ask(Peers *peers, Diag *diag) {
 /* Returns 1 if the store on this machine has a lower epoch, and is closed now; or 0, or an error. */
 static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
-        _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         char url[ETCD_URL_BYTES];
         uint64_t own = 0;
-        int r = config_load(&config, NULL, environ, &notices, diag);
+        int r = config_load(&config, NULL, environ, NULL, diag);
         const StorePlaceOptions options = { url, config.etcd_key_prefix, .is_probe = true };
 
         r = r ?: etcd_own_url(&config, url, diag);

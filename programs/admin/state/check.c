@@ -78,7 +78,6 @@ int state_renew(const char *machine, const char *address, Diag *diag) {
 }
 
 int command_check(int argc, char **argv, Diag *diag) {
-        _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(identity_done) Identity identity = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         const int lock_fd = open(SETUP_LOCK_PATH, O_RDONLY | O_CLOEXEC);
@@ -90,8 +89,7 @@ int command_check(int argc, char **argv, Diag *diag) {
                 return diag_set(diag, -EINVAL, "fleet-admin check is run by fleetd");
         if (lock_fd >= 0 && flock(lock_fd, LOCK_EX | LOCK_NB) < 0)
                 return 0;
-        r = identity_read(&identity, "", diag)
-                    ?: config_load(&config, NULL, environ, &notices, diag);
+        r = identity_read(&identity, "", diag) ?: config_load(&config, NULL, environ, NULL, diag);
         if (r < 0)
                 return r;
 
