@@ -68,13 +68,6 @@ OwnAddress address_choose(const AddressFacts *facts) {
 
 /* ---- queries to the kernel */
 
-/* If the machine rotates its IPv6 addresses for privacy, others need the permanent one. */
-static void prefer_lasting(int fd) {
-        int flags = IPV6_PREFER_SRC_PUBLIC;
-
-        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &flags, sizeof(flags));
-}
-
 /* Finds the address from which this machine would send to the peer: through the given interface,
  * or, with NULL, through the one that the kernel chooses. For IPv4 that is never the second address of a
  * network, so `tries_peer` asks for the peer's own. */
@@ -93,8 +86,10 @@ static bool find_source(const char *peer, const char *interface, bool tries_peer
         if (fd < 0)
                 return false;
 
+        /* If the machine rotates its IPv6 addresses for privacy, others need the permanent one. */
         if (to->any.sa_family == AF_INET6)
-                prefer_lasting(fd);
+                (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES,
+                                 &(int){ IPV6_PREFER_SRC_PUBLIC }, sizeof(int));
         else if (tries_peer)
                 (void)bind(fd, &(Address){ .v4 = { AF_INET, 0, to->v4.sin_addr } }.any,
                            sizeof(to->v4));
@@ -208,7 +203,6 @@ bool address_api_url(const char *listen, const char *own, char ret_url[static AP
         if (!*listen || serve_address_parse(listen, &parsed, NULL) < 0 || parsed.is_loopback)
                 return false;
         host = address_is_reachable(parsed.host) ? parsed.host : own;
-        return host && snprintf(ret_url, API_URL_BYTES,
-                                strchr(host, ':') ? "https://[%s]:%d" : "https://%s:%d", host,
-                                parsed.port) < API_URL_BYTES;
+        return host && snprintf(ret_url, API_URL_BYTES, "https://%s",
+                                address_join_port(host, parsed.port).text) < API_URL_BYTES;
 }

@@ -166,10 +166,10 @@ static int check_tls(const Config *config, Diag *diag) {
                                 key);
         for (size_t i = 0; key && i < config->etcd_servers.n_items; i++)
                 if (strncmp(config->etcd_servers.items[i], "http:", strlen("http:")) == 0)
-                        return diag_set(diag, -EINVAL,
-                                        "%s is set, but etcd_servers has \"%s\", which would be "
-                                        "reached without TLS: write https://",
-                                        key, config->etcd_servers.items[i]);
+                        return diag_set(
+                                diag, -EINVAL,
+                                "%s is set, but etcd_servers has \"%s\", which would be reached without TLS: write https://",
+                                key, config->etcd_servers.items[i]);
         return 0;
 }
 

@@ -6,6 +6,7 @@
 
 #include "machine/duration.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,19 +27,12 @@ static const DurationUnit units[] = {
 };
 
 static const DurationUnit *read_unit(const char **text) {
-        for (size_t i = 0; i < ELEMENTSOF(units); i++) {
-                size_t n = strlen(units[i].name);
-
-                if (strncmp(*text, units[i].name, n) == 0) {
-                        *text += n;
+        for (size_t i = 0; i < ELEMENTSOF(units); i++)
+                if (begins_with(*text, units[i].name)) {
+                        *text += strlen(units[i].name);
                         return &units[i];
                 }
-        }
         return NULL;
-}
-
-static bool is_digit(char c) {
-        return c >= '0' && c <= '9';
 }
 
 /* Reads digits. `*ret_scale` is the power of ten that a fraction's value is to be divided by.
@@ -49,7 +43,7 @@ static int read_digits(const char **text, bool is_fraction, uint64_t *ret_value,
         const uint64_t scale_max = 1000000000;
         uint64_t value = 0, scale = 1;
 
-        for (; is_digit(**text); (*text)++) {
+        for (; isdigit((unsigned char)**text); (*text)++) {
                 uint64_t digit = (uint64_t)(**text - '0');
 
                 if (is_fraction && scale >= scale_max)
@@ -72,18 +66,15 @@ static int read_term(const char **text, uint64_t *sum_ns) {
         const char *start = *text;
         const DurationUnit *unit;
         bool has_digits;
-        int r;
+        int r = read_digits(text, false, &whole, &scale);
 
-        r = read_digits(text, false, &whole, &scale);
         if (r < 0)
                 return r;
         has_digits = *text > start;
 
         if (**text == '.') {
                 start = ++*text;
-                r = read_digits(text, true, &fraction, &scale);
-                if (r < 0)
-                        return r;
+                (void)read_digits(text, true, &fraction, &scale); /* cannot overflow */
                 has_digits = has_digits || *text > start;
         }
 

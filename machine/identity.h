@@ -15,7 +15,7 @@ typedef struct Identity {
         char machine[IDENTITY_MACHINE_BYTES]; /* /etc/machine-id */
         char *boot_id;  /* of the current boot or soft-reboot, or NULL if unknown */
         char *hostname; /* or NULL */
-        Metadata facts; /* see facts.h */
+        Metadata facts; /* the metadata that it has without configuration: facts_read() */
 } Identity;
 
 /* Read the identity from the files below `root` ("" for this machine). Returns 0, -ENOMEM, or a
@@ -27,3 +27,12 @@ int identity_renew_hostname(Identity *identity);
 
 /* Free the members (zeroed afterwards). */
 void identity_done(Identity *identity);
+
+/* systemd's name (ConditionArchitecture= in systemd.unit(5)) for what uname(2) calls `machine`.
+ * Static, or `machine` itself. */
+const char *facts_architecture(const char *machine);
+
+/* Add this machine's `arch`, `cores` (processors that are online), `memory` (MiB) and, if it has it,
+ * `podman` (its version, for which this waits). What the kernel does not report is left out. Returns 0
+ * or -ENOMEM. */
+int facts_read(Metadata *facts);

@@ -8,9 +8,6 @@
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
 
-#define JOIN_AGAIN \
-        "run 'fleetd join --force' here, with a token from 'fleetctl create-token' on a member"
-
 static_assert(_STATE_FILE_MAX <= 64, "StateFiles has a bit for each");
 
 bool state_has_witness(const StateFacts *facts) {
@@ -80,87 +77,58 @@ StateJudgement state_judge(const StateFacts *facts) {
         return judgement;
 }
 
-static const char *cause_of(StateVerdict verdict) {
-        switch (verdict) {
-        case VERDICT_AUTHORITY_DAMAGED:
-        case VERDICT_DAMAGED:
-        case VERDICT_SECRETS_KEY_DAMAGED:
-                return " is missing, damaged, or of another cluster";
-        case VERDICT_OTHER_MACHINE:
-        case VERDICT_SHARED_KEY:
-                return "its key belongs to another machine: it is a clone, or its ID has changed";
-        case VERDICT_EXPIRED:
-                return "its certificate has expired, or its clock is ahead";
-        case VERDICT_CLOCK_BEHIND:
-                return "its clock is behind, so that its certificate is not valid yet";
-        case VERDICT_REMOVED:
-                return "it was removed from the cluster";
-        case VERDICT_REPLACED:
-                return "its store has a lower epoch than this machine knows: a restore has replaced it";
-        case VERDICT_STORE_LOST:
-                return "the store has lost its records: it is missing, empty, damaged or older than it was";
-        case VERDICT_ETCD_LOST:
-                return "etcd was emptied or restored";
-        case VERDICT_MEMBER_LOST:
-                return "its member of the store has lost its data";
-        case VERDICT_OTHER_ADDRESS:
-                return "it no longer has the address of its member of the store";
-        case VERDICT_JOIN_UNFINISHED:
-                return "it has the keys of the authorities, but is no member of the store";
-        case VERDICT_RESTORE_UNFINISHED:
-                return "'fleetd restore' has not finished";
-        case VERDICT_REPLACEMENT_UNFINISHED:
-                return "the authorities are being replaced, and the former ones still count";
-        default:
-                return "";
-        }
-}
+#define DAMAGED " is missing, damaged, or of another cluster"
+#define CLONED  "its key belongs to another machine: it is a clone, or its ID has changed"
+#define JOIN_AGAIN \
+        "run 'fleetd join --force' here, with a token from 'fleetctl create-token' on a member"
+#define CLONE_OR_INIT             \
+        "on a clone, " JOIN_AGAIN \
+        "; if the other machine is gone for good, or only the ID has changed, run 'fleetd init --force'"
 
-static const char *remedy_of(StateJudgement judgement) {
-        switch (judgement.verdict) {
-        case VERDICT_AUTHORITY_DAMAGED:
-                return "run 'fleetd init' here, which takes it from the newest backup";
-        case VERDICT_DAMAGED:
-                return judgement.has_authority ? "run 'fleetd init' here" : JOIN_AGAIN;
-        case VERDICT_OTHER_MACHINE:
-        case VERDICT_SHARED_KEY:
-                return judgement.has_authority
-                               ? "on a clone, " JOIN_AGAIN
-                                 "; if the other machine is gone for good, or only the ID has changed, run 'fleetd init --force'"
-                               : JOIN_AGAIN;
-        case VERDICT_EXPIRED:
-                return "check the clock. If it is right, run 'fleetctl create-token' on a member, and here the 'fleetd join' command that it prints. This machine keeps its ID and its units";
-        case VERDICT_CLOCK_BEHIND:
-                return "set the clock; fleet then recovers by itself";
-        case VERDICT_REMOVED:
-                return "to come back, " JOIN_AGAIN;
-        case VERDICT_REPLACED:
-                return "run 'fleetd follow ADDRESS' here, with the address of the restored store";
-        case VERDICT_STORE_LOST:
-                return "run 'fleetd restore' on the machine with the store, or on one with a copy of its backups; with --force if the store still answers. fleet's recovery.md has other ways, and how to begin with an empty store";
-        case VERDICT_ETCD_LOST:
-                return "to continue with etcd as it is, run 'systemctl restart fleet' on every machine, which stops the units that etcd does not know. If this is the wrong etcd, bring the right one back; or go back to a backup with 'fleetd restore'";
-        case VERDICT_MEMBER_LOST:
-                return "if other members run, 'fleetctl remove' this one, and run 'fleetd join --store --force' here; otherwise run 'fleetd restore --replicated'";
-        case VERDICT_OTHER_ADDRESS:
-                return "give it that address back, or run 'fleetd init --address ADDRESS' here with the new one";
-        case VERDICT_SECRETS_KEY_DAMAGED:
-                return "run 'fleetd secrets-key import' here, with that file of another machine as its input. If all lack the key, import your copy of a former one, or set the secrets again";
-        case VERDICT_JOIN_UNFINISHED:
-                return "repeat the 'fleetd join --store' that was interrupted here";
-        case VERDICT_RESTORE_UNFINISHED:
-                return "repeat that command here";
-        case VERDICT_REPLACEMENT_UNFINISHED:
-                return "run 'fleetd replace-authorities --finish' here, which names the machines that have yet to join";
-        default:
-                return NULL;
-        }
-}
+static const struct Explanation {
+        const char *cause; /* one that begins with a blank follows the path of the file */
+        const char *remedy;
+        const char
+                *with_authority; /* the remedy on a machine with the authorities, if it differs */
+} explanations[VERDICT_SOUND + 1] = {
+        [VERDICT_AUTHORITY_DAMAGED] = { DAMAGED,
+                                        "run 'fleetd init' here, which takes it from the newest backup" },
+        [VERDICT_DAMAGED] = { DAMAGED, JOIN_AGAIN, "run 'fleetd init' here" },
+        [VERDICT_OTHER_MACHINE] = { CLONED, JOIN_AGAIN, CLONE_OR_INIT },
+        [VERDICT_SHARED_KEY] = { CLONED, JOIN_AGAIN, CLONE_OR_INIT },
+        [VERDICT_EXPIRED] = { "its certificate has expired, or its clock is ahead",
+                              "check the clock. If it is right, run 'fleetctl create-token' on a member, and here the 'fleetd join' command that it prints. This machine keeps its ID and its units" },
+        [VERDICT_CLOCK_BEHIND] = { "its clock is behind, so that its certificate is not valid yet",
+                                   "set the clock; fleet then recovers by itself" },
+        [VERDICT_REMOVED] = { "it was removed from the cluster", "to come back, " JOIN_AGAIN },
+        [VERDICT_REPLACED] = { "its store has a lower epoch than this machine knows: a restore has replaced it",
+                               "run 'fleetd follow ADDRESS' here, with the address of the restored store" },
+        [VERDICT_STORE_LOST] = { "the store has lost its records: it is missing, empty, damaged or older than it was",
+                                 "run 'fleetd restore' on the machine with the store, or on one with a copy of its backups; with --force if the store still answers. fleet's recovery.md has other ways, and how to begin with an empty store" },
+        [VERDICT_ETCD_LOST] = { "etcd was emptied or restored",
+                                "to continue with etcd as it is, run 'systemctl restart fleet' on every machine, which stops the units that etcd does not know. If this is the wrong etcd, bring the right one back; or go back to a backup with 'fleetd restore'" },
+        [VERDICT_MEMBER_LOST] = { "its member of the store has lost its data",
+                                  "if other members run, 'fleetctl remove' this one, and run 'fleetd join --store --force' here; otherwise run 'fleetd restore --replicated'" },
+        [VERDICT_OTHER_ADDRESS] = { "it no longer has the address of its member of the store",
+                                    "give it that address back, or run 'fleetd init --address ADDRESS' here with the new one" },
+        [VERDICT_SECRETS_KEY_DAMAGED] = { DAMAGED,
+                                          "run 'fleetd secrets-key import' here, with that file of another machine as its input. If all lack the key, import your copy of a former one, or set the secrets again" },
+        [VERDICT_JOIN_UNFINISHED] = { "it has the keys of the authorities, but is no member of the store",
+                                      "repeat the 'fleetd join --store' that was interrupted here" },
+        [VERDICT_RESTORE_UNFINISHED] = { "'fleetd restore' has not finished",
+                                         "repeat that command here" },
+        [VERDICT_REPLACEMENT_UNFINISHED] = { "the authorities are being replaced, and the former ones still count",
+                                             "run 'fleetd replace-authorities --finish' here, which names the machines that have yet to join" },
+};
 
 const char *state_explain(StateJudgement judgement, char ret_why[static STATE_WHY_BYTES]) {
-        const char *cause = cause_of(judgement.verdict);
+        const struct Explanation *found =
+                &explanations[judgement.verdict < VERDICT_SOUND ? judgement.verdict
+                                                                : VERDICT_SOUND];
+        const char *cause = found->cause ?: "";
 
         (void)snprintf(ret_why, STATE_WHY_BYTES, "%.160s%s",
                        *cause == ' ' ? state_path(judgement.file).text : "", cause);
-        return remedy_of(judgement);
+        return judgement.has_authority && found->with_authority ? found->with_authority
+                                                                : found->remedy;
 }

@@ -39,21 +39,22 @@ static int flush_to(Notify *notify, int fd) {
         return 0;
 }
 
+/* Drops the waiting messages, and stops waiting for room. */
 static void drop(Notify *notify) {
+        if (notify->room.event) {
+                loop_io_stop(&notify->room);
+                (void)close(notify->room.fd);
+        }
         for (size_t i = 0; i < _NOTIFY_KIND_MAX; i++)
                 free(TAKE(notify->waiting[i]));
 }
 
 static void on_room(LoopIo *io, unsigned events) {
         Notify *notify = container_of(io, Notify, room);
-        int r = flush_to(notify, io->fd);
 
         (void)events;
-        if (r == -EAGAIN)
-                return;
-        loop_io_stop(io);
-        (void)close(io->fd);
-        drop(notify);
+        if (flush_to(notify, io->fd) != -EAGAIN)
+                drop(notify);
 }
 
 static void flush(Notify *notify) {
@@ -126,10 +127,6 @@ void notify_stop(Notify *notify) {
 
         loop_hook_remove(&notify->hook);
         timer_clear(&notify->timer);
-        if (notify->room.event) {
-                loop_io_stop(&notify->room);
-                (void)close(notify->room.fd);
-        }
         drop(notify);
         notify->loop = NULL;
 }

@@ -17,18 +17,30 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 
-static int path_join(const char *directory, const char *name, char **ret_path) {
-        return asprintf(ret_path, "%s/%s", directory, name) < 0 ? -ENOMEM : 0;
-}
+static const struct {
+        char name[12];
+        uint8_t offset; /* of its path */
+} files[] = {
+        { "lease", offsetof(Runtime, lease_path) },
+        { "jobs", offsetof(Runtime, job_path) },
+        { "requests", offsetof(Runtime, requests_path) },
+        { "reboot", offsetof(Runtime, reboot_path) },
+        { "api.sock", offsetof(Runtime, socket_path) },
+        { "guard", offsetof(Runtime, guard_path) },
+        { "checks", offsetof(Runtime, checks_directory) },
+        { "quadlet", offsetof(Runtime, quadlet_directory) },
+        { "names", offsetof(Runtime, names_directory) },
+        { "files", offsetof(Runtime, files_directory) },
+};
 
 static int lock(const char *directory, Diag *diag) {
-        _cleanup_(freep) char *path = NULL;
+        _cleanup_(freep) char *path = text_format("%s/lock", directory);
         int fd, r;
 
-        r = path_join(directory, "lock", &path);
-        if (r < 0)
-                return r;
+        if (!path)
+                return -ENOMEM;
 
         fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (fd < 0)
@@ -44,26 +56,8 @@ static int lock(const char *directory, Diag *diag) {
         return fd;
 }
 
-static int name_files(Runtime *runtime, const char *directory) {
-        int r = path_join(directory, "lease", &runtime->lease_path);
-
-        if (r == 0)
-                r = path_join(directory, "jobs", &runtime->job_path);
-        if (r == 0)
-                r = path_join(directory, "requests", &runtime->requests_path);
-        if (r == 0)
-                r = path_join(directory, "reboot", &runtime->reboot_path);
-        if (r == 0)
-                r = path_join(directory, "api.sock", &runtime->socket_path);
-        if (r == 0)
-                r = path_join(directory, "guard", &runtime->guard_path);
-        if (r == 0)
-                r = path_join(directory, "checks", &runtime->checks_directory);
-        if (r == 0)
-                r = path_join(directory, "quadlet", &runtime->quadlet_directory);
-        if (r == 0)
-                r = path_join(directory, "names", &runtime->names_directory);
-        return r < 0 ? r : path_join(directory, "files", &runtime->files_directory);
+static char **path_of(Runtime *runtime, size_t i) {
+        return (char **)((char *)runtime + files[i].offset);
 }
 
 int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag) {
@@ -79,9 +73,12 @@ int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag) {
                 return diag_set(diag, -errno, "cannot make the runtime directory %s: %s", directory,
                                 strerror(errno));
 
-        r = name_files(&runtime, directory);
-        if (r == 0)
-                r = lock(directory, diag);
+        for (size_t i = 0; i < ELEMENTSOF(files); i++) {
+                *path_of(&runtime, i) = text_format("%s/%s", directory, files[i].name);
+                if (!*path_of(&runtime, i))
+                        return -ENOMEM;
+        }
+        r = lock(directory, diag);
         if (r < 0)
                 return r;
 
@@ -94,15 +91,7 @@ int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag) {
 void runtime_done(Runtime *runtime) {
         if (runtime->lock_fd >= 0)
                 (void)close(runtime->lock_fd);
-        free(runtime->lease_path);
-        free(runtime->job_path);
-        free(runtime->requests_path);
-        free(runtime->reboot_path);
-        free(runtime->guard_path);
-        free(runtime->socket_path);
-        free(runtime->checks_directory);
-        free(runtime->quadlet_directory);
-        free(runtime->names_directory);
-        free(runtime->files_directory);
+        for (size_t i = 0; i < ELEMENTSOF(files); i++)
+                free(*path_of(runtime, i));
         *runtime = (Runtime){ .lock_fd = -1 };
 }

@@ -2,14 +2,13 @@
 
 #include "machine/store-choice.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/address.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/state.h"
 
@@ -22,8 +21,21 @@ static const uint16_t local_ports[] = { 2379, 4001 };
 
 /* ---- the decision */
 
+StoreFacts store_facts(const Config *config, const char *remembered) {
+        return (StoreFacts){
+                .mode = config->store,
+                .serves = config->store_listen.n_items > 0,
+                .names_etcd = config->etcd_servers.n_items > 0 || *config->etcd_username,
+                .remembered = remembered,
+        };
+}
+
+bool store_is_configured(const StoreFacts *facts) {
+        return facts->mode != STORE_MODE_AUTO || facts->names_etcd || facts->serves;
+}
+
 static StoreChoice choose_by_configuration(const StoreFacts *facts) {
-        bool was_builtin = facts->remembered && streq(facts->remembered, STORE_BUILTIN_NAME);
+        bool was_builtin = streq_optional(facts->remembered, STORE_BUILTIN_NAME);
 
         if (facts->mode == STORE_MODE_BUILTIN)
                 return (StoreChoice){ .is_builtin = true, .why = "store=builtin is configured" };
@@ -59,9 +71,9 @@ static StoreChoice choose_builtin_again(const StoreFacts *facts) {
 }
 
 StoreChoice store_choose(const StoreFacts *facts) {
-        if (facts->mode != STORE_MODE_AUTO || facts->names_etcd || facts->serves)
+        if (store_is_configured(facts))
                 return choose_by_configuration(facts);
-        if (facts->remembered && streq(facts->remembered, STORE_BUILTIN_NAME))
+        if (streq_optional(facts->remembered, STORE_BUILTIN_NAME))
                 return choose_builtin_again(facts);
         if (facts->remembered)
                 return (StoreChoice){ .server = facts->remembered,
@@ -80,11 +92,7 @@ StoreChoice store_choose(const StoreFacts *facts) {
 
 /* Does anything accept a connection on this port? */
 static bool answers(uint16_t port) {
-        const struct sockaddr_in address = {
-                .sin_family = AF_INET,
-                .sin_port = htons(port),
-                .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
-        };
+        const Address address = address_list_parse("127.0.0.1", port).items[0];
         struct pollfd ready = { .events = POLLOUT };
         int error = ETIMEDOUT;
         socklen_t n_bytes = sizeof(error);
@@ -93,7 +101,7 @@ static bool answers(uint16_t port) {
         if (ready.fd < 0)
                 return false;
 
-        if (connect(ready.fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+        if (connect(ready.fd, &address.any, address_size(&address)) == 0)
                 error = 0;
         else if (errno == EINPROGRESS && poll(&ready, 1, ANSWER_MS) == 1)
                 (void)getsockopt(ready.fd, SOL_SOCKET, SO_ERROR, &error, &n_bytes);

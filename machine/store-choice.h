@@ -37,6 +37,12 @@ typedef struct StoreChoice {
         const char *warning; /* a sentence about what this choice leaves behind, or NULL */
 } StoreChoice;
 
+/* The facts that follow from the configuration; `answering` and `has_records` are left to the caller. */
+StoreFacts store_facts(const Config *config, const char *remembered);
+
+/* Does the configuration alone decide? */
+bool store_is_configured(const StoreFacts *facts);
+
 /* Decide. */
 StoreChoice store_choose(const StoreFacts *facts);
 

@@ -12,8 +12,7 @@
 /* Zeroed is none. */
 typedef struct Witness {
         char machine[33]; /* ID of the machine that wrote it */
-        uint64_t
-                cluster; /* digest of the authority's pin, or else of etcd's URLs; and of the prefix */
+        uint64_t cluster; /* digest of the prefix, and of the pin or else etcd's URLs */
         uint64_t epoch;
         int64_t file;     /* identity of the built-in store on this machine; 0 = it is elsewhere */
         int64_t base;     /* registry_base() */

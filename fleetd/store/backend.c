@@ -35,14 +35,9 @@ static bool has_records(void) {
 }
 
 static StoreChoice daemon_choose_store(const Config *config, const char *remembered) {
-        StoreFacts facts = {
-                .mode = config->store,
-                .serves = config->store_listen.n_items > 0,
-                .names_etcd = config->etcd_servers.n_items > 0 || *config->etcd_username,
-                .remembered = remembered,
-        };
+        StoreFacts facts = store_facts(config, remembered);
 
-        if (config->store == STORE_MODE_AUTO && !facts.names_etcd && !facts.serves) {
+        if (!store_is_configured(&facts)) {
                 facts.answering = store_find_local_etcd();
                 facts.has_records = facts.answering && remembered && has_records();
         }

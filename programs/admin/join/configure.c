@@ -97,26 +97,18 @@ void configure_no_etcd(Setup *setup) {
 }
 
 bool configure_uses_builtin(const Setup *setup) {
-        const Config *config = &setup->config;
         _cleanup_(freep) char *remembered = store_recall();
-        StoreFacts facts = { .mode = config->store,
-                             .serves = config->store_listen.n_items > 0,
-                             .names_etcd = config->etcd_servers.n_items > 0 ||
-                                           *config->etcd_username,
-                             .remembered = remembered,
-                             .has_records = true };
+        StoreFacts facts = store_facts(&setup->config, remembered);
 
-        if (facts.mode == STORE_MODE_AUTO && !facts.serves && !facts.names_etcd && !remembered)
+        if (!store_is_configured(&facts) && !remembered)
                 facts.answering = store_find_local_etcd();
         return store_choose(&facts).is_builtin;
 }
 
 bool configure_has_no_store(const Setup *setup) {
-        const Config *config = &setup->config;
+        const StoreFacts facts = store_facts(&setup->config, NULL);
 
-        return config->store == STORE_MODE_AUTO && config->store_listen.n_items == 0 &&
-               config->etcd_servers.n_items == 0 && !*config->etcd_username &&
-               !state_has(STATE_STORE_CHOICE);
+        return !store_is_configured(&facts) && !state_has(STATE_STORE_CHOICE);
 }
 
 bool configure_port_is_taken(const char *listen) {
