@@ -77,6 +77,11 @@ typedef struct Config {
         StrList warnings; /* about values of the file that look like mistakes */
 } Config;
 
+/* A string of the configuration, or NULL if it is empty. */
+static inline const char *or_null(const char *text) {
+        return *text ? text : NULL;
+}
+
 /* Read the configuration. `path` is the file, or NULL for CONFIG_DEFAULT_PATH if that exists.
  * `environment` holds "NAME=VALUE" strings up to a NULL (environ(7)). Things that are not errors but
  * worth knowing are added to `notices` as sentences, unless that is NULL. Returns 0; -ENOMEM; or a

@@ -88,8 +88,7 @@ StateJudgement state_judge(const StateFacts *facts) {
 static const struct Explanation {
         const char *cause; /* one that begins with a blank follows the path of the file */
         const char *remedy;
-        const char
-                *with_authority; /* the remedy on a machine with the authorities, if it differs */
+        const char *with_authority; /* the remedy where the authorities are, if it differs */
 } explanations[VERDICT_SOUND + 1] = {
         [VERDICT_AUTHORITY_DAMAGED] = { DAMAGED,
                                         "run 'fleetd init' here, which takes it from the newest backup" },

@@ -122,3 +122,14 @@ char *store_recall(void) {
         (void)state_read_lines(STATE_STORE_CHOICE, &lines, NULL);
         return lines.n_items > 0 ? strdup(lines.items[0]) : NULL;
 }
+
+StoreEtcdOptions store_etcd_options(const Config *config, const StrList *endpoints) {
+        return (StoreEtcdOptions){
+                .endpoints = endpoints,
+                .username = or_null(config->etcd_username),
+                .password = or_null(config->etcd_password),
+                .ca_path = or_null(config->etcd_cafile),
+                .cert_path = or_null(config->etcd_certfile),
+                .key_path = or_null(config->etcd_keyfile),
+        };
+}

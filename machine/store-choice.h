@@ -7,6 +7,7 @@
  * morning, the machine must not change what it runs.
  */
 
+#include "lib/etcd/client.h"
 #include "machine/config.h"
 
 /* The URLs at which fleet looks for etcd if none is configured (section 8 of
@@ -53,3 +54,6 @@ const char *store_find_local_etcd(void);
 /* What store=auto has chosen before, for StoreFacts.remembered; NULL if that is not known. The caller frees
  * it. */
 char *store_recall(void);
+
+/* The settings of a configuration for etcd's client; borrowed from the arguments. */
+StoreEtcdOptions store_etcd_options(const Config *config, const StrList *endpoints);

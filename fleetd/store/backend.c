@@ -58,10 +58,6 @@ static void daemon_remember_store(const StoreChoice *choice) {
 
 /* ---- etcd */
 
-static const char *or_null(const char *text) {
-        return *text ? text : NULL;
-}
-
 static const StrList *servers_of(const Daemon *daemon, const Config *config,
                                  const StrList *members) {
         if (members->n_items > 0)
@@ -72,18 +68,6 @@ static const StrList *servers_of(const Daemon *daemon, const Config *config,
 
 const StrList *daemon_servers(const Daemon *daemon, const Config *config) {
         return servers_of(daemon, config, &daemon->backend.member_servers);
-}
-
-/* The settings of a configuration for etcd; borrowed from it and from the daemon. */
-static StoreEtcdOptions etcd_options(const Daemon *daemon, const Config *config) {
-        return (StoreEtcdOptions){
-                .endpoints = daemon_servers(daemon, config),
-                .username = or_null(config->etcd_username),
-                .password = or_null(config->etcd_password),
-                .ca_path = or_null(config->etcd_cafile),
-                .cert_path = or_null(config->etcd_certfile),
-                .key_path = or_null(config->etcd_keyfile),
-        };
 }
 
 /* Sets the URLs to use if none is configured: the one that was found, or the usual ones. */
@@ -100,14 +84,13 @@ static int find_servers(Daemon *daemon, const StoreChoice *choice) {
 static int make_etcd(Daemon *daemon, const StoreChoice *choice) {
         StoreEtcdOptions options;
         Diag diag = { 0 };
-        int r;
+        int r = find_servers(daemon, choice);
 
-        r = find_servers(daemon, choice);
         r = r ?: daemon_member_servers(daemon, daemon->config, &daemon->backend.member_servers);
         if (r < 0)
                 return r;
 
-        options = etcd_options(daemon, daemon->config);
+        options = store_etcd_options(daemon->config, daemon_servers(daemon, daemon->config));
         daemon->backend.name = "etcd";
         log_line(LOG_NOTICE, "Store: etcd, %s%s (%s)", options.endpoints->items[0],
                  options.endpoints->n_items > 1 ? " and others" : "", choice->why);
@@ -165,9 +148,8 @@ static int serve_builtin(Daemon *daemon) {
                 .tls = *config->store_certfile ? &tls : NULL,
         };
         Diag diag = { 0 };
-        int r;
+        const int r = serve_new(&daemon->serve, daemon->loop, daemon->sqlite, &options, &diag);
 
-        r = serve_new(&daemon->serve, daemon->loop, daemon->sqlite, &options, &diag);
         if (r < 0) {
                 if (diag.message[0])
                         log_line(LOG_ERR, "Cannot serve the built-in store: %s", diag.message);
@@ -222,11 +204,11 @@ int daemon_make_store(Daemon *daemon) {
 }
 
 static int configure_etcd(Daemon *daemon, const Config *next, Diag *diag) {
-        StoreEtcdOptions options = etcd_options(daemon, next);
         StrList members = { 0 };
         int r = daemon_member_servers(daemon, next, &members);
+        const StoreEtcdOptions options = store_etcd_options(next,
+                                                            servers_of(daemon, next, &members));
 
-        options.endpoints = servers_of(daemon, next, &members);
         r = r ?: store_etcd_configure(daemon->store, &options, diag);
         strlist_done(r < 0 ? &members : &daemon->backend.member_servers);
         if (r == 0)

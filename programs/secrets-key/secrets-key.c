@@ -31,8 +31,7 @@ static int run_create(const char *path, Keyring *keyring, Diag *diag) {
 static int run_add(const char *path, Keyring *keyring, Diag *diag) {
         int r = keyring_read(path, keyring, diag);
 
-        if (r == 0)
-                r = keyring_generate(keyring, env_system(), diag);
+        r = r ?: keyring_generate(keyring, env_system(), diag);
         r = r ?: keyring_write(path, keyring, diag);
         if (r == 0)
                 (void)fprintf(stderr, "Added a key to %s; " KEYRING_COPY_ADVICE ".\n", path);

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "lib/base/system/state.h"
-#include "lib/etcd/client.h"
 #include "machine/config-keys.h"
+#include "machine/store-choice.h"
 
 enum { TIMEOUT_US = 5 * US_PER_S };
 
@@ -60,31 +60,20 @@ static int place_make_file(StorePlace *place, bool creates, Diag *diag) {
         return r == 0 ? builtin_client_new(&place->blocking.store, place->sqlite) : r;
 }
 
-static const char *or_null(const char *text) {
-        return *text ? text : NULL;
-}
-
 static int place_make_etcd(StorePlace *place, const StorePlaceOptions *how, Diag *diag) {
         const char *directory = how->directory ?: state_directory(NULL, (char[PATH_MAX]){ 0 });
         char ca[PATH_MAX], certificate[PATH_MAX], key[PATH_MAX];
         _cleanup_(strlist_done) StrList urls = { 0 };
-        const Config *config = how->config;
-        const StoreEtcdOptions options = {
-                .endpoints = &urls,
-                .username = config ? or_null(config->etcd_username) : NULL,
-                .password = config ? or_null(config->etcd_password) : NULL,
-                .ca_path = config ? or_null(config->etcd_cafile) : ca,
-                .cert_path = config ? or_null(config->etcd_certfile) : certificate,
-                .key_path = config ? or_null(config->etcd_keyfile) : key,
-        };
+        const StoreEtcdOptions own = { &urls, .ca_path = ca, .cert_path = certificate,
+                                       .key_path = key };
+        const StoreEtcdOptions options = how->config ? store_etcd_options(how->config, &urls) : own;
         int r = config_value_endpoints(place->blocking.name, &urls, diag);
 
         (void)snprintf(ca, sizeof(ca), "%s/%s", directory, state_name(STATE_MACHINES_CA));
         (void)snprintf(certificate, sizeof(certificate), "%s/%s", directory,
                        state_name(STATE_MACHINE_CERTIFICATE));
         (void)snprintf(key, sizeof(key), "%s/%s", directory, state_name(STATE_MACHINE_KEY));
-        return r == 0 ? store_etcd_new(&place->blocking.store, place->blocking.loop, &options, diag)
-                      : r;
+        return r ?: store_etcd_new(&place->blocking.store, place->blocking.loop, &options, diag);
 }
 
 static int place_make(StorePlace *place, const StorePlaceOptions *options, Diag *diag) {
