@@ -70,6 +70,3 @@ int daemon_start_epoch(Daemon *daemon);
 /* Ask whether this machine's store was restored elsewhere, if that is due. Cheap. Stop asking. */
 void daemon_check_succession(Daemon *daemon);
 void daemon_stop_succession(Daemon *daemon);
-
-/* MembershipListener.on_restored: end, so that the next run follows. */
-void daemon_on_restored(void *userdata);

@@ -98,8 +98,9 @@ void daemon_close(Daemon *daemon, int exit_code);
 int daemon_make_server(Daemon *daemon, unsigned max_connections, HttpServer **ret_server);
 
 /* With keep_schedule, make the disk and add it to the agent's options; else remove its file. Returns 0
- * or -ENOMEM. */
+ * or -ENOMEM. Free it, and end its task. */
 int daemon_make_disk(Daemon *daemon, AgentOptions *options);
+void daemon_free_disk(Daemon *daemon);
 
 /* Tell the agent what the configuration says about booting from that disk. */
 void daemon_apply_boot_rules(Daemon *daemon);

@@ -43,25 +43,15 @@ void daemon_apply(Daemon *daemon, const Config *config) {
         engine_set_evictions(daemon->engine, config->eviction_limit, config->agent_ttl_us);
 }
 
-/* "a, b, c". */
-static const char *join_names(const StrList *names, char *text, size_t n_bytes) {
-        size_t n = 0;
-
-        *text = '\0';
-        for (size_t i = 0; i < names->n_items && n < n_bytes; i++)
-                n += (size_t)snprintf(text + n, n_bytes - n, "%s%s", i > 0 ? ", " : "",
-                                      names->items[i]);
-        return text;
-}
-
 static void log_reload(const StrList *notices, const StrList *changed, const StrList *to_restart) {
-        char names[1024];
+        _cleanup_(freep) char *in_force = strlist_join(changed, ", "),
+                              *postponed = strlist_join(to_restart, ", ");
 
         for (size_t i = 0; i < notices->n_items; i++)
                 log_line(LOG_NOTICE, "%s", notices->items[i]);
         if (changed->n_items > 0)
                 log_line(LOG_NOTICE, "The configuration was read again; in force from now on: %s",
-                         join_names(changed, names, sizeof(names)));
+                         in_force ?: "(out of memory)");
         else
                 log_line(
                         LOG_NOTICE,
@@ -69,21 +59,16 @@ static void log_reload(const StrList *notices, const StrList *changed, const Str
         if (to_restart->n_items > 0)
                 log_line(LOG_WARNING,
                          "Not in force before fleet is restarted, which touches no unit: %s",
-                         join_names(to_restart, names, sizeof(names)));
+                         postponed ?: "(out of memory)");
 }
 
 static int reload(Daemon *daemon, Diag *diag) {
         _cleanup_(strlist_done) StrList notices = { 0 }, changed = { 0 }, to_restart = { 0 };
         _cleanup_(config_done) Config next = { 0 };
-        int r;
+        int r = config_load(&next, daemon->config_path, environ, &notices, diag);
 
-        r = config_load(&next, daemon->config_path, environ, &notices, diag);
-        if (r == 0)
-                r = config_compare(daemon->config, &next, &changed, &to_restart);
-        if (r < 0)
-                return r;
-
-        r = daemon_configure_store(daemon, &next, diag);
+        r = r ?: config_compare(daemon->config, &next, &changed, &to_restart);
+        r = r ?: daemon_configure_store(daemon, &next, diag);
         if (r < 0)
                 return r;
 

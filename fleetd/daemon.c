@@ -25,7 +25,6 @@
 
 #include "agent/member/lease-file.h"
 #include "api/openapi/document.h"
-#include "fleetd/boot/disk.h"
 #include "fleetd/daemon-private.h"
 #include "fleetd/listen.h"
 #include "lib/base/log.h"
@@ -71,7 +70,9 @@ static void on_membership_left(void *userdata) {
         daemon_close_store(userdata, on_store_closed);
 }
 
-static void on_part_closed(Daemon *daemon) {
+static void on_part_closed(void *userdata) {
+        Daemon *daemon = userdata;
+
         if (--daemon->n_closing > 0)
                 return;
 
@@ -86,10 +87,6 @@ static void on_part_closed(Daemon *daemon) {
         if (daemon->membership)
                 membership_stop(daemon->membership);
         daemon_close_store(daemon, on_store_closed);
-}
-
-static void on_api_closed(void *userdata) {
-        on_part_closed(userdata);
 }
 
 static void on_agent_closed(Agent *agent, void *userdata) {
@@ -126,7 +123,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         timer_clear(&daemon->health);
         idle_memory_stop(&daemon->memory);
         daemon_stop_address(daemon);
-        daemon_stop_monitor(daemon);
+        daemon->monitor = http_server_free(daemon->monitor);
         daemon_stop_keys(daemon);
         daemon_stop_succession(daemon);
         daemon_stop_backups(daemon);
@@ -138,7 +135,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon->http = http_server_free(daemon->http);
         daemon->https = http_server_free(daemon->https);
         daemon->n_closing = 3;
-        api_close(TAKE(daemon->api), on_api_closed, daemon);
+        api_close(TAKE(daemon->api), on_part_closed, daemon);
         agent_close(daemon->agent, on_agent_closed, daemon);
         engine_close(daemon->engine, on_engine_closed, daemon);
 }
@@ -149,21 +146,6 @@ static void on_bad_record(const char *key, const char *why, void *userdata) {
         (void)userdata;
         log_line(LOG_WARNING, "The record %s in the store cannot be read and is skipped: %s", key,
                  why);
-}
-
-static int make_store(Daemon *daemon) {
-        const Config *config = daemon->config;
-        int r;
-
-        r = daemon_make_store(daemon);
-        if (r < 0)
-                return r;
-
-        r = registry_new(&daemon->registry, daemon->store, daemon->loop, config->etcd_key_prefix);
-        if (r < 0)
-                return r;
-        registry_set_bad_record_fn(daemon->registry, on_bad_record, daemon);
-        return 0;
 }
 
 static rlim_t descriptors_max(void) {
@@ -220,9 +202,8 @@ int daemon_make_server(Daemon *daemon, unsigned max_connections, HttpServer **re
 }
 
 static int make_http(Daemon *daemon) {
-        int r;
+        int r = daemon_make_server(daemon, connections_max(daemon), &daemon->http);
 
-        r = daemon_make_server(daemon, connections_max(daemon), &daemon->http);
         if (r < 0)
                 return r;
 
@@ -283,13 +264,14 @@ static int daemon_make(Daemon *daemon) {
         daemon->status.started_us = env_wall_us(env_system());
         daemon->heartbeat_us = env_now_us(env_system());
         r = loop_new(&daemon->loop, env_system());
+        r = r ?: daemon_make_store(daemon);
+        r = r
+                    ?: registry_new(&daemon->registry, daemon->store, daemon->loop,
+                                    config->etcd_key_prefix);
         if (r < 0)
                 return r;
-        r = make_store(daemon);
-        if (r < 0)
-                return r;
-        r = host_systemd_new(&daemon->host, daemon->loop, &host_options);
-        return r < 0 ? r : make_agent(daemon);
+        registry_set_bad_record_fn(daemon->registry, on_bad_record, daemon);
+        return host_systemd_new(&daemon->host, daemon->loop, &host_options) ?: make_agent(daemon);
 }
 
 static int watch_signals(Daemon *daemon) {
@@ -341,21 +323,14 @@ static int daemon_start(Daemon *daemon) {
                                                .is_disabled = daemon->config->disable_engine,
                                                .eviction_limit = daemon->config->eviction_limit,
                                                .ttl_us = daemon->config->agent_ttl_us };
-        int r;
+        int r = engine_new(&daemon->engine, daemon->registry, &engine_options);
 
-        r = engine_new(&daemon->engine, daemon->registry, &engine_options);
-        if (r < 0)
-                return r;
-        r = daemon_start_epoch(daemon) ?: daemon_start_state(daemon) ?: daemon_start_keys(daemon);
-        if (r < 0)
-                return r;
-        r = make_api(daemon);
-        if (r < 0)
-                return r;
-        r = make_http(daemon);
-        if (r < 0)
-                return r;
-        r = agent_start(daemon->agent);
+        r = r ?: daemon_start_epoch(daemon);
+        r = r ?: daemon_start_state(daemon);
+        r = r ?: daemon_start_keys(daemon);
+        r = r ?: make_api(daemon);
+        r = r ?: make_http(daemon);
+        r = r ?: agent_start(daemon->agent);
         if (r < 0)
                 return r;
 
@@ -383,7 +358,7 @@ static void daemon_done(Daemon *daemon) {
         reboot_free(daemon->reboot);
         daemon_free_keys(daemon);
         agent_free(daemon->agent);
-        schedule_disk_free(daemon->disk);
+        daemon_free_disk(daemon);
         engine_free(daemon->engine);
         host_free(daemon->host);
         store_unlisten(&daemon->connection.listener);
@@ -397,10 +372,8 @@ static void daemon_done(Daemon *daemon) {
 
 /* Starts the daemon and runs it to its end. */
 static int daemon_serve(Daemon *daemon) {
-        int r;
+        int r = daemon_start(daemon);
 
-        daemon->deadline.fn = on_deadline;
-        r = daemon_start(daemon);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot start: %s", strerror(-r));
                 return DAEMON_EXIT_AGAIN;
@@ -420,12 +393,11 @@ int daemon_run(Config *config, const char *config_path, Identity *identity,
         Daemon daemon = { .config = config,
                           .config_path = config_path,
                           .identity = identity,
-                          .runtime = runtime };
-        int code, r;
+                          .runtime = runtime,
+                          .deadline.fn = on_deadline };
+        const int r = daemon_make(&daemon) ?: watch_signals(&daemon);
+        int code;
 
-        r = daemon_make(&daemon);
-        if (r == 0)
-                r = watch_signals(&daemon);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot start: %s", strerror(-r));
                 daemon_done(&daemon);
@@ -438,9 +410,8 @@ int daemon_run(Config *config, const char *config_path, Identity *identity,
         daemon_save_keys(&daemon);
         if (daemon.leave.stage == LEAVE_DONE && !daemon.leave.is_shutdown)
                 daemon_delete_backups(&daemon);
-        if (daemon.is_closed)
-                daemon_done(&daemon);
-        else
+        if (!daemon.is_closed)
                 _exit(code); /* parts that are still busy cannot be freed safely */
+        daemon_done(&daemon);
         return code;
 }

@@ -14,9 +14,6 @@
 #include "fleetd/memory.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
-#include "machine/config.h"
-#include "machine/identity.h"
-#include "machine/runtime.h"
 #include "programs/secrets-key/secrets-key.h"
 #include "programs/store/command.h"
 
@@ -59,65 +56,45 @@ static void print_help(const char *program) {
         config_print_help(stdout);
 }
 
-/* Returns the option without its dashes, or NULL for any other argument. As in fleet 1.0, one dash
- * is as good as two. */
-static const char *option_name(const char *argument) {
-        if (argument[0] != '-' || argument[1] == '\0')
-                return NULL;
-        return argument + (argument[1] == '-' ? 2 : 1);
-}
-
-static int parse_option(Arguments *arguments, const char *name, char ***argv, Diag *diag) {
-        if (streq(name, "config")) {
-                if (!(*argv)[1])
-                        return diag_set(diag, -EINVAL, "--config needs a file");
-                arguments->config_path = *++*argv;
-        } else if (strncmp(name, "config=", 7) == 0)
-                arguments->config_path = name + 7;
-        else if (streq(name, "version"))
-                arguments->version = true;
-        else if (streq(name, "help") || streq(name, "h"))
-                arguments->help = true;
-        else if (streq(name, "print-config"))
-                arguments->print_config = true;
-        else
-                return diag_set(diag, -EINVAL, "there is no option %s", **argv);
-        return 0;
-}
-
-/* Returns 0, or -EINVAL with a message. */
-static int parse_arguments(Arguments *ret_arguments, int argc, char **argv, Diag *diag) {
-        Arguments arguments = { 0 };
-        const char *program = argv[0];
-
+/* Returns 0, or -EINVAL with a message. As in fleet 1.0, one dash is as good as two. */
+static int parse_arguments(Arguments *arguments, int argc, char **argv, Diag *diag) {
         if (argc == 2 && streq(argv[1], "version")) {
-                *ret_arguments = (Arguments){ .version = true };
+                arguments->version = true;
                 return 0;
         }
 
-        while (*++argv) {
-                const char *name = option_name(*argv);
-                int r;
+        for (int i = 1; i < argc; i++) {
+                const char *word = argv[i], *name;
 
-                if (!name)
+                if (word[0] != '-' || word[1] == '\0')
                         return diag_set(
                                 diag, -EINVAL,
                                 "%s takes no arguments. Did you mean to invoke fleetctl instead?",
-                                program);
-                r = parse_option(&arguments, name, &argv, diag);
-                if (r < 0)
-                        return diag_wrap(diag, r, "%s", program);
-        }
+                                argv[0]);
+                name = word + (word[1] == '-' ? 2 : 1);
+                if (streq(name, "config") && i + 1 == argc)
+                        return diag_set(diag, -EINVAL, "%s: --config needs a file", argv[0]);
 
-        *ret_arguments = arguments;
+                if (streq(name, "config"))
+                        arguments->config_path = argv[++i];
+                else if (begins_with(name, "config="))
+                        arguments->config_path = name + strlen("config=");
+                else if (streq(name, "version"))
+                        arguments->version = true;
+                else if (streq(name, "help") || streq(name, "h"))
+                        arguments->help = true;
+                else if (streq(name, "print-config"))
+                        arguments->print_config = true;
+                else
+                        return diag_set(diag, -EINVAL, "%s: there is no option %s", argv[0], word);
+        }
         return 0;
 }
 
 static int load_config(Config *ret_config, const char *path, Diag *diag) {
         _cleanup_(strlist_done) StrList notices = { 0 };
-        int r;
+        const int r = config_load(ret_config, path, environ, &notices, diag);
 
-        r = config_load(ret_config, path, environ, &notices, diag);
         if (r < 0)
                 return r;
 
@@ -130,12 +107,8 @@ static int load_config(Config *ret_config, const char *path, Diag *diag) {
 
 /* Is the error temporary (memory, descriptors, disk space, a disk fault)? */
 static bool is_transient(int error) {
-        static const int wants[] = { -ENOMEM, -EMFILE, -ENFILE, -ENOSPC, -EIO };
-
-        for (size_t i = 0; i < ELEMENTSOF(wants); i++)
-                if (error == wants[i])
-                        return true;
-        return false;
+        return error == -ENOMEM || error == -EMFILE || error == -ENFILE || error == -ENOSPC ||
+               error == -EIO;
 }
 
 static int run(const Arguments *arguments) {

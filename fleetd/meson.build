@@ -1,5 +1,5 @@
 # Everything except main() and the wiring, for fleetd and its unit tests.
-fleetd_parts = static_library('fleetd-parts', 'boot/disk.c', 'cpu-slice.c', 'jobs/renewal.c', 'log/flow.c', 'log/journal.c', 'log/nonblock.c', 'log/output.c',
+fleetd_parts = static_library('fleetd-parts', 'cpu-slice.c', 'jobs/renewal.c', 'log/flow.c', 'log/nonblock.c', 'log/output.c',
   'log/target.c',
   link_with: [machine, store_parts, secrets_key_parts], include_directories: root)
 
@@ -9,10 +9,10 @@ answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'ans
   link_with: dns_answer, include_directories: root)
 
 fleetd_libraries = [fleetd_parts, answers, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]
-fleetd = executable('fleetd', leak_check, openapi_document, notify_source, 'main.c', 'boot/wiring.c', 'daemon.c', 'access/access.c', 'member/address.c',
-  'daemon-answers.c', 'status/doctor.c', 'access/keys.c', 'member/leave.c', 'member/member.c', 'status/monitor.c', 'daemon-reload.c', 'access/own-certificate.c',
-  'status/status.c', 'store/backend.c', 'store/members.c', 'jobs/backups.c', 'jobs/check.c', 'jobs/locate.c', 'jobs/succession.c', 'listen.c', 'memory.c',
-  'status/metrics.c', 'status/metrics-units.c',
+fleetd = executable('fleetd', leak_check, openapi_document, notify_source, 'main.c', 'boot/disk.c', 'daemon.c', 'access/access.c', 'member/address.c',
+  'daemon-answers.c', 'status/doctor.c', 'access/keys.c', 'member/leave.c', 'member/member.c', 'status/monitor.c', 'daemon-reload.c',
+  'status/status.c', 'store/backend.c', 'jobs/backups.c', 'jobs/check.c', 'jobs/locate.c', 'jobs/succession.c', 'listen.c', 'memory.c',
+  'status/metrics.c',
   include_directories: root,
   c_args: '-DFLEET_ADMIN="@0@"'.format(guard_dir / 'fleet-admin'),
   # The kernel maps code in runs of 64 kB, so what an idle daemon executes is kept together. The linker still drops unused functions.

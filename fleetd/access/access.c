@@ -131,7 +131,34 @@ void daemon_renew_access(Daemon *daemon) {
                 log_line(LOG_ERR, "API: %s", fault->message);
 }
 
-/* Certificates */
+/* The certificate from the authority */
+
+bool daemon_is_own_certificate(const char *path) {
+        return state_is_path(STATE_MACHINE_CERTIFICATE, path);
+}
+
+bool daemon_has_joined(const Config *config) {
+        return daemon_is_own_certificate(config->api_certfile) ||
+               daemon_is_own_certificate(config->etcd_certfile) ||
+               daemon_is_own_certificate(config->store_certfile);
+}
+
+bool daemon_renews(const Daemon *daemon, const char *path) {
+        return daemon->renewal && daemon_is_own_certificate(path);
+}
+
+void daemon_start_renewal(Daemon *daemon) {
+        if (daemon->is_closing || !daemon_has_joined(daemon->config))
+                daemon->renewal = renewal_free(daemon->renewal);
+        else if (daemon->renewal)
+                renewal_retry(daemon->renewal);
+        else if (renewal_new(&daemon->renewal, daemon->loop, FLEET_ADMIN) < 0)
+                log_line(
+                        LOG_ERR,
+                        "Out of memory: the certificate of this machine is not renewed until fleet is reloaded");
+}
+
+/* All certificates */
 
 /* A chain expires with its first certificate to expire, a file of authorities with its last. Returns 0
  * if the file cannot be read: its users report why. */

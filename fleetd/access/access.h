@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Who is admitted: the rules and certificates (access.c), the roles and revoked keys of the cluster
- * (keys.c), and the certificate that the authority has issued to this machine (own-certificate.c). */
+/* Who is admitted: the rules and certificates (access.c), and the roles and revoked keys of the
+ * cluster (keys.c). */
 
 #include "api/api.h"
 #include "fleetd/daemon.h"

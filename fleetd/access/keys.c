@@ -11,7 +11,7 @@
  * are closed a moment later, so that an admin who revokes or demotes their own key gets the answer.
  *
  * On a machine that has joined by token, the record `cluster` is watched and saved in the same way
- * (store/members.c).
+ * (store/backend.c).
  */
 
 #include <errno.h>

@@ -22,8 +22,8 @@ typedef struct AnswersOptions {
         void (*on_unneeded)(void *userdata); /* the resolver has ended for good: free the answers */
         /* Is it known without the store that this copy has stopped, or fails its check? */
         bool (*is_down)(const char *machine, const char *unit, void *userdata);
-        void (*on_saved)(
-                void *userdata); /* a saved answer (saved.h) has changed; NULL = save none */
+        /* A saved answer (saved.h) has changed; NULL = save none. */
+        void (*on_saved)(void *userdata);
         void *userdata;
 } AnswersOptions;
 

@@ -7,10 +7,8 @@
 
 #include "fleetd/answers/private.h"
 
-enum {
-        SCHEDULES_MAX =
-                128 /* that are watched; the endpoints of other machines go a little later */
-};
+/* How many machines' schedules are watched; the endpoints of further ones go a little later. */
+enum { SCHEDULES_MAX = 128 };
 
 /* What is known about one machine. */
 typedef struct Inquiry {

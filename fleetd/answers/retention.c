@@ -6,15 +6,12 @@
 
 #include "lib/base/env.h"
 
-/* Leases are renewed three times per TTL, so those of machines that fail together end within a third
- * of it. The rest is for a new leader, if the old one is among them. */
-uint64_t retention_grace_us(uint64_t ttl_us) {
-        return ttl_us / 2 + 2 * (uint64_t)US_PER_S;
-}
-
 uint64_t retention_until_us(const RetentionCase *c) {
         const uint64_t settled_us = c->back_us > 0 ? c->back_us + 2 * c->ttl_us : 0;
-        const uint64_t grace_end_us = c->lost_us + retention_grace_us(c->ttl_us);
+        /* A lost machine's endpoints wait for the leader's record of an eviction pause. Leases are renewed
+ * three times per TTL, so those of machines that fail together end within a third of it. The rest is
+ * for a new leader, if the old one is among them. */
+        const uint64_t grace_end_us = c->lost_us + c->ttl_us / 2 + 2 * (uint64_t)US_PER_S;
 
         if (c->presence == PRESENCE_SAME_LEASE)
                 return 0;

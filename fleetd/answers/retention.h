@@ -36,9 +36,6 @@ typedef struct RetentionCase {
         bool is_replaced; /* it is unassigned, and another machine announces the unit */
 } RetentionCase;
 
-/* How long a lost machine's endpoints wait for the leader's record of an eviction pause. */
-uint64_t retention_grace_us(uint64_t ttl_us);
-
 /* Until when the endpoint stays, unless the case changes: 0 = it goes at once, UINT64_MAX = without a
  * limit. */
 uint64_t retention_until_us(const RetentionCase *c);

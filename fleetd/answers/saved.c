@@ -27,13 +27,12 @@ static void make_path(const char *directory, const char *key, const char *end,
 }
 
 int saved_set(const char *directory, const char *key, const char *lines) {
-        _cleanup_(freep) char *former = NULL;
         char path[PATH_MAX];
 
         make_path(directory, key, suffix, path);
         if (!lines)
                 return unlink(path) == 0;
-        if (file_read(path, ANSWER_FILE_MAX_BYTES, &former, NULL) == 0 && streq(former, lines))
+        if (file_has_text(path, lines))
                 return 0;
         return file_write(path, lines, strlen(lines), 0600) ?: 1;
 }

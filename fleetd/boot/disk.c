@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/boot/disk.h"
+/* Gives the agent a disk for its schedule (agent/boot/disk.h): a file, and a child process for each
+ * task. Also tells it what only the daemon knows: which cluster this is. */
 
 #include <assert.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "agent/boot/disk.h"
+#include "fleetd/daemon-private.h"
+#include "lib/base/log.h"
 #include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"
-#include "lib/base/system/state.h"
-#include "lib/loop/child.h"
+#include "lib/model/cluster-ttl.h"
+
+enum { WORDS_MAX_BYTES = 64 * 1024 };
 
 /* What precedes the answer of a task. */
 typedef struct Outcome {
@@ -30,7 +31,6 @@ typedef struct ScheduleDisk {
         /* Owned; a mapping, since few of its pages are used, and none is to stay in the heap. */
         Outcome *outcome;
         size_t n_mapped_bytes;
-
 } ScheduleDisk;
 
 /* In the child */
@@ -107,20 +107,64 @@ static int disk_begin(AgentDisk *base, AgentDiskTask *task) {
         return r;
 }
 
-AgentDisk *schedule_disk_new(Loop *loop) {
-        ScheduleDisk *disk = calloc(1, sizeof(*disk));
-
-        if (!disk)
-                return NULL;
-        disk->base = (AgentDisk){ disk_begin, disk_cancel, disk_read, disk_write };
-        disk->loop = loop;
-        return &disk->base;
+void daemon_free_disk(Daemon *daemon) {
+        if (!daemon->disk)
+                return;
+        disk_cancel(daemon->disk);
+        free(container_of(TAKE(daemon->disk), ScheduleDisk, base));
 }
 
-AgentDisk *schedule_disk_free(AgentDisk *disk) {
-        if (disk) {
-                disk_cancel(disk);
-                free(container_of(disk, ScheduleDisk, base));
+/* The rules for the agent */
+
+/* Without the store, the cluster's TTL is not known. */
+static uint64_t boot_wait_us(const Daemon *daemon) {
+        return daemon->config->agent_ttl_us ?: (uint64_t)CLUSTER_TTL_MIN_S * US_PER_S;
+}
+
+int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        ScheduleDisk *disk;
+
+        /* The file would be out of date if keep_schedule were set again later. */
+        if (!daemon->config->keep_schedule) {
+                (void)state_remove(STATE_SCHEDULE, NULL);
+                return 0;
         }
-        return NULL;
+
+        disk = malloc(sizeof(*disk));
+        if (!disk)
+                return -ENOMEM;
+        *disk = (ScheduleDisk){ { disk_begin, disk_cancel, disk_read, disk_write }, daemon->loop };
+        daemon_keep_answers(options);
+        options->disk = daemon->disk = &disk->base;
+        options->boot = (AgentBootRules){ .cluster = "", .wait_us = boot_wait_us(daemon) };
+        return daemon_read_authority(daemon->pin, &addresses, daemon);
+}
+
+/* The authority stays the same when the store moves or is restored. A cluster that was set up by hand
+ * has only the addresses of its store. */
+static int name_cluster(const Daemon *daemon, Buf *out) {
+        const StrList *servers = daemon_servers(daemon, daemon->config);
+        int r = 0;
+
+        if (*daemon->pin || daemon->sqlite)
+                return buf_append_string(out, *daemon->pin ? daemon->pin : "builtin");
+        for (size_t i = 0; r == 0 && i < servers->n_items; i++)
+                r = buf_printf(out, "%s ", servers->items[i]);
+        return r;
+}
+
+void daemon_apply_boot_rules(Daemon *daemon) {
+        _cleanup_(buf_done) Buf cluster = buf_make(WORDS_MAX_BYTES);
+        AgentBootRules rules = { .wait_us = boot_wait_us(daemon),
+                                 .max_age_us = daemon->config->schedule_max_age_us };
+        int r;
+
+        if (!daemon->disk)
+                return;
+        r = name_cluster(daemon, &cluster);
+        rules.cluster = cluster.data ?: "";
+        r = r ?: agent_set_boot_rules(daemon->agent, &rules);
+        if (r < 0)
+                log_line(LOG_ERR, "Cannot configure the schedule on disk: %s", strerror(-r));
 }

@@ -159,12 +159,11 @@ static uint64_t stamp_files(void) {
 
 static int check_words(Periodic *periodic, StrList *words) {
         DiskState *state = container_of(periodic, DiskState, check);
+        const char *address = daemon_address(state->daemon) ?: state->daemon->config->public_ip;
         const int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "check");
 
         state->stamp = stamp_files();
-        return r
-                       ?: strlist_add(words, daemon_address(state->daemon)
-                                                     ?: state->daemon->config->public_ip);
+        return r ?: strlist_add(words, address);
 }
 
 /* Without an answer the machine joins: `fleetd join` waits for that while it has the lock. */

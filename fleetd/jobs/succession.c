@@ -118,7 +118,3 @@ void daemon_stop_succession(Daemon *daemon) {
                 periodic_stop(&daemon->succession->periodic);
         free(TAKE(daemon->succession));
 }
-
-void daemon_on_restored(void *userdata) {
-        daemon_close(userdata, DAEMON_EXIT_AGAIN);
-}

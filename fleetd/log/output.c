@@ -4,7 +4,9 @@
 
 #include <errno.h>
 
-static void output_end(Output *output) {
+void output_done(Output *output) {
+        if (!output->loop)
+                return;
         loop_io_stop(&output->io);
         timer_clear(&output->deadline);
         nonblock_close(&output->to);
@@ -35,11 +37,11 @@ static void on_writable(LoopIo *io, unsigned events) {
         if (r == -EAGAIN)
                 timer_set_in(output->loop, &output->deadline, OUTPUT_TIMEOUT_US);
         else
-                output_end(output);
+                output_done(output);
 }
 
 static void on_deadline(LoopTimer *timer) {
-        output_end(container_of(timer, Output, deadline));
+        output_done(container_of(timer, Output, deadline));
 }
 
 int output_write(Output *output, Loop *loop, int fd, Buf *text) {
@@ -63,11 +65,6 @@ int output_write(Output *output, Loop *loop, int fd, Buf *text) {
                 }
         }
 
-        output_end(output);
+        output_done(output);
         return r < 0 ? r : 0;
-}
-
-void output_done(Output *output) {
-        if (output->loop)
-                output_end(output);
 }

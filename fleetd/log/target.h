@@ -3,7 +3,7 @@
 
 /* Where the daemon's log goes: to the journal, as structured entries, if stderr leads there
  * (JOURNAL_STREAM, systemd.exec(5)); otherwise to stderr, as plain lines.
- * log-flow.h says what happens if its reader is slow or hangs.
+ * flow.h says what happens if its reader is slow or hangs.
  */
 
 /* Start logging to the target that JOURNAL_STREAM selects. */

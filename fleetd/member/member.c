@@ -15,10 +15,8 @@
 #include "lib/host/health.h"
 #include "lib/model/cluster-ttl.h"
 
-enum {
-        /* How long the store may be unreachable after the start before the log says so. */
-        MEMBER_TIMEOUT_US = 3000 * US_PER_MS,
-};
+/* How long the store may be unreachable after the start before the log says so. */
+enum { MEMBER_TIMEOUT_US = 3000 * US_PER_MS };
 
 int64_t daemon_lease(const Daemon *daemon) {
         return daemon->membership ? membership_lease(daemon->membership) : 0;
@@ -135,6 +133,11 @@ static void on_down(void *userdata) {
         update_available(daemon);
 }
 
+/* Ends the daemon, so that its next run follows the restored store. */
+static void on_restored(void *userdata) {
+        daemon_close(userdata, DAEMON_EXIT_AGAIN);
+}
+
 /* This machine's record for the cluster; borrowed, in part from `url`. */
 static MachineRecord machine_record(const Daemon *daemon, char url[static API_URL_BYTES]) {
         bool has_api = address_api_url(daemon->config->api_listen, daemon_address(daemon), url);
@@ -162,7 +165,7 @@ static int become_member(Daemon *daemon) {
                                               .on_down = on_down,
                                               .on_kept = on_renewed,
                                               .on_closed = on_closed,
-                                              .on_restored = daemon_on_restored,
+                                              .on_restored = on_restored,
                                               .cluster_ttl_s = cluster_ttl_s,
                                               .userdata = daemon };
         MembershipOptions options = {
@@ -235,12 +238,11 @@ static void note_trouble(Daemon *daemon, const char *why) {
 
 static void log_connection(const Daemon *daemon, bool is_connected, const char *detail) {
         if (is_connected)
-                log_line(LOG_NOTICE, "Connected to %s: %s", daemon->backend.name,
-                         detail ? detail : "");
+                log_line(LOG_NOTICE, "Connected to %s: %s", daemon->backend.name, detail);
         else if (daemon->connection.was_connected)
                 log_line(LOG_WARNING,
                          "Lost %s (%s); units keep running, the API answers 503 until it is back",
-                         daemon->backend.name, detail ? detail : "");
+                         daemon->backend.name, detail);
 }
 
 static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
@@ -249,6 +251,7 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
         if (daemon->is_closing)
                 return;
 
+        detail = detail ?: "";
         log_connection(daemon, is_connected, detail);
         if (is_connected && daemon->membership) {
                 membership_renew_early(daemon->membership);
@@ -264,9 +267,9 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
                 daemon->is_removed = false;
         }
         strlist_done(&daemon->connection.unlogged);
-        note_trouble(daemon, is_connected || !detail ? "" : detail);
+        note_trouble(daemon, is_connected ? "" : detail);
         (void)snprintf(daemon->connection.endpoint, sizeof(daemon->connection.endpoint), "%s",
-                       detail ? detail : "");
+                       detail);
         update_available(daemon);
 }
 

@@ -6,19 +6,20 @@
  * style.
  */
 
-#include "fleetd/status/metrics.h"
-
 #include <dirent.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "lib/base/env.h"
+#include "fleetd/daemon-private.h"
 #include "lib/base/metrics.h"
+#include "lib/model/health.h"
 
 static double seconds(uint64_t us) {
         return (double)us / US_PER_S;
 }
+
+/* ---- the engine and the agent */
 
 static int append_leadership(const EngineStats *stats, Buf *out) {
         const MetricsSample samples[] = {
@@ -83,9 +84,8 @@ static int append_engine(const Engine *engine, Buf *out) {
                 { "fleet_engine_commit_failures_total", "", "counter",
                   "Of them, those that failed or were refused.", (double)stats.n_commits_failed },
         };
-        int r;
+        int r = append_leadership(&stats, out);
 
-        r = append_leadership(&stats, out);
         if (r == 0)
                 r = metrics_append_histogram(out, "fleet_engine_reconcile_duration_second", "",
                                              "How long a round of planning took, in seconds.",
@@ -119,15 +119,110 @@ static int append_agent(const Agent *agent, Buf *out) {
         return metrics_append(out, samples, ELEMENTSOF(samples));
 }
 
-static int append_http(const MetricsSources *sources, Buf *out) {
-        const MetricsSample samples[] = {
-                { "fleet_http_connections", "", "gauge", "Open connections to the API.",
-                  http_server_connections(sources->http) +
-                          (sources->https ? http_server_connections(sources->https) : 0) },
-        };
+/* ---- units. Only those in trouble are named, and only so many: each name is a series that the monitor
+ * has to keep. */
 
-        return metrics_append(out, samples, ELEMENTSOF(samples));
+enum { NAMED_UNITS_MAX = 100 /* per family */ };
+
+static Health health_of(const DumpUnit *unit) {
+        StateRecord state = unit->state; /* borrows */
+
+        if (!unit->has_state)
+                return HEALTH_IDLE;
+        state.waits = NULL; /* a unit that was stopped in order to wait is still down */
+        return health_judge(&state, streq_optional(unit->target, "launched") ? EXPECT_START
+                                                                             : EXPECT_NOTHING)
+                .health;
 }
+
+/* systemd's ActiveState; but a unit that could not even be started has failed, too. */
+static const char *state_of(const DumpUnit *unit) {
+        if (!unit->has_state)
+                return "";
+        if (health_of(unit) == HEALTH_FAILED)
+                return "failed";
+        return streq(unit->state.active, "refreshing") ? "reloading" : unit->state.active;
+}
+
+static int append_states(const DumpUnit *units, size_t n_units, Buf *out) {
+        static const char *const states[] = { "active", "reloading",  "inactive",
+                                              "failed", "activating", "deactivating" };
+        MetricsFamily family = { "fleet_units", "state", "gauge",
+                                 "Units on this machine, by state." };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(states); i++) {
+                double n = 0;
+
+                for (size_t j = 0; j < n_units; j++)
+                        n += streq(state_of(&units[j]), states[i]);
+                r = metrics_append_labelled(out, &family, states[i], n);
+        }
+        return r;
+}
+
+static double has_failed(const DumpUnit *unit, const HostUnit *host_unit) {
+        (void)host_unit;
+        return health_of(unit) == HEALTH_FAILED;
+}
+
+/* A plain kill(1) is not a failure for systemd. Jobs never were active, so they do not count. */
+static double has_ended(const DumpUnit *unit, const HostUnit *host_unit) {
+        return health_of(unit) == HEALTH_ENDED && host_unit && host_unit->was_active;
+}
+
+static double count_restarts(const DumpUnit *unit, const HostUnit *host_unit) {
+        (void)unit;
+        return host_unit ? host_unit->n_auto_restarts : 0;
+}
+
+/* A family that names the units whose value is not 0. */
+typedef struct Trouble {
+        MetricsFamily family;
+        double (*value)(const DumpUnit *unit, const HostUnit *host_unit);
+} Trouble;
+
+static const Trouble troubles[] = {
+        { { "fleet_unit_failed", "unit", "gauge", "1 for a unit that has failed on this machine." },
+          has_failed },
+        { { "fleet_unit_ended", "unit", "gauge",
+            "1 for a unit that should run, and has ended without a failure." },
+          has_ended },
+        { { "fleet_unit_restarts_total", "unit", "counter",
+            "Times that systemd started this unit again by itself." },
+          count_restarts },
+};
+
+static int append_trouble(const Trouble *trouble, const Host *host, const DumpUnit *units,
+                          size_t n_units, Buf *out) {
+        MetricsFamily family = trouble->family;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < n_units && family.n_samples < NAMED_UNITS_MAX; i++) {
+                double value = trouble->value(&units[i], host_find(host, units[i].name));
+
+                if (value > 0)
+                        r = metrics_append_labelled(out, &family, units[i].name, value);
+        }
+        return r;
+}
+
+static int append_units(const Agent *agent, const Host *host, Buf *out) {
+        const MetricsSample restarts = { "fleet_restarts_total", "", "counter",
+                                         "Times that systemd started a unit again by itself.",
+                                         (double)host_count_auto_restarts(host) };
+        _cleanup_(freep) DumpUnit *units = NULL;
+        size_t n_units = 0;
+        int r = agent_dump(agent, &units, &n_units);
+
+        if (r == 0)
+                r = append_states(units, n_units, out);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(troubles); i++)
+                r = append_trouble(&troubles[i], host, units, n_units, out);
+        return r < 0 ? r : metrics_append(out, &restarts, 1);
+}
+
+/* ---- the process */
 
 static double count_descriptors(void) {
         DIR *directory = opendir("/proc/self/fd");
@@ -188,17 +283,58 @@ static int append_process(uint64_t started_us, Buf *out) {
         return metrics_append(out, samples, ELEMENTSOF(samples));
 }
 
-int daemon_metrics_append(const MetricsSources *sources, Buf *out) {
-        int r;
+/* ---- the daemon */
 
-        r = append_engine(sources->engine, out);
-        if (r < 0)
-                return r;
-        r = append_agent(sources->agent, out);
-        if (r < 0)
-                return r;
-        r = append_http(sources, out);
-        if (r < 0)
-                return r;
-        return append_process(sources->started_us, out);
+static int append_health(const Daemon *daemon, Buf *out) {
+        const StateDisk disk = daemon_store_disk(daemon);
+        const MetricsSample samples[] = {
+                { "fleet_store_disk_size_bytes", "", "gauge",
+                  "Size of the disk under the built-in store; 0 if it is not on this machine.",
+                  (double)disk.size_bytes },
+                { "fleet_store_disk_free_bytes", "", "gauge", "Free space on that disk.",
+                  (double)disk.free_bytes },
+                { "fleet_ready", "", "gauge",
+                  "1 while this machine is a member, and store and systemd answer.",
+                  !daemon_why_unready(daemon) },
+                { "fleet_heartbeat_age_seconds", "", "gauge",
+                  "Time since the store last renewed the lease of this machine.",
+                  seconds(loop_now_us(daemon->loop) - daemon->heartbeat_us) },
+                { "fleet_heartbeat_ttl_seconds", "", "gauge",
+                  "The age at which the machine counts as lost: agent_ttl.",
+                  seconds(daemon_ttl_us(daemon)) },
+        };
+
+        return metrics_append(out, samples, ELEMENTSOF(samples));
+}
+
+static int append_certificates(Daemon *daemon, Buf *out) {
+        enum { READ_AGAIN_US = 60 * US_PER_S };
+        MetricsFamily family = { "fleet_certificate_left_seconds", "key", "gauge",
+                                 "Time until a certificate expires, by its key in fleet.conf." };
+        uint64_t now_s = env_wall_us(env_system()) / US_PER_S;
+        Certificate files[CERTIFICATES_MAX];
+        size_t n_files = daemon_certificates(daemon, READ_AGAIN_US, files);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < n_files; i++)
+                r = metrics_append_labelled(out, &family, files[i].key,
+                                            (double)files[i].expires_s - (double)now_s);
+        return r;
+}
+
+int daemon_on_metrics(Buf *out, void *userdata) {
+        Daemon *daemon = userdata;
+        const MetricsSample connections = {
+                "fleet_http_connections", "", "gauge", "Open connections to the API.",
+                http_server_connections(daemon->http) +
+                        (daemon->https ? http_server_connections(daemon->https) : 0)
+        };
+        int r = append_health(daemon, out);
+
+        r = r ?: append_certificates(daemon, out);
+        r = r ?: append_units(daemon->agent, daemon->host, out);
+        r = r ?: append_engine(daemon->engine, out);
+        r = r ?: append_agent(daemon->agent, out);
+        r = r ?: metrics_append(out, &connections, 1);
+        return r ?: append_process(daemon->status.started_us, out);
 }

@@ -8,9 +8,7 @@
 #include "fleetd/listen.h"
 #include "lib/base/log.h"
 
-enum {
-        MONITOR_REPLY_MAX_BYTES = 1024 * 1024,
-};
+enum { MONITOR_REPLY_MAX_BYTES = 1024 * 1024 };
 
 const char *daemon_why_unready(const Daemon *daemon) {
         if (daemon->leave.stage != LEAVE_NOT)
@@ -74,13 +72,9 @@ void daemon_start_monitor(Daemon *daemon) {
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot listen at metrics_listen=%s: %s; a reload tries again",
                          address, strerror(-r));
-                daemon_stop_monitor(daemon);
+                daemon->monitor = http_server_free(daemon->monitor);
                 return;
         }
 
         log_line(LOG_NOTICE, "Serving /metrics, /healthz and /readyz at %s, to anybody", address);
-}
-
-void daemon_stop_monitor(Daemon *daemon) {
-        daemon->monitor = http_server_free(daemon->monitor);
 }

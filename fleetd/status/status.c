@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* What the daemon reports about itself: a status text for the service manager, numbers for
- * /metrics, and, on SIGUSR1, its whole state as one line of JSON on standard output (section 8 of
- * tests/compatibility.md). A dump is composed at once and written as fast as its reader takes it
- * (output.h); until it is written, no other is made.
- */
+/* What the daemon reports about itself: a status text for the service manager, and, on SIGUSR1, its
+ * whole state as one line of JSON on standard output (section 8 of tests/compatibility.md). A dump is
+ * composed at once and written as fast as its reader takes it (output.h); until it is written, no
+ * other is made. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -13,7 +12,6 @@
 
 #include "fleetd/daemon-private.h"
 #include "fleetd/log/target.h"
-#include "fleetd/status/metrics.h"
 #include "lib/base/log.h"
 #include "lib/model/dump.h"
 #include "lib/store/space.h"
@@ -24,9 +22,8 @@ enum {
         SPACE_MONITORED_US = 30 * US_PER_S,
 
         DUMP_MAX_BYTES = 64 * 1024 * 1024, /* about 100,000 units */
+        PHASE_TEXT_BYTES = 256,
 };
-
-enum { PHASE_TEXT_BYTES = 256 };
 
 /* Writes the status text of a phase. */
 static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_TEXT_BYTES]) {
@@ -38,16 +35,13 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                 [PHASE_FROM_DISK] = { "Waiting for ",
                                       "; units were started from the schedule on disk, the API answers 503" },
                 [PHASE_JOINING] = { "Connected to ", ", joining the cluster" },
-                [PHASE_MEMBER] = { "Member of the cluster", NULL },
-                [PHASE_LEADER] = { "Member of the cluster, leading it", NULL },
-                [PHASE_KEPT_OUT] = { "Not in the cluster; units run, the API answers 503", NULL },
-                [PHASE_ID_CONFLICT] = { "Not in the cluster: another machine has this machine's ID. See fleetctl doctor",
-                                        NULL },
-                [PHASE_CLOSED] = { "The store is closed, its records are being moved; units run, the API answers 503",
-                                   NULL },
-                [PHASE_FULL] = { "The store is full: units run, but nothing is placed or reported. See fleetctl doctor",
-                                 NULL },
-                [PHASE_LEAVING] = { "Leaving the cluster", NULL },
+                [PHASE_MEMBER] = { "Member of the cluster" },
+                [PHASE_LEADER] = { "Member of the cluster, leading it" },
+                [PHASE_KEPT_OUT] = { "Not in the cluster; units run, the API answers 503" },
+                [PHASE_ID_CONFLICT] = { "Not in the cluster: another machine has this machine's ID. See fleetctl doctor" },
+                [PHASE_CLOSED] = { "The store is closed, its records are being moved; units run, the API answers 503" },
+                [PHASE_FULL] = { "The store is full: units run, but nothing is placed or reported. See fleetctl doctor" },
+                [PHASE_LEAVING] = { "Leaving the cluster" },
                 [PHASE_CUT_OFF] = { "Lost ",
                                     ", trying to reach it again; units run, the API answers 503" },
         };
@@ -143,59 +137,6 @@ static void on_status(LoopHook *hook) {
         report_phase(daemon, phase);
 }
 
-static int append_health(const Daemon *daemon, Buf *out) {
-        const StateDisk disk = daemon_store_disk(daemon);
-        const MetricsSample samples[] = {
-                { "fleet_store_disk_size_bytes", "", "gauge",
-                  "Size of the disk under the built-in store; 0 if it is not on this machine.",
-                  (double)disk.size_bytes },
-                { "fleet_store_disk_free_bytes", "", "gauge", "Free space on that disk.",
-                  (double)disk.free_bytes },
-                { "fleet_ready", "", "gauge",
-                  "1 while this machine is a member, and store and systemd answer.",
-                  !daemon_why_unready(daemon) },
-                { "fleet_heartbeat_age_seconds", "", "gauge",
-                  "Time since the store last renewed the lease of this machine.",
-                  (double)(loop_now_us(daemon->loop) - daemon->heartbeat_us) / US_PER_S },
-                { "fleet_heartbeat_ttl_seconds", "", "gauge",
-                  "The age at which the machine counts as lost: agent_ttl.",
-                  (double)daemon_ttl_us(daemon) / US_PER_S },
-        };
-
-        return metrics_append(out, samples, ELEMENTSOF(samples));
-}
-
-static int append_certificates(Daemon *daemon, Buf *out) {
-        enum { READ_AGAIN_US = 60 * US_PER_S };
-        MetricsFamily family = { "fleet_certificate_left_seconds", "key", "gauge",
-                                 "Time until a certificate expires, by its key in fleet.conf." };
-        uint64_t now_s = env_wall_us(env_system()) / US_PER_S;
-        Certificate files[CERTIFICATES_MAX];
-        size_t n_files = daemon_certificates(daemon, READ_AGAIN_US, files);
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < n_files; i++)
-                r = metrics_append_labelled(out, &family, files[i].key,
-                                            (double)files[i].expires_s - (double)now_s);
-        return r;
-}
-
-int daemon_on_metrics(Buf *out, void *userdata) {
-        Daemon *daemon = userdata;
-        const MetricsSources sources = { .agent = daemon->agent,
-                                         .engine = daemon->engine,
-                                         .http = daemon->http,
-                                         .https = daemon->https,
-                                         .started_us = daemon->status.started_us };
-        int r = append_health(daemon, out);
-
-        if (r == 0)
-                r = append_certificates(daemon, out);
-        if (r == 0)
-                r = daemon_metrics_append_units(daemon->agent, daemon->host, out);
-        return r < 0 ? r : daemon_metrics_append(&sources, out);
-}
-
 /* The daemon's part of the dump: everything that is not about units. */
 static int append_dump(const Daemon *daemon, const DumpUnit *units, size_t n_units, Buf *out) {
         int64_t lease = daemon_lease(daemon);
@@ -244,7 +185,7 @@ static int append_dump(const Daemon *daemon, const DumpUnit *units, size_t n_uni
 void daemon_on_dump(void *userdata) {
         Daemon *daemon = userdata;
         _cleanup_(freep) DumpUnit *units = NULL;
-        Buf text = buf_make(DUMP_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = buf_make(DUMP_MAX_BYTES);
         size_t n_units;
         int r;
 
@@ -258,7 +199,6 @@ void daemon_on_dump(void *userdata) {
                 r = buf_append_string(&text, "\n");
         if (r == 0)
                 r = output_write(&daemon->status.output, daemon->loop, STDOUT_FILENO, &text);
-        buf_done(&text);
         if (r == -EBUSY)
                 log_line(
                         LOG_NOTICE,

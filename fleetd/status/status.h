@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the daemon reports about itself: to the service manager, in metrics and dumps (status.c), to
- * doctor runs (doctor.c), and on the port for monitors (monitor.c). */
+/* What the daemon reports about itself: to the service manager and in dumps (status.c), in metrics
+ * (metrics.c), to doctor runs (doctor.c), and on the port for monitors (monitor.c). */
 
 #include "api/api.h"
 #include "fleetd/daemon.h"
@@ -62,9 +62,8 @@ int daemon_measure(Usages *ret_usages, void *userdata);
 /* Report the state of this daemon (ApiReportFn). */
 void daemon_report(ReportRecord *ret_report, void *userdata);
 
-/* Serve metrics_listen, if it is set and not served yet; logs a failure. Stop serving it. */
+/* Serve metrics_listen, if it is set and not served yet; logs a failure. */
 void daemon_start_monitor(Daemon *daemon);
-void daemon_stop_monitor(Daemon *daemon);
 
 /* Why this machine cannot do its work, in words that are safe to publish; NULL if it can. Static. */
 const char *daemon_why_unready(const Daemon *daemon);

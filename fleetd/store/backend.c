@@ -34,7 +34,7 @@ static bool has_records(void) {
         return has;
 }
 
-static StoreChoice daemon_choose_store(const Config *config, const char *remembered) {
+static StoreChoice choose_store(const Config *config, const char *remembered) {
         StoreFacts facts = store_facts(config, remembered);
 
         if (!store_is_configured(&facts)) {
@@ -44,7 +44,7 @@ static StoreChoice daemon_choose_store(const Config *config, const char *remembe
         return store_choose(&facts);
 }
 
-static void daemon_remember_store(const StoreChoice *choice) {
+static void remember_store(const StoreChoice *choice) {
         char *name = (char *)(choice->is_builtin ? STORE_BUILTIN_NAME : choice->server);
         Diag diag = { 0 };
         int r = state_write_lines(STATE_STORE_CHOICE, &(StrList){ &name, 1 }, &diag);
@@ -54,6 +54,89 @@ static void daemon_remember_store(const StoreChoice *choice) {
                         LOG_WARNING,
                         "Cannot record which store this machine uses; it will be chosen again at the next start: %s",
                         diag.message[0] ? diag.message : strerror(-r));
+}
+
+/* ---- the members of a replicated store, by the record `cluster`. access/keys.c watches and saves it.
+ *
+ * Until the store has been read, the configured servers are tried beside the members that were last
+ * known. So an admin can point a machine to the store after all of those were replaced. */
+
+static void load_cluster(Daemon *daemon) {
+        Diag diag = { 0 };
+
+        if (daemon_has_joined(daemon->config) &&
+            cluster_record_load(&daemon->backend.cluster, &diag) < 0)
+                log_line(LOG_WARNING, "Using only the configured servers: %s", diag.message);
+}
+
+/* `fleetd init` corrects the record through this daemon, which must not lose the store by reading it. */
+static bool has_lost_member_address(const Daemon *daemon) {
+        const ClusterMember *own = cluster_record_member(&daemon->backend.cluster,
+                                                         daemon->identity->machine);
+        char host[CLUSTER_HOST_BYTES];
+        uint16_t port;
+
+        return own && cluster_url_parse(own->url, host, &port) && !address_is_here(host);
+}
+
+/* Fills the empty list with the URLs to use, if the store is replicated. */
+static int list_members(const Daemon *daemon, const Config *config, StrList *urls) {
+        const StrList *configured = &config->etcd_servers;
+        int r = 0;
+
+        /* With another certificate, the machine was pointed to an etcd that is not fleet's. */
+        if (daemon_is_own_certificate(config->etcd_certfile))
+                r = cluster_record_urls(&daemon->backend.cluster, urls);
+        if (urls->n_items == 0 ||
+            (daemon->backend.is_cluster_current && !has_lost_member_address(daemon) &&
+             strlist_equals(configured, &daemon->config->etcd_servers)))
+                return r;
+        for (size_t i = 0; r >= 0 && i < configured->n_items; i++)
+                r = strlist_add_once(urls, configured->items[i]);
+        return r < 0 ? r : 0;
+}
+
+static int follow_members(Daemon *daemon, Diag *diag) {
+        _cleanup_(strlist_done) StrList urls = { 0 };
+        int r;
+
+        if (daemon->sqlite)
+                return 0;
+        r = list_members(daemon, daemon->config, &urls);
+        if (r < 0 || strlist_equals(&urls, &daemon->backend.member_servers))
+                return r;
+        log_line(LOG_INFO, "The store has %zu member%s", urls.n_items,
+                 urls.n_items == 1 ? "" : "s");
+        return daemon_configure_store(daemon, daemon->config, diag);
+}
+
+bool daemon_note_cluster(Daemon *daemon, const Record *record) {
+        ClusterRecord copy;
+        Diag diag = { 0 };
+        bool has_changed;
+        int r = 0;
+
+        if (record->is_deleted || record->is_bad ||
+            record->cluster.epoch < daemon->backend.cluster.epoch)
+                return false;
+
+        has_changed = !cluster_record_equals(&record->cluster, &daemon->backend.cluster);
+        if (has_changed)
+                r = cluster_record_copy(&record->cluster, &copy);
+        if (has_changed && r == 0) {
+                cluster_record_done(&daemon->backend.cluster);
+                daemon->backend.cluster = copy;
+        }
+        /* Each restart and removal of a member begins with such a change. etcd can stall for 5 s when it
+         * lets go of a member that has lost its power. */
+        if (has_changed && daemon->membership)
+                membership_renew_early(daemon->membership);
+        daemon->backend.is_cluster_current = true;
+        r = r ?: follow_members(daemon, &diag);
+        if (r < 0)
+                log_line(LOG_ERR, "Cannot follow the members of the store: %s",
+                         *diag.message ? diag.message : strerror(-r));
+        return has_changed;
 }
 
 /* ---- etcd */
@@ -86,7 +169,7 @@ static int make_etcd(Daemon *daemon, const StoreChoice *choice) {
         Diag diag = { 0 };
         int r = find_servers(daemon, choice);
 
-        r = r ?: daemon_member_servers(daemon, daemon->config, &daemon->backend.member_servers);
+        r = r ?: list_members(daemon, daemon->config, &daemon->backend.member_servers);
         if (r < 0)
                 return r;
 
@@ -189,8 +272,8 @@ int daemon_make_store(Daemon *daemon) {
         StoreChoice choice;
         int r;
 
-        daemon_load_cluster(daemon);
-        choice = daemon_choose_store(daemon->config, remembered);
+        load_cluster(daemon);
+        choice = choose_store(daemon->config, remembered);
         r = daemon_make_state(daemon);
         r = r ?: (choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice));
         if (r < 0)
@@ -199,13 +282,13 @@ int daemon_make_store(Daemon *daemon) {
         if (choice.warning)
                 log_line(LOG_WARNING, "%s", choice.warning);
         if (choice.is_remembered)
-                daemon_remember_store(&choice);
+                remember_store(&choice);
         return 0;
 }
 
 static int configure_etcd(Daemon *daemon, const Config *next, Diag *diag) {
         StrList members = { 0 };
-        int r = daemon_member_servers(daemon, next, &members);
+        int r = list_members(daemon, next, &members);
         const StoreEtcdOptions options = store_etcd_options(next,
                                                             servers_of(daemon, next, &members));
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Which store the daemon uses (backend.c), and the members of a replicated one (members.c). */
+/* Which store the daemon uses, and the members of a replicated one. */
 
 #include "fleetd/daemon.h"
 #include "lib/model/record/record.h"
@@ -43,12 +43,5 @@ void daemon_close_store(Daemon *daemon, void (*closed)(Store *store, void *userd
 /* Free the store, once it is closed. */
 void daemon_free_store(Daemon *daemon);
 
-/* Read the copy of the record `cluster` from disk, before the store is made. Logs errors. */
-void daemon_load_cluster(Daemon *daemon);
-
-/* Take over that record from the store, and follow its members. Returns whether the copy has
- * changed. */
+/* Take over the record `cluster`, and follow its members. Returns whether it has changed. */
 bool daemon_note_cluster(Daemon *daemon, const Record *record);
-
-/* Fill the empty list with the URLs to use, if the store is replicated. Returns 0 or -ENOMEM. */
-int daemon_member_servers(const Daemon *daemon, const Config *config, StrList *urls);
