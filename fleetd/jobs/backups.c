@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The daemon's part of the automatic backups. `fleet-admin backups` decides and does the work (command.c);
+/* The daemon's part of the automatic backups. `fleet-admin backups` decides and does the work;
  * this runs it when it has asked to be run, when the record `cluster`, the keys or the clock change, and again after a
  * failure. In between it is one timer, and only on a machine with a part in the backups. */
 
@@ -11,7 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/base/system/spawn.h"
 #include "lib/loop/periodic.h"
-#include "programs/admin/backup/command.h"
+#include "programs/admin/commands.h"
 
 enum {
         FIRST_S = 60,          /* so that the first backup has the units of a new cluster */

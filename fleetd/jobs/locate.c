@@ -12,7 +12,7 @@
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/loop/periodic.h"
-#include "programs/admin/pki/command.h"
+#include "programs/admin/commands.h"
 
 enum {
         /* A store is closed for a move, and Exclusive units have little time. */

@@ -16,7 +16,7 @@
 #include "lib/base/log.h"
 #include "lib/base/system/durable.h"
 #include "lib/loop/periodic.h"
-#include "programs/admin/restore/command.h"
+#include "programs/admin/commands.h"
 
 enum {
         RETRY_MAX_S = 600,

@@ -12,11 +12,10 @@
 
 /* What a backup says of itself. */
 typedef struct BackupHead {
-        uint64_t at_s; /* when it was made, in seconds since 1970 */
-        uint64_t
-                revision; /* of the store plus its `origin`: no generation in the records is higher */
-        char prefix[257]; /* of the keys, with its slash */
-        size_t n_records; /* these three are counted */
+        uint64_t at_s;     /* when it was made, in seconds since 1970 */
+        uint64_t revision; /* of the store plus its `origin`; no record has a higher generation */
+        char prefix[257];  /* of the keys, with its slash */
+        size_t n_records;  /* these three are counted */
         size_t n_units;
         size_t n_encrypted;
 } BackupHead;

@@ -9,6 +9,7 @@
 #include <openssl/x509v3.h>
 #include <time.h>
 
+#include "lib/base/system/keyring.h"
 #include "lib/pki/private.h"
 
 /* A named curve and an uncompressed point. Other encodings would give one key several fingerprints. */
@@ -69,14 +70,6 @@ int pki_print(const EVP_PKEY *key, const X509 *certificate, char **ret_text) {
         return *ret_text ? 0 : -ENOMEM;
 }
 
-void pki_hex(const unsigned char *bytes, size_t n_bytes, char *ret_text) {
-        for (size_t i = 0; i < n_bytes; i++) {
-                *ret_text++ = "0123456789abcdef"[bytes[i] >> 4];
-                *ret_text++ = "0123456789abcdef"[bytes[i] & 15];
-        }
-        *ret_text = '\0';
-}
-
 bool pki_fingerprint(const EVP_PKEY *key, char ret_fingerprint[static PKI_DIGEST_BYTES]) {
         unsigned char *der = NULL, digest[SHA256_DIGEST_LENGTH];
         char group[32];
@@ -87,7 +80,7 @@ bool pki_fingerprint(const EVP_PKEY *key, char ret_fingerprint[static PKI_DIGEST
 
         OPENSSL_free(der);
         if (is_good)
-                pki_hex(digest, sizeof(digest), ret_fingerprint);
+                keyring_hex_encode(digest, sizeof(digest), ret_fingerprint);
         return is_good;
 }
 

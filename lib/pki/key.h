@@ -44,9 +44,8 @@ int pki_key_fingerprint(const char *key, char ret_fingerprint[static PKI_DIGEST_
 /* What a certificate says. Times are seconds since 1970. */
 typedef struct PkiCertificate {
         char name[PKI_NAME_BYTES]; /* the common name: a machine's ID, or a person's name */
-        char fingerprint
-                [PKI_DIGEST_BYTES]; /* of its key; that of the machines' authority is the pin */
-        uint64_t issued_s;          /* PKI_BACKDATE_S after its validity begins */
+        char fingerprint[PKI_DIGEST_BYTES]; /* of its key; the machines' authority's is the pin */
+        uint64_t issued_s;                  /* PKI_BACKDATE_S after its validity begins */
         uint64_t expires_s;
 } PkiCertificate;
 

@@ -19,11 +19,5 @@ X509 *pki_parse_certificate(const char *text);
 /* Write a key, a certificate or both as PEM; either may be NULL. Returns 0 or -ENOMEM. */
 int pki_print(const EVP_PKEY *key, const X509 *certificate, char **ret_text);
 
-/* Write 2 * `n_bytes` hex digits, and NUL. */
-void pki_hex(const unsigned char *bytes, size_t n_bytes, char *ret_text);
-
 /* The fingerprint of a public key. False if `key` is NULL or not P-256. */
 bool pki_fingerprint(const EVP_PKEY *key, char ret_fingerprint[static PKI_DIGEST_BYTES]);
-
-/* Set the serial number of the certificates for a machine's key (crl.h). False for a bad fingerprint. */
-bool pki_serial_of_key(const char *fingerprint, ASN1_INTEGER *ret_serial);

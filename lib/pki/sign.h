@@ -4,6 +4,7 @@
 /* The authorities. Each is one PEM text with its key and its certificate. A certificate gets nothing from
  * the requester but the public key. */
 
+#include "lib/base/buf.h"
 #include "lib/pki/key.h"
 
 /* An authority is replaced when it is compromised; expiry would only take a cluster by surprise. It is valid
@@ -48,3 +49,10 @@ bool pki_name_is_valid(const char *name);
 
 /* Is it a numeric address or a host name? */
 bool pki_host_is_valid(const char *host);
+
+/* Append a CRL for etcd, in DER, for the machines' keys with these fingerprints. Returns 0, -EBADMSG for a
+ * bad authority or fingerprint, -ENOBUFS or -ENOMEM.
+ *
+ * fleet revokes keys, and a CRL names serial numbers. So the serial number of a machine's certificate is
+ * the start of its key's fingerprint: one entry covers every certificate that the key ever got. */
+int pki_crl_sign(const char *authority, const StrList *fingerprints, uint64_t now_s, Buf *out);

@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
+#include "lib/base/system/keyring.h"
 #include "lib/pki/private.h"
 
 #define PREFIX "fleet1"
@@ -16,8 +17,8 @@ int pki_token_new(const char *pin, PkiToken *ret_token) {
 
         if (RAND_bytes(id, sizeof(id)) != 1 || RAND_priv_bytes(secret, sizeof(secret)) != 1)
                 return -EIO;
-        pki_hex(id, sizeof(id), ret_token->id);
-        pki_hex(secret, sizeof(secret), ret_token->secret);
+        keyring_hex_encode(id, sizeof(id), ret_token->id);
+        keyring_hex_encode(secret, sizeof(secret), ret_token->secret);
         (void)snprintf(ret_token->pin, sizeof(ret_token->pin), "%s", pin);
         return 0;
 }
@@ -57,6 +58,6 @@ int pki_token_hash(const PkiToken *token, char ret_hash[static PKI_DIGEST_BYTES]
 
         if (!SHA256((const unsigned char *)token->secret, strlen(token->secret), digest))
                 return -ENOMEM;
-        pki_hex(digest, sizeof(digest), ret_hash);
+        keyring_hex_encode(digest, sizeof(digest), ret_hash);
         return 0;
 }

@@ -7,24 +7,28 @@
 #include <stdio.h>
 
 #include "lib/base/macro.h"
-#include "programs/admin/backup/command.h"
-#include "programs/admin/join/command.h"
-#include "programs/admin/members/command.h"
-#include "programs/admin/pki/command.h"
-#include "programs/admin/restore/command.h"
-#include "programs/admin/state/facts.h"
+#include "programs/admin/commands.h"
+#include "programs/admin/join/setup.h"
 
 static const struct {
         const char *name;
         int (*run)(int argc, char **argv, Diag *diag);
+        int (*set_up)(Setup *setup, Diag *diag); /* in place of `run` */
 } commands[] = {
-        { "backup", command_backup }, { "backups", command_backups },
-        { "init", command_init },     { "join", command_join },
-        { "locate", command_locate }, { "restore", command_restore },
-        { "follow", command_follow }, { "succession", command_succession },
-        { "secure", command_secure }, { "members", command_members },
-        { "renew", command_renew },   { "replace-authorities", command_replace },
-        { "serve", command_serve },   { "check", command_check },
+        { "init", .set_up = command_init },
+        { "join", .set_up = command_join },
+        { "follow", .set_up = command_follow },
+        { "restore", .set_up = command_restore },
+        { "backup", command_backup },
+        { "backups", command_backups },
+        { "locate", command_locate },
+        { "succession", command_succession },
+        { "secure", command_secure },
+        { "members", command_members },
+        { "renew", command_renew },
+        { "replace-authorities", command_replace },
+        { "serve", command_serve },
+        { "check", command_check },
 };
 
 int main(int argc, char **argv) {
@@ -35,6 +39,8 @@ int main(int argc, char **argv) {
 
                 if (!streq(argv[1], commands[i].name))
                         continue;
+                if (commands[i].set_up)
+                        return setup_main(argc - 1, argv + 1, commands[i].set_up);
                 r = commands[i].run(argc - 1, argv + 1, &diag);
                 if (r < 0)
                         (void)fprintf(stderr, "%s\n", *diag.message ? diag.message : strerror(-r));

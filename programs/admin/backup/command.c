@@ -10,20 +10,20 @@
  * A cluster without units gets no automatic backup, so a store that has lost its records does not push
  * out the generations that have them. */
 
-#include "programs/admin/backup/command.h"
-
 #include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/backup/pages.h"
 #include "lib/base/retry.h"
-#include "lib/model/entity/entity.h"
+#include "lib/model/entity/access.h"
 #include "machine/config.h"
+#include "programs/admin/backup/authority.h"
 #include "programs/admin/backup/copies.h"
 #include "programs/admin/backup/folder.h"
-#include "programs/admin/backup/self.h"
+#include "programs/admin/backup/plan.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/pki/authority.h"
-#include "programs/admin/pki/cluster.h"
 #include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
@@ -66,6 +66,78 @@ static int lock(Run *run, Diag *diag) {
         return run->lock_fd >= 0 ? 0 : backup_folder_lock(&run->lock_fd, diag);
 }
 
+/* ---- asking fleetd; -EAGAIN while that has no store */
+
+static int ask_admitted(StrList *admitted, Diag *diag) {
+        _cleanup_(key_list_done) KeyList keys = { 0 };
+        int r = local_get("keys", &key_list_schema, &keys, 0, diag);
+
+        for (size_t i = 0; r == 0 && i < keys.n_items; i++) {
+                const KeyRecord *key = &keys.items[i].key;
+
+                if (key->kind == HOLDER_MACHINE && key->name && key->revoked_s == 0)
+                        r = strlist_add(admitted, key->name);
+        }
+        return r;
+}
+
+static int add_present(const Machine *machine, void *userdata) {
+        BackupMachines *machines = userdata;
+
+        return machine->id && machine->missing_since_s == 0 && !machine->is_leaving &&
+                               strlist_has(&machines->admitted, machine->id)
+                       ? strlist_add(&machines->present, machine->id)
+                       : 0;
+}
+
+/* Fills zeroed lists. */
+static int ask_machines(BackupMachines *machines, Diag *diag) {
+        int r = ask_admitted(&machines->admitted, diag);
+
+        r = r ?: local_each_machine(add_present, machines, 0, diag);
+        strlist_sort(&machines->present);
+        return r;
+}
+
+static int get_page(const char *query, Buf *page, void *userdata, Diag *diag) {
+        char path[2 * PATH_MAX];
+        int r;
+
+        (void)userdata;
+        (void)snprintf(path, sizeof(path), "backup%s", query);
+        r = local_send("GET", path, NULL, 0, page, diag);
+        return r ?: backup_folder_check_room(page->n_bytes, diag);
+}
+
+/* The records alone are better than nothing; the head shows that the keys are missing. */
+static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
+        int r = authority_is_here() ? backup_authority_write(writer, diag) : 0;
+
+        (void)userdata;
+        return r == -ENOKEY ? 0 : r;
+}
+
+/* Makes a new generation, with the authorities' files if this machine has them and a secrets key. The
+ * caller has the folder's lock. Its name is later than another machine's last backup, and than all names
+ * here, even if a clock is wrong. */
+static int write_generation(Run *run, Diag *diag) {
+        const uint64_t after_s = run->cluster.backup.at_s;
+        _cleanup_(strlist_done) StrList names = { 0 };
+        char name[BACKUP_FILE_NAME_BYTES], by_clock[BACKUP_FILE_NAME_BYTES];
+        int r = backup_folder_list(&names, diag);
+
+        if (r < 0)
+                return r;
+        /* Backups in quick succession must not run ahead of the clock: only that is announced. */
+        backup_name_next(&names, machine_now_s(), name);
+        backup_name_next(&(StrList){ 0 }, machine_now_s(), by_clock);
+        if (!streq(name, by_clock) || after_s >= machine_now_s())
+                (void)poll(NULL, 0, 1000);
+        backup_name_next(&names, machine_now_s() > after_s ? machine_now_s() : after_s + 1, name);
+        return backup_from_pages(&(BackupSource){ get_page, add_authority },
+                                 backup_folder_path(name, run->path), false, &run->head, diag);
+}
+
 /* ---- making */
 
 /* The newest backup would then restore keys that are no longer valid, or need one that is gone. */
@@ -105,7 +177,7 @@ static int make_if_due(Run *run, Diag *diag) {
         }
         r = r ?: state_check_authority(run->machine, diag);
         r = r ?: lock(run, diag);
-        r = r ?: backup_make(run->cluster.backup.at_s, run->path, &run->head, diag);
+        r = r ?: write_generation(run, diag);
         if (r == 0 && is_replaced)
                 return state_remove(STATE_BACKUP_DUE, diag);
         return r == 0 && run->n_kept > 0 ? backup_folder_prune(run->n_kept, diag) : r;
@@ -147,7 +219,7 @@ static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
 static int announce(const Run *run, const char *failure, Diag *diag) {
         _cleanup_(backup_machines_done) BackupMachines machines = { 0 };
 
-        return backup_ask_machines(&machines, diag)
+        return ask_machines(&machines, diag)
                        ?: cluster_update(put_backup, &(Announcement){ run, &machines, failure },
                                          diag);
 }
@@ -184,7 +256,7 @@ static int is_maker(Run *run, bool *ret_is, Diag *diag) {
         if (run->has_store || !cluster_record_member(&run->cluster, run->machine))
                 return 0;
         run->delay_s = MACHINES_S;
-        r = backup_ask_machines(&machines, diag);
+        r = ask_machines(&machines, diag);
         *ret_is = r == 0 &&
                   streq_optional(backup_choose_maker(&run->cluster, &machines), run->machine);
         return r;

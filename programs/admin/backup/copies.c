@@ -8,7 +8,7 @@
 
 #include "lib/base/system/keyring.h"
 #include "programs/admin/backup/folder.h"
-#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 
 #define LIST "list"

@@ -13,7 +13,7 @@
 #include "lib/serve/serve.h"
 #include "machine/address.h"
 #include "machine/store-choice.h"
-#include "programs/admin/join/command.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
@@ -532,7 +532,7 @@ static int set_up(Setup *setup, Init *init, Diag *diag) {
         return r;
 }
 
-static int run(Setup *setup, Diag *diag) {
+int command_init(Setup *setup, Diag *diag) {
         Init init = { 0 };
         int r = repair_files(setup, diag) ?: set_up(setup, &init, diag);
 
@@ -552,9 +552,4 @@ int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *re
 
         memcpy(ret_address, init.address, ADDRESS_BYTES);
         return r < 0 || !ret_token ? r : init_create_token(setup, init.pin, false, ret_token, diag);
-}
-
-int command_init(int argc, char **argv, Diag *diag) {
-        (void)diag;
-        return setup_main(argc, argv, run);
 }

@@ -14,7 +14,7 @@
 #include "lib/builtin/builtin.h"
 #include "lib/model/record/history.h"
 #include "machine/address.h"
-#include "programs/admin/join/command.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
@@ -530,7 +530,7 @@ static bool is_own_authority(const Join *join) {
                !(is_elsewhere && join->credentials == CREDENTIALS_UNUSABLE);
 }
 
-static int run(Setup *setup, Diag *diag) {
+int command_join(Setup *setup, Diag *diag) {
         _cleanup_(join_done) Join join = { 0 };
         uint16_t port;
         int r = pki_address_parse(setup->options.authority, &join.host, &port, diag);
@@ -567,11 +567,6 @@ static int run(Setup *setup, Diag *diag) {
                      setup->has_changed ? "This" : "Unchanged: this",
                      setup->options.wants_store ? ", and of its store" : "");
         return 0;
-}
-
-int command_join(int argc, char **argv, Diag *diag) {
-        (void)diag;
-        return setup_main(argc, argv, run);
 }
 
 /* ---- fleetd follow: as a join, with the machine's certificate in place of a token */
@@ -654,7 +649,7 @@ static int follow_store(Setup *setup, Join *join, Diag *diag) {
                        : 0;
 }
 
-static int run_follow(Setup *setup, Diag *diag) {
+int command_follow(Setup *setup, Diag *diag) {
         _cleanup_(join_done) Join join = { 0 };
         _cleanup_(freep) char *pin = NULL;
         uint16_t port;
@@ -675,9 +670,4 @@ static int run_follow(Setup *setup, Diag *diag) {
                 (void)printf("%s machine is a member of the cluster.\n",
                              setup->has_changed ? "This" : "Unchanged: this");
         return r;
-}
-
-int command_follow(int argc, char **argv, Diag *diag) {
-        (void)diag;
-        return setup_main(argc, argv, run_follow);
 }

@@ -16,7 +16,7 @@
 #include "lib/base/text.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/admin.h"
-#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 
 enum {

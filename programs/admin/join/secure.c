@@ -11,8 +11,8 @@
 
 #include "lib/base/env.h"
 #include "lib/base/text.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/join/awaited.h"
-#include "programs/admin/join/command.h"
 #include "programs/admin/join/setup.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"

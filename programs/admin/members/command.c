@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/members/command.h"
-
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -9,9 +7,9 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
-#include "programs/admin/members/revoked.h"
 #include "programs/admin/pki/machine.h"
 
 enum { RETRY_MIN_MS = 500, RETRY_MAX_MS = 16000, IDLE_MS = 300000 };

@@ -7,7 +7,7 @@
  * time, it looks at what is left to do:
  *
  *   has this member been removed?   stop etcd and fleet, and drop the authorities' keys (retire.c)
- *   were keys revoked?              write the CRL (revoked.h)
+ *   were keys revoked?              write the CRL (revoked.c)
  *   is another member to go?        take it out of etcd, then out of the record        \
  *   is etcd older than the CRL?     restart it                                          | tasks.c
  *   is its file mostly free pages?  defragment it                                      /
@@ -20,19 +20,28 @@
 
 /* What outlasts a round. Times are env_now_us(). */
 typedef struct Keeper {
-        const char *machine;   /* ID of this one; borrowed */
-        ClusterRecord cluster; /* owned; as read in this round */
-        uint64_t
-                lock_revision; /* of the record, when another member was last seen to have the lock... */
-        uint64_t lock_since_us; /* ...and since when it has had that revision */
+        const char *machine;    /* ID of this one; borrowed */
+        ClusterRecord cluster;  /* owned; as read in this round */
+        uint64_t lock_revision; /* of the record, when it last showed another member's lock */
+        uint64_t lock_since_us; /* since when the record has had that revision */
         uint64_t ask_after_us; /* when the authorities may next be asked about this machine's key */
         bool owes_disarm;      /* it has defragmented a full store, whose alarm may still be set */
         bool is_drained;       /* since it was taken out: no drain has units left here */
 } Keeper;
 
-/* Do all that is due of those three. */
+/* Take members out, restart and defragment, as far as that is due. */
 int tasks_run(Keeper *keeper, Diag *diag);
 
 /* If this member has been taken out and drained, or revoked, retire it. `has_store` says whether keeper->cluster is from the
  * store, or from the disk. */
 int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag);
+
+/* The CRL of this member's etcd is made from fleetd's copy of the revoked keys. etcd reads it at every
+ * handshake, but only a restart closes the connections that are open.
+ *
+ * Write it, if keys were revoked since the last time or if `always`. Notes that a restart is due if
+ * etcd runs and one of them may be a machine's. */
+int revoked_install(bool always, Diag *diag);
+
+/* Has etcd been running since before such a key was revoked? */
+bool revoked_restart_is_due(void);

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/members/revoked.h"
-
 #include <errno.h>
 #include <unistd.h>
 
 #include "api/keys/table.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
-#include "lib/pki/crl.h"
+#include "lib/pki/sign.h"
 #include "programs/admin/join/setup.h"
+#include "programs/admin/members/private.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 

@@ -8,9 +8,8 @@
 #include "lib/model/machine-name.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
-#include "programs/admin/members/revoked.h"
 #include "programs/admin/members/rules.h"
-#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/local.h"
 
 enum {
         /* Longer than any task takes. Each member times it by its own clock. */

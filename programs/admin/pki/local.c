@@ -2,6 +2,7 @@
 
 #include "programs/admin/pki/local.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -12,7 +13,7 @@
 
 #include "lib/base/retry.h"
 
-enum { CALL_US = 60 * US_PER_S, RETRY_MS = 250 };
+enum { CALL_US = 60 * US_PER_S, RETRY_MS = 250, ATTEMPTS_MAX = 16 };
 
 /* In HTTP/1.0 the reply is not chunked, and ends with the connection. */
 static int converse(int fd, const struct sockaddr_un *address, const char *method, const char *path,
@@ -145,4 +146,38 @@ int local_each_machine(int (*fn)(const Machine *machine, void *userdata), void *
                 (void)snprintf(path, sizeof(path), "machines?facts=true&nextPageToken=%s",
                                page.next_page_token);
         }
+}
+
+/* ---- the record `cluster` */
+
+int cluster_get(ClusterRecord *ret_record, Diag *diag) {
+        return local_get("cluster", &cluster_record_schema, ret_record, 0, diag);
+}
+
+/* Returns 1 after a conflict. */
+static int attempt(ClusterChange change, void *userdata, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord stored = { 0 }, next = { 0 };
+        _cleanup_(freep) char *json = NULL;
+        char path[32];
+        int r = cluster_get(&stored, diag);
+
+        r = r ?: cluster_record_copy(&stored, &next);
+        r = r ?: change(&next, userdata, diag);
+        if (r < 0 || cluster_record_equals(&stored, &next))
+                return r < 0 ? r : 0;
+        r = cluster_record_encode(&next, &json);
+        if (r < 0)
+                return r;
+
+        (void)snprintf(path, sizeof(path), "cluster/%" PRIu64, stored.revision);
+        r = local_send("PUT", path, json, 0, NULL, diag);
+        return r == -EBUSY ? 1 : r;
+}
+
+int cluster_update(ClusterChange change, void *userdata, Diag *diag) {
+        int r = 1;
+
+        for (unsigned i = 0; r > 0 && i < ATTEMPTS_MAX; i++)
+                r = attempt(change, userdata, diag);
+        return r > 0 ? -EAGAIN : r;
 }

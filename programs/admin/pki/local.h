@@ -9,6 +9,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
 #include "lib/model/entity/entity.h"
+#include "lib/model/record/cluster.h"
 
 enum { LOCAL_BODY_MAX_BYTES = 16 * 1024 * 1024 }; /* of a reply */
 
@@ -30,3 +31,14 @@ int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t 
 /* Call `fn` for each machine, with its facts, until it returns an error. Returns that, or as above. */
 int local_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
                        uint64_t retry_us, Diag *diag);
+
+/* Read the record `cluster` from the store; zeroed if there is none. Errors as local_send(). */
+int cluster_get(ClusterRecord *ret_record, Diag *diag);
+
+/* Changes the record in place; what it adds must be owned. Returns 0, or an error that ends the update.
+ * It may be called several times, and may find that its change has been made. */
+typedef int (*ClusterChange)(ClusterRecord *record, void *userdata, Diag *diag);
+
+/* Read, change and write it, again after a conflict. Writes nothing if nothing was changed. After
+ * -EAGAIN the change may have been made. */
+int cluster_update(ClusterChange change, void *userdata, Diag *diag);

@@ -7,7 +7,7 @@
 
 #include "lib/base/env.h"
 #include "lib/model/record/cluster.h"
-#include "programs/admin/pki/command.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/pki/machine.h"
 
 enum { ATTEMPT_US = 3 * US_PER_S };

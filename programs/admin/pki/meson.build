@@ -2,7 +2,6 @@
 pki_parts = static_library('pki-parts',
   'applicant.c',
   'authority.c',
-  'cluster.c',
   'local.c',
   'locate.c',
   'machine.c',

@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "lib/base/address.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/pki/authority.h"
-#include "programs/admin/pki/command.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
 

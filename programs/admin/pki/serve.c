@@ -15,8 +15,8 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/pki/channel.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/pki/applicant.h"
-#include "programs/admin/pki/command.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/pki/signer.h"
 

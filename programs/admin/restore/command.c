@@ -7,8 +7,6 @@
  * Up to the plan, nothing that fleetd uses has changed, and an interrupted run begins again. From then on
  * it needs no backup, and a further run only finishes the work. The plan has the syntax of fleet.conf. */
 
-#include "programs/admin/restore/command.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -22,9 +20,10 @@
 #include "lib/pki/sign.h"
 #include "machine/config-keys.h"
 #include "programs/admin/backup/folder.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/authority.h"
-#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/former.h"
 #include "programs/admin/restore/peers.h"
@@ -461,7 +460,7 @@ static int resume(const Setup *setup, const Restore *restore, Diag *diag) {
         return install_secrets_key(restore, diag);
 }
 
-static int run(Setup *setup, Diag *diag) {
+int command_restore(Setup *setup, Diag *diag) {
         _cleanup_(restore_done) Restore restore = { 0 };
         char address[ADDRESS_BYTES], token[PKI_TOKEN_BYTES] = "";
         Edit *plan = &restore.plan;
@@ -484,9 +483,4 @@ static int run(Setup *setup, Diag *diag) {
         if (r == 0)
                 conclude(setup, plan, address, token);
         return r;
-}
-
-int command_restore(int argc, char **argv, Diag *diag) {
-        (void)diag;
-        return setup_main(argc, argv, run);
 }

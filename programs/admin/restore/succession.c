@@ -8,11 +8,10 @@
 
 #include "lib/base/system/file.h"
 #include "programs/admin/backup/folder.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
-#include "programs/admin/pki/cluster.h"
 #include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
-#include "programs/admin/restore/command.h"
 #include "programs/admin/restore/former.h"
 #include "programs/admin/restore/peers.h"
 

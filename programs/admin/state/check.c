@@ -10,6 +10,7 @@
 #include "lib/base/system/keyring.h"
 #include "lib/model/entity/secret.h"
 #include "machine/address.h"
+#include "programs/admin/commands.h"
 #include "programs/admin/join/setup.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"

@@ -34,8 +34,3 @@ int state_check_authority(const char *machine, Diag *diag);
 
 /* Renew this machine's certificate: here if it has the authorities, or else as machine_renew() does. */
 int state_renew(const char *machine, const char *address, Diag *diag);
-
-/* The subcommand `check ADDRESS` of fleet-admin, which fleetd runs. It repairs what a renewal of the certificate
- * can repair, and prints the three numbers of a StateJudgement; or nothing while a command is changing the
- * machine. */
-int command_check(int argc, char **argv, Diag *diag);

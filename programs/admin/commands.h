@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The subcommands of fleet-admin, listed in main.c, and what fleetd has to know of their results. Each gets
+ * its name as argv[0], and returns an exit status, or a negative errno with a message. */
+
+#include "lib/base/diag.h"
+
+typedef struct Setup Setup;
+
+/* `fleetd init`, `join`, `follow` and `restore`. These run in setup_main() instead (join/setup.h). */
+int command_init(Setup *setup, Diag *diag);
+int command_join(Setup *setup, Diag *diag);
+int command_follow(Setup *setup, Diag *diag);
+int command_restore(Setup *setup, Diag *diag);
+
+/* secure: fleet-secure.service. Waits until all members have joined, and closes the open store. */
+int command_secure(int argc, char **argv, Diag *diag);
+
+/* members [--crl]: fleet-members.service (members/private.h), or only its first CRL. */
+int command_members(int argc, char **argv, Diag *diag);
+
+/* check ADDRESS, which fleetd runs. It repairs what a renewal of the certificate can repair, and prints the
+ * three numbers of a StateJudgement; or nothing while a command is changing the machine. */
+int command_check(int argc, char **argv, Diag *diag);
+
+/* renew [--force] [ADDRESS]: renews this machine's certificate if it is due, or does not name ADDRESS. */
+int command_renew(int argc, char **argv, Diag *diag);
+
+/* serve: the authority, on the socket that systemd passes. */
+int command_serve(int argc, char **argv, Diag *diag);
+
+/* replace-authorities [--finish [--force]], which fleetd passes on. */
+int command_replace(int argc, char **argv, Diag *diag);
+
+enum { LOCATE_EXIT_REVOKED = 10 }; /* this machine was removed */
+
+/* locate [--replicated]: finds out why the store is away; see pki/locate.c. May return that exit status. */
+int command_locate(int argc, char **argv, Diag *diag);
+
+/* What a machine does for the backups. */
+typedef enum BackupRole {
+        BACKUP_ROLE_NONE,
+        BACKUP_ROLE_COPIES, /* it keeps copies */
+        BACKUP_ROLE_MAKES, /* it makes them, and has no authority through which others could fetch them */
+        BACKUP_ROLE_SHARES, /* it makes them, and others keep copies */
+} BackupRole;
+
+/* backup, which fleetd passes on: makes a generation now. */
+int command_backup(int argc, char **argv, Diag *diag);
+
+/* backups SOCKET MACHINE GENERATIONS store|client, which fleetd runs (fleetd/jobs/backups.c): does what is
+ * due. Whatever the outcome, it prints three numbers: the seconds until it is to run again, or 0 for
+ * never; the BackupRole; and the time of the newest backup here, or 0.
+ *
+ * backups delete: deletes the generations on this machine. */
+int command_backups(int argc, char **argv, Diag *diag);
+
+/* succession, which fleetd runs: close this machine's store if a restore has replaced it. Returns a
+ * SuccessionStatus. */
+int command_succession(int argc, char **argv, Diag *diag);
+
+/* The exit status of `fleet-admin succession`; any other one is a failure. */
+typedef enum SuccessionStatus {
+        SUCCESSION_EXIT_NONE = 0,    /* no machine has a store of a higher epoch */
+        SUCCESSION_EXIT_SILENT = 10, /* none that answers, and one that is no member does not */
+        SUCCESSION_EXIT_CLOSED = 11, /* one has, and the store of this machine is closed now */
+        SUCCESSION_EXIT_UNSURE = 12, /* one may have: the store of this machine does not answer */
+} SuccessionStatus;
