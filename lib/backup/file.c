@@ -173,7 +173,7 @@ static int read_once(FILE *file, const char *name, BackupHead *ret_head, BackupV
                             : -EBADMSG;
         }
         r = r ?: check_end(&reader, &entry, &head);
-        if (r == 0)
+        if (r == 0 && ret_head)
                 *ret_head = head;
         return explain(r, name, diag);
 }

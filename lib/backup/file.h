@@ -29,9 +29,9 @@ bool backup_head_take(BackupHead *head, const BackupEntry *entry);
 /* Gets an entry, borrowed. Returns 0, or a negative errno that ends the reading. */
 typedef int (*BackupVisitFn)(const BackupEntry *entry, void *userdata, Diag *diag);
 
-/* Check the whole file, and fill the head. Only then, and if there is `visit`, call it for each record,
- * member and encrypted file, in the file's order. -ENOEXEC if it is no such backup (it may be a copy of
- * a built-in store); -EPROTONOSUPPORT for a later format; -EBADMSG if it is damaged or cut short. */
+/* Check the whole file, and fill the head unless that is NULL. Only then, and if there is `visit`, call it
+ * for each record, member and encrypted file, in the file's order. -ENOEXEC if it is no such backup (it may
+ * be a copy of a built-in store); -EPROTONOSUPPORT for a later format; -EBADMSG if it is damaged or cut short. */
 int backup_read(const char *path, BackupHead *ret_head, BackupVisitFn visit, void *userdata,
                 Diag *diag);
 

@@ -62,7 +62,8 @@ int pki_address_parse(const char *text, char **ret_host, uint16_t *ret_port, Dia
                 return diag_set(diag, -EINVAL,
                                 "the authority's address must be HOST, HOST:PORT or [IPV6]:PORT");
         *ret_host = TAKE(host);
-        *ret_port = (uint16_t)port;
+        if (ret_port)
+                *ret_port = (uint16_t)port;
         return 0;
 }
 
@@ -133,31 +134,26 @@ static int exchange(const Client *client, const struct addrinfo *to, PkiMessage 
 
 /* ---- the reply */
 
-/* Each member of a replicated store signs certificates. */
-static int add_signers(PkiGrant *grant) {
-        _cleanup_(strlist_done) StrList hosts = { 0 };
-        int r = pki_message_get_all(&grant->reply, "member", &hosts);
+static int add_authorities(PkiGrant *grant, const StrList *hosts, uint16_t port) {
+        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < hosts.n_items; i++)
-                r = pki_host_is_valid(hosts.items[i])
-                            ? pki_address_add(&grant->authorities, hosts.items[i], PKI_PORT)
+        for (size_t i = 0; r == 0 && i < hosts->n_items; i++)
+                r = pki_host_is_valid(hosts->items[i])
+                            ? pki_address_add(&grant->authorities, hosts->items[i], port)
                             : -EBADMSG;
         return r;
 }
 
 static int choose_hosts(PkiGrant *grant, const Server *server) {
-        _cleanup_(strlist_done) StrList hosts = { 0 };
+        _cleanup_(strlist_done) StrList hosts = { 0 }, members = { 0 };
         const char *host = server->host;
         int r = pki_message_get_all(&grant->reply, "host", &hosts);
 
-        if (r == 0)
-                r = pki_address_add(&grant->authorities, server->host, server->port);
-        for (size_t i = 0; r == 0 && i < hosts.n_items; i++)
-                r = pki_host_is_valid(hosts.items[i])
-                            ? pki_address_add(&grant->authorities, hosts.items[i], server->port)
-                            : -EBADMSG;
-        if (r == 0)
-                r = add_signers(grant);
+        r = r ?: pki_message_get_all(&grant->reply, "member", &members);
+        r = r ?: pki_address_add(&grant->authorities, server->host, server->port);
+        r = r ?: add_authorities(grant, &hosts, server->port);
+        /* Each member of a replicated store signs certificates. */
+        r = r ?: add_authorities(grant, &members, PKI_PORT);
         if (hosts.n_items > 0 && !strlist_has(&hosts, host))
                 host = strlist_has(&hosts, server->address) ? server->address : hosts.items[0];
         grant->host = strdup(host);
@@ -302,9 +298,8 @@ static int client_prepare(Client *client) {
         _cleanup_(freep) char *own = NULL;
         char token[PKI_TOKEN_BYTES];
         PkiCertificate authority;
-        int r;
+        int r = pki_key_fingerprint(request->key, client->fingerprint);
 
-        r = pki_key_fingerprint(request->key, client->fingerprint);
         if (r == 0)
                 r = request->token ? pki_self_sign(request->key, &own)
                                    : pki_certificate_read(request->machines_ca, &authority);
@@ -323,11 +318,8 @@ static int client_prepare(Client *client) {
                 pki_message_add(&client->message, "token", token);
         }
         if (request->backup) {
-                char offset[24];
-
-                (void)snprintf(offset, sizeof(offset), "%llu", (unsigned long long)request->offset);
                 pki_message_add(&client->message, "backup", request->backup);
-                pki_message_add(&client->message, "offset", offset);
+                pki_message_add_number(&client->message, "offset", request->offset);
         }
         if (client->message.is_short)
                 return -ENOMEM;

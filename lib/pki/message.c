@@ -2,6 +2,8 @@
 
 #include "lib/pki/message.h"
 
+#include <stdio.h>
+
 void pki_message_done(PkiMessage *message) {
         if (message->bytes.data)
                 explicit_bzero(message->bytes.data, message->bytes.n_bytes);
@@ -15,6 +17,13 @@ void pki_message_add(PkiMessage *message, const char *name, const char *value) {
         if (value && (buf_printf(&message->bytes, "%s=%s", name, value) < 0 ||
                       buf_append(&message->bytes, "", 1) < 0))
                 message->is_short = true;
+}
+
+void pki_message_add_number(PkiMessage *message, const char *name, uint64_t number) {
+        char text[24];
+
+        (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)number);
+        pki_message_add(message, name, text);
 }
 
 void pki_message_add_all(PkiMessage *message, const char *name, const StrList *values) {

@@ -25,6 +25,7 @@ void pki_message_done(PkiMessage *message);
 
 /* Add a field, unless `value` is NULL. A failure shows in `is_short`. */
 void pki_message_add(PkiMessage *message, const char *name, const char *value);
+void pki_message_add_number(PkiMessage *message, const char *name, uint64_t number);
 
 /* Add a field for each value. */
 void pki_message_add_all(PkiMessage *message, const char *name, const StrList *values);

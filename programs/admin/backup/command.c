@@ -220,7 +220,7 @@ static int announce(const Run *run, const char *failure, Diag *diag) {
         _cleanup_(backup_machines_done) BackupMachines machines = { 0 };
 
         return ask_machines(&machines, diag)
-                       ?: cluster_update(put_backup, &(Announcement){ run, &machines, failure },
+                       ?: cluster_update(put_backup, &(Announcement){ run, &machines, failure }, 0,
                                          diag);
 }
 

@@ -107,7 +107,6 @@ static int fetch_file(const StrList *authorities, const char *name, Diag *diag) 
         _cleanup_(freep) uint8_t *bytes = malloc(PIECE_BYTES);
         size_t n = PIECE_BYTES;
         char path[PATH_MAX];
-        BackupHead head;
         int r = bytes ? backup_writer_new(&writer, backup_folder_path(name, path), diag) : -ENOMEM;
 
         for (uint64_t offset = 0; r == 0 && n == PIECE_BYTES; offset += n) {
@@ -123,7 +122,7 @@ static int fetch_file(const StrList *authorities, const char *name, Diag *diag) 
                         return not_understood(diag);
                 r = backup_folder_check_room(n, diag) ?: backup_write_bytes(writer, bytes, n, diag);
         }
-        return r ?: backup_commit(writer, true, &head, diag);
+        return r ?: backup_commit(writer, true, NULL, diag);
 }
 
 int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag) {
@@ -140,11 +139,10 @@ int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag)
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
                 const char *name = names.items[i];
                 char path[PATH_MAX];
-                BackupHead head;
 
                 if (!backup_name_is_valid(name))
                         return not_understood(diag);
-                if (backup_read(backup_folder_path(name, path), &head, NULL, NULL, NULL) < 0)
+                if (backup_read(backup_folder_path(name, path), NULL, NULL, NULL, NULL) < 0)
                         r = fetch_file(&list.authorities, name, diag);
                 if (i > 0 && (r == -EBADMSG || r == -ENOEXEC))
                         r = 0;

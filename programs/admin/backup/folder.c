@@ -139,10 +139,8 @@ int backup_folder_prune(size_t n_kept, Diag *diag) {
 
         for (size_t i = names.n_items; r == 0 && i > 0; i--) {
                 char path[PATH_MAX];
-                BackupHead head;
-                int state = n_kept > 0 ? backup_read(backup_folder_path(names.items[i - 1], path),
-                                                     &head, NULL, NULL, NULL)
-                                       : -EBADMSG;
+                const char *file = backup_folder_path(names.items[i - 1], path);
+                const int state = n_kept > 0 ? backup_read(file, NULL, NULL, NULL, NULL) : -EBADMSG;
 
                 /* One that cannot be judged stays, and does not count. */
                 if (state == 0)

@@ -26,7 +26,7 @@ void backup_name_next(const StrList *names, uint64_t now_s,
 /* Fill an empty list with the names of the generations, the oldest first. A missing folder has none. */
 int backup_folder_list(StrList *names, Diag *diag);
 
-/* Find the newest generation that is not damaged. -ENOENT if there is none. */
+/* Find the newest generation that is not damaged. -ENOENT if there is none. `ret_head` may be NULL. */
 int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head, Diag *diag);
 
 /* Make the folder, wait until no other process writes there, and remove what an interrupted one has left.

@@ -25,28 +25,23 @@ int configure_check_certificate(const Setup *setup, const char *key, const char 
                 key, value, effect);
 }
 
-static void set_file(Setup *setup, const char *prefix, const char *suffix, const char *path) {
-        char key[32];
-
-        (void)snprintf(key, sizeof(key), "%s_%s", prefix, suffix);
-        edit_set(&setup->edit, key, path);
-}
-
 void configure_files(Setup *setup, const char *prefix, StateFile authority) {
-        const bool is_set = authority != _STATE_FILE_MAX;
+        static const char suffixes[][12] = { "certfile", "keyfile", "cafile" };
+        const StateFile files[] = { STATE_MACHINE_CERTIFICATE, STATE_MACHINE_KEY, authority };
 
-        set_file(setup, prefix, "certfile",
-                 is_set ? state_path(STATE_MACHINE_CERTIFICATE).text : NULL);
-        set_file(setup, prefix, "keyfile", is_set ? state_path(STATE_MACHINE_KEY).text : NULL);
-        set_file(setup, prefix, "cafile", is_set ? state_path(authority).text : NULL);
+        for (size_t i = 0; i < ELEMENTSOF(files); i++) {
+                char key[32];
+
+                (void)snprintf(key, sizeof(key), "%s_%.11s", prefix, suffixes[i]);
+                edit_set(&setup->edit, key,
+                         authority == _STATE_FILE_MAX ? NULL : state_path(files[i]).text);
+        }
 }
 
 void configure_listen(Setup *setup, const char *key, const char *address, uint16_t port) {
-        char text[32];
+        const char *any = strchr(address, ':') ? "::" : "0.0.0.0";
 
-        (void)snprintf(text, sizeof(text), "%s:%u", strchr(address, ':') ? "[::]" : "0.0.0.0",
-                       port);
-        edit_set(&setup->edit, key, text);
+        edit_set(&setup->edit, key, address_join_port(any, port).text);
 }
 
 void configure_machine(Setup *setup, const char *address) {
@@ -87,13 +82,23 @@ void configure_copy_shared(Edit *to, const char *from, const char *own) {
                         edit_copy(to, from, keys[i]);
 }
 
+/* With NULL, all of these keys are unset. */
+static void set_etcd(Setup *setup, const char *url) {
+        edit_set(&setup->edit, "etcd_servers", url);
+        edit_set(&setup->edit, "etcd_username", NULL);
+        edit_set(&setup->edit, "etcd_password", NULL);
+        configure_files(setup, "etcd", url ? STATE_MACHINES_CA : _STATE_FILE_MAX);
+}
+
 void configure_no_etcd(Setup *setup) {
         if (setup->config.store == STORE_MODE_ETCD)
                 edit_set(&setup->edit, "store", NULL);
-        edit_set(&setup->edit, "etcd_servers", NULL);
-        edit_set(&setup->edit, "etcd_username", NULL);
-        edit_set(&setup->edit, "etcd_password", NULL);
-        configure_files(setup, "etcd", _STATE_FILE_MAX);
+        set_etcd(setup, NULL);
+}
+
+void configure_use_store(Setup *setup, const char *url) {
+        configure_no_serving(setup);
+        set_etcd(setup, url);
 }
 
 bool configure_uses_builtin(const Setup *setup) {

@@ -17,8 +17,12 @@
 
 enum { POLL_MS = 100 };
 
-void etcd_format_url(const char *host, uint16_t port, char ret_url[static ETCD_URL_BYTES]) {
-        (void)snprintf(ret_url, ETCD_URL_BYTES, "https://%s", address_join_port(host, port).text);
+EtcdUrl etcd_url(const char *host, uint16_t port) {
+        EtcdUrl url;
+
+        (void)snprintf(url.text, sizeof(url.text), "https://%s",
+                       address_join_port(host, port).text);
+        return url;
 }
 
 bool etcd_has_data(void) {
@@ -34,28 +38,21 @@ int etcd_check_machine(char ret_version[static PEER_VERSION_BYTES], Diag *diag) 
                 return diag_set(diag, -EPROTONOSUPPORT,
                                 "etcd %s is installed, and the store needs 3.4 or later",
                                 ret_version);
-        for (unsigned port = ETCD_CLIENT_PORT; port <= ETCD_PEER_PORT && !peer_is_here(); port++) {
-                char listen[32];
-
-                (void)snprintf(listen, sizeof(listen), "0.0.0.0:%u", port);
-                if (configure_port_is_taken(listen))
+        for (uint16_t port = ETCD_CLIENT_PORT; port <= ETCD_PEER_PORT && !peer_is_here(); port++)
+                if (configure_port_is_taken(address_join_port("0.0.0.0", port).text))
                         return diag_set(diag, -EADDRINUSE,
                                         "another program listens at port %u, which " ETCD_UNIT
                                         " needs: stop it",
                                         port);
-        }
         return 0;
 }
 
 int etcd_configure(const Setup *setup, const char *address, Diag *diag) {
-        char client[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
-        _cleanup_(freep) char *text = NULL;
+        _cleanup_(freep) char *text = text_format(
+                "ETCD_NAME=%s\nETCD_ADVERTISE_CLIENT_URLS=%s\nETCD_INITIAL_ADVERTISE_PEER_URLS=%s\n",
+                setup->identity.machine, etcd_url(address, ETCD_CLIENT_PORT).text,
+                etcd_url(address, ETCD_PEER_PORT).text);
 
-        etcd_format_url(address, ETCD_CLIENT_PORT, client);
-        etcd_format_url(address, ETCD_PEER_PORT, peer);
-        text = text_format("ETCD_NAME=%s\nETCD_ADVERTISE_CLIENT_URLS=%s\n"
-                           "ETCD_INITIAL_ADVERTISE_PEER_URLS=%s\n",
-                           setup->identity.machine, client, peer);
         return text ? state_write(STATE_ETCD_ENVIRONMENT, text, diag) : -ENOMEM;
 }
 
@@ -148,25 +145,20 @@ static int add_entry(ClusterRecord *record, void *userdata, Diag *diag) {
 }
 
 int etcd_record(Setup *setup, bool is_first, Diag *diag) {
-        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
-        _cleanup_(strlist_done) StrList own = { 0 };
-        char url[ETCD_URL_BYTES];
-        Entry entry = { .member = { .machine = setup->identity.machine,
-                                    .hostname = setup->identity.hostname,
-                                    .url = url },
-                        .is_first = is_first };
+        char host[CLUSTER_HOST_BYTES];
+        EtcdUrl url;
+        Entry entry = { { setup->identity.machine, setup->identity.hostname, url.text }, is_first };
         int r;
 
-        if (peer_own_address(&own) < 0 || own.n_items == 0)
+        if (!peer_own_host(host))
                 return diag_set(diag, -EBADMSG, "cannot read %s",
                                 state_path(STATE_ETCD_ENVIRONMENT).text);
         (void)unlink(FIRST_START_PATH); /* of a run that was interrupted */
-        etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
-        while ((r = cluster_update(add_entry, &entry, diag)) == -EAGAIN && retry_pause(&retry))
-                continue;
+        url = etcd_url(host, ETCD_CLIENT_PORT);
+        r = cluster_update(add_entry, &entry, setup->options.timeout_us, diag);
         if (r < 0)
                 return diag_wrap(diag, r, "cannot record this member of the store");
         if (entry.is_new)
-                setup_report(setup, "announced the member of the store at %s", url);
+                setup_report(setup, "announced the member of the store at %s", url.text);
         return 0;
 }

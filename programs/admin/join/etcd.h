@@ -18,8 +18,11 @@ enum {
 
 /* ---- the member on this machine (etcd.c) */
 
-/* Write https://HOST:PORT. */
-void etcd_format_url(const char *host, uint16_t port, char ret_url[static ETCD_URL_BYTES]);
+/* https://HOST:PORT */
+typedef struct EtcdUrl {
+        char text[ETCD_URL_BYTES];
+} EtcdUrl;
+EtcdUrl etcd_url(const char *host, uint16_t port);
 
 /* Has it data? */
 bool etcd_has_data(void);
@@ -80,4 +83,4 @@ int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrLis
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag);
 
 /* The URL at which this machine reaches the store that it serves: the built-in one, or else its member. */
-int etcd_own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag);
+int etcd_own_url(const Config *config, EtcdUrl *ret_url, Diag *diag);

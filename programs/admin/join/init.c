@@ -56,22 +56,19 @@ static int probe_store(const Config *config, const char *urls, Diag *diag) {
 }
 
 static int probe_etcd(const Setup *setup, Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
+        const Retry retry = retry_for(setup->options.timeout_us, 1000);
+        const StrList local = { (char **)store_local_servers, store_n_local_servers };
         const StrList *servers = &setup->config.etcd_servers;
-        _cleanup_(buf_done) Buf urls = buf_make(JSON_MAX_BYTES);
-        int r = 0;
+        _cleanup_(freep) char *urls = strlist_join(servers->n_items > 0 ? servers : &local, ",");
+        int r;
 
-        for (size_t i = 0;
-             r == 0 && i < (servers->n_items > 0 ? servers->n_items : store_n_local_servers); i++)
-                r = buf_printf(&urls, "%s%s", i > 0 ? "," : "",
-                               servers->n_items > 0 ? servers->items[i] : store_local_servers[i]);
-        if (r < 0)
-                return r;
-        while ((r = probe_store(&setup->config, urls.data, diag)) < 0 &&
-               env_now_us(env_system()) < deadline_us)
-                service_pause(1000);
-        return r < 0 ? diag_wrap(diag, r, "check etcd, and its settings in " CONFIG_DEFAULT_PATH)
-                     : r;
+        if (!urls)
+                return -ENOMEM;
+        while ((r = probe_store(&setup->config, urls, diag)) < 0)
+                if (!retry_pause(&retry))
+                        return diag_wrap(diag, r,
+                                         "check etcd, and its settings in " CONFIG_DEFAULT_PATH);
+        return r;
 }
 
 static bool is_served_in_plain(const Config *config) {
@@ -166,28 +163,19 @@ static bool find_listener(const Config *config, ServeAddress *ret_address) {
 }
 
 static int choose_address(const Setup *setup, Init *init, Diag *diag) {
-        _cleanup_(strlist_done) StrList all = { 0 };
         const char *address = setup->options.address;
         ServeAddress listener;
-        char routed[ADDRESS_BYTES];
         int r;
 
         if (!*address && find_listener(&setup->config, &listener) &&
             address_is_reachable(listener.host))
                 address = listener.host;
-        if (!*address)
-                address = setup->config.public_ip;
-        if (!*address && address_of_default_route(routed))
-                address = routed;
-        r = machine_addresses(address, 1, &all, diag);
-        if (r < 0)
-                return r;
-        if (all.n_items == 0)
+        r = setup_own_address(setup, address, init->address, diag);
+        if (r == 0 && !*init->address)
                 return diag_set(
                         diag, -EAGAIN,
                         "this machine has no address that others could reach: wait for the network, or give --address");
-        (void)snprintf(init->address, sizeof(init->address), "%s", all.items[0]);
-        return 0;
+        return r;
 }
 
 /* A second authority would split the cluster, and discard its roles. */

@@ -207,11 +207,11 @@ static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         (void)fprintf(stderr, "Waiting: %s\n", diag->message);
         request.retry_for_us = setup->options.timeout_us;
         r = send_request(&request, join, diag);
-        return r == -EAGAIN
-                       ? diag_wrap(
-                                 diag, r,
-                                 "check that 'fleetd init' has run there, and that no firewall blocks the port")
-                       : r;
+        if (r != -EAGAIN)
+                return r;
+        return diag_wrap(
+                diag, r,
+                "check that 'fleetd init' has run there, and that no firewall blocks the port");
 }
 
 static int need_new_key(Diag *diag) {
@@ -227,6 +227,18 @@ static int check_members(const Setup *setup, Join *join, Diag *diag) {
                 return r;
         r = machine_addresses(own_address(setup), MACHINE_ADDRESSES_MAX, &addresses, diag);
         return r ?: learner_check(setup, &join->cluster, &addresses, diag);
+}
+
+/* Takes the settings of the grant. Returns 0 or -ENOMEM. */
+static int take_settings(Join *join) {
+        edit_done(&join->settings);
+        join->settings.text = strdup(join->grant.settings ?: "");
+        if (!join->settings.text)
+                return -ENOMEM;
+        edit_set(&join->settings, "host", join->grant.host);
+        edit_set(&join->settings, "pin", join->token.pin);
+        join->has_new_settings = true;
+        return 0;
 }
 
 /* A removed machine keeps its key, and with it the refusal, unless it is forced. */
@@ -252,14 +264,8 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
                 return diag_set(
                         diag, -EBADMSG,
                         "the authority has no settings for the cluster: run 'fleetd init' on its machine");
-        edit_done(&join->settings);
-        join->settings.text = strdup(join->grant.settings);
-        if (!join->settings.text)
-                return -ENOMEM;
-        edit_set(&join->settings, "host", join->grant.host);
-        edit_set(&join->settings, "pin", join->token.pin);
-        join->has_new_settings = true;
-        return check_members(setup, join, diag) ?: check_store(setup, join, diag);
+        r = take_settings(join) ?: check_members(setup, join, diag);
+        return r ?: check_store(setup, join, diag);
 }
 
 /* The certificate is valid, but the machine is out. The authority knows whether it was removed, and may have moved. */
@@ -286,15 +292,12 @@ static void edit_store(Setup *setup, const Join *join, const char *host, const c
         const Config *config = &setup->config;
         char url[PATH_MAX];
 
-        configure_no_serving(setup);
         if (port) {
                 format_url("https", host, port, url);
-                edit_set(&setup->edit, "etcd_servers", url);
-                edit_set(&setup->edit, "etcd_username", NULL);
-                edit_set(&setup->edit, "etcd_password", NULL);
-                configure_files(setup, "etcd", STATE_MACHINES_CA);
+                configure_use_store(setup, url);
                 return;
         }
+        configure_no_serving(setup);
 
         /* The way to etcd may differ from machine to machine, so one that was written for it stays. */
         if (state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile) &&
@@ -532,8 +535,7 @@ static bool is_own_authority(const Join *join) {
 
 int command_join(Setup *setup, Diag *diag) {
         _cleanup_(join_done) Join join = { 0 };
-        uint16_t port;
-        int r = pki_address_parse(setup->options.authority, &join.host, &port, diag);
+        int r = pki_address_parse(setup->options.authority, &join.host, NULL, diag);
 
         if (r == 0)
                 r = read_token(&setup->options, &join.token, diag);
@@ -594,14 +596,9 @@ static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
 
         epoch = pki_message_get(&join->grant.reply, "epoch");
         join->cluster.epoch = epoch ? strtoull(epoch, NULL, 10) : 0;
-        join->settings.text = strdup(join->grant.settings ?: "");
-        if (!join->settings.text)
-                return -ENOMEM;
-        edit_set(&join->settings, "host", join->grant.host);
-        edit_set(&join->settings, "pin", join->token.pin);
+        r = take_settings(join);
         edit_set(&join->settings, "followed", "true"); /* so that a repeat is not refused */
-        join->has_new_settings = true;
-        return 0;
+        return r;
 }
 
 /* The epoch on disk is raised last: until then, a further run does it all again. */
@@ -652,8 +649,7 @@ static int follow_store(Setup *setup, Join *join, Diag *diag) {
 int command_follow(Setup *setup, Diag *diag) {
         _cleanup_(join_done) Join join = { 0 };
         _cleanup_(freep) char *pin = NULL;
-        uint16_t port;
-        int r = pki_address_parse(setup->options.authority, &join.host, &port, diag);
+        int r = pki_address_parse(setup->options.authority, &join.host, NULL, diag);
 
         if (r < 0)
                 return r;

@@ -30,7 +30,7 @@ enum {
 typedef struct Learner {
         Setup *setup;
         const char *address, *version;
-        char peer_url[ETCD_URL_BYTES];
+        EtcdUrl peer_url;
         uint64_t other_id;       /* the learner of another machine... */
         uint64_t other_since_us; /* ...and since when it has been silent */
 
@@ -98,7 +98,8 @@ static int look(Learner *learner, Diag *diag) {
 }
 
 static const AdminMember *find_self(const Learner *learner) {
-        return admin_find(&learner->members, learner->setup->identity.machine, learner->peer_url);
+        return admin_find(&learner->members, learner->setup->identity.machine,
+                          learner->peer_url.text);
 }
 
 /* The authority knows only the version that is installed on its machine. */
@@ -177,7 +178,7 @@ static int add(Learner *learner, Diag *diag) {
                 return r;
 
         /* It also refuses if another machine has been faster. */
-        if (admin_add_learner(learner->url, learner->peer_url, &learner->members, diag) < 0)
+        if (admin_add_learner(learner->url, learner->peer_url.text, &learner->members, diag) < 0)
                 return diag_wrap(diag, -EAGAIN, "etcd adds no learner");
         self = find_self(learner);
         if (!self || !self->is_learner || *self->name)
@@ -187,11 +188,10 @@ static int add(Learner *learner, Diag *diag) {
 }
 
 static bool answers_here(const AdminMember *self, Diag *diag) {
-        char url[ETCD_URL_BYTES];
+        const EtcdUrl url = etcd_url("127.0.0.1", ETCD_CLIENT_PORT);
         AdminStatus status;
 
-        etcd_format_url("127.0.0.1", ETCD_CLIENT_PORT, url);
-        return admin_status(url, &status, diag) >= 0 && status.id == self->id;
+        return admin_status(url.text, &status, diag) >= 0 && status.id == self->id;
 }
 
 static int promote(Learner *learner, const AdminMember *self, Diag *diag) {
@@ -273,11 +273,9 @@ static void withdraw(Learner *learner) {
 }
 
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag) {
-        Learner learner = { .setup = setup, .address = address, .version = version };
-        int r;
+        Learner learner = { setup, address, version, etcd_url(address, ETCD_PEER_PORT) };
+        int r = become_voter(&learner, diag);
 
-        etcd_format_url(address, ETCD_PEER_PORT, learner.peer_url);
-        r = become_voter(&learner, diag);
         if (r < 0)
                 withdraw(&learner);
         cluster_record_done(&learner.cluster);

@@ -31,15 +31,15 @@ static int move_listener(Setup *setup, const char *key, char *const *items, size
 
         for (size_t i = 0; r == 0 && i < n_items; i++) {
                 const char *item = items[i];
-                char url[ETCD_URL_BYTES];
                 ServeAddress listener;
+                HostAndPort moved;
 
                 if (!has_seen && serve_address_parse(item, &listener, NULL) == 0 &&
                     !listener.is_loopback) {
                         has_seen = true;
                         has_moved = is_gone(listener.host);
-                        etcd_format_url(address, listener.port, url);
-                        item = has_moved ? url + strlen("https://") : item;
+                        moved = address_join_port(address, listener.port);
+                        item = has_moved ? moved.text : item;
                 }
                 r = buf_printf(&text, "%s%s", i > 0 ? "," : "", item);
         }
@@ -91,15 +91,14 @@ int renumber_prepare(Setup *setup, const char *address, Diag *diag) {
 static int update_peer_url(const Setup *setup, const char *former, const char *address,
                            Diag *diag) {
         const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
-        char local[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
+        const EtcdUrl local = etcd_url("127.0.0.1", ETCD_CLIENT_PORT);
+        const EtcdUrl peer = etcd_url(address, ETCD_PEER_PORT);
         AdminStatus status;
         int r;
 
-        etcd_format_url("127.0.0.1", ETCD_CLIENT_PORT, local);
-        etcd_format_url(address, ETCD_PEER_PORT, peer);
         do
-                r = admin_status(local, &status, diag)
-                            ?: admin_update(local, status.id, peer, diag);
+                r = admin_status(local.text, &status, diag)
+                            ?: admin_update(local.text, status.id, peer.text, diag);
         while (r == -EAGAIN && retry_pause(&retry));
         if (r == -EAGAIN)
                 return diag_wrap(
@@ -126,7 +125,6 @@ static int move_member(Setup *setup, const char *former, const char *address, Cl
                        Diag *diag) {
         /* With that file, only etcd_servers says that the data counts, and it is about to change. */
         int r = state_remove(STATE_ETCD_UNUSED, diag);
-        Retry retry;
 
         r = r ?: authority_certify_self(own->machine, address, NULL, diag);
         r = r ?: service_enable(setup, ETCD_UNIT, diag);
@@ -141,9 +139,7 @@ static int move_member(Setup *setup, const char *former, const char *address, Cl
         if (r < 0)
                 return r;
 
-        retry = retry_for(setup->options.timeout_us, POLL_MS);
-        while ((r = cluster_update(replace_url, own, diag)) == -EAGAIN && retry_pause(&retry))
-                continue;
+        r = cluster_update(replace_url, own, setup->options.timeout_us, diag);
         if (r < 0)
                 return diag_wrap(diag, r, "cannot record the new address of this member");
         setup_report(setup, "moved the member of the store to %s", own->url);
@@ -152,17 +148,17 @@ static int move_member(Setup *setup, const char *former, const char *address, Cl
 
 int renumber_member(Setup *setup, const char *address, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
-        _cleanup_(strlist_done) StrList former = { 0 };
-        char url[ETCD_URL_BYTES];
-        ClusterMember own = { setup->identity.machine, setup->identity.hostname, url };
+        char former[CLUSTER_HOST_BYTES];
+        EtcdUrl url;
+        ClusterMember own = { setup->identity.machine, setup->identity.hostname, url.text };
 
-        if (peer_own_address(&former) < 0 || former.n_items == 0 || !etcd_has_data())
+        if (!peer_own_host(former) || !etcd_has_data())
                 return replicate_resume(setup, address, diag);
-        if (!*setup->options.address && address_is_here(former.items[0]))
-                address = former.items[0];
-        etcd_format_url(address, ETCD_CLIENT_PORT, url);
+        if (!*setup->options.address && address_is_here(former))
+                address = former;
+        url = etcd_url(address, ETCD_CLIENT_PORT);
         (void)cluster_record_load(&known, NULL);
-        if (is_gone(address) || (streq(address, former.items[0]) && !lists_other_url(&known, &own)))
+        if (is_gone(address) || (streq(address, former) && !lists_other_url(&known, &own)))
                 return replicate_resume(setup, address, diag);
-        return move_member(setup, former.items[0], address, &own, diag);
+        return move_member(setup, former, address, &own, diag);
 }

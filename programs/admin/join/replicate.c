@@ -33,13 +33,12 @@ static bool names_store(const Config *config) {
 }
 
 bool replicate_is_done(const Setup *setup) {
-        _cleanup_(strlist_done) StrList own = { 0 };
-        char url[ETCD_URL_BYTES];
+        char own[CLUSTER_HOST_BYTES];
 
-        if (!authority_is_here() || peer_own_address(&own) < 0 || own.n_items == 0)
+        if (!authority_is_here() || !peer_own_host(own))
                 return false;
-        etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
-        return !state_has(STATE_ETCD_UNUSED) || strlist_has(&setup->config.etcd_servers, url);
+        return !state_has(STATE_ETCD_UNUSED) ||
+               strlist_has(&setup->config.etcd_servers, etcd_url(own, ETCD_CLIENT_PORT).text);
 }
 
 /* ---- the present store */
@@ -80,21 +79,22 @@ int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
                 "this cluster uses an etcd of your own, which --replicated leaves alone. To give that up, first move to the built-in store with 'fleetd store copy'");
 }
 
-int etcd_own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+int etcd_own_url(const Config *config, EtcdUrl *ret_url, Diag *diag) {
         ServeAddress listener = { .host = "127.0.0.1", .port = ETCD_CLIENT_PORT };
         int r = config->store_listen.n_items > 0
                         ? serve_address_parse(config->store_listen.items[0], &listener, diag)
                         : 0;
 
-        etcd_format_url(streq(listener.host, "0.0.0.0") ? "127.0.0.1"
-                        : streq(listener.host, "::")    ? "::1"
-                                                        : listener.host,
-                        listener.port, ret_url);
+        if (streq(listener.host, "0.0.0.0"))
+                *ret_url = etcd_url("127.0.0.1", listener.port);
+        else
+                *ret_url = etcd_url(streq(listener.host, "::") ? "::1" : listener.host,
+                                    listener.port);
         return r;
 }
 
 /* Does not wait for the API: an interrupted run may have left the store closed. */
-static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+static int serve_builtin(Setup *setup, EtcdUrl *ret_url, Diag *diag) {
         int r;
 
         if (setup->config.store_listen.n_items == 0)
@@ -106,10 +106,10 @@ static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag
 }
 
 /* `ret_url` is "" if there is no store yet. */
-static int find_source(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+static int find_source(Setup *setup, EtcdUrl *ret_url, Diag *diag) {
         _cleanup_(freep) char *found = found_etcd(&setup->config);
 
-        (void)snprintf(ret_url, ETCD_URL_BYTES, "%s", found ? found : "");
+        (void)snprintf(ret_url->text, sizeof(ret_url->text), "%s", found ?: "");
         if (found || (!state_has(STATE_STORE) && !service_is_active("fleet.service")))
                 return 0;
         return serve_builtin(setup, ret_url, diag);
@@ -145,24 +145,13 @@ static int copy(Setup *setup, BlockingStore *from, BlockingStore *to, Diag *diag
         return 0;
 }
 
-static void edit_store(Setup *setup, const char *address) {
-        char url[ETCD_URL_BYTES];
-
-        etcd_format_url(address, ETCD_CLIENT_PORT, url);
-        configure_no_serving(setup);
-        edit_set(&setup->edit, "etcd_servers", url);
-        edit_set(&setup->edit, "etcd_username", NULL);
-        edit_set(&setup->edit, "etcd_password", NULL);
-        configure_files(setup, "etcd", STATE_MACHINES_CA);
-}
-
 /* `from` is zeroed if there is nothing to copy. */
 static int switch_over(Setup *setup, BlockingStore *from, BlockingStore *to, const char *address,
                        Diag *diag) {
         int r = from->store ? copy(setup, from, to, diag) : 0;
         const bool has_closed = from->store && r == 0;
 
-        edit_store(setup, address);
+        configure_use_store(setup, etcd_url(address, ETCD_CLIENT_PORT).text);
         r = r ?: configure_write(setup, diag);
         if (r < 0 && has_closed)
                 (void)registry_open_store(from, &(Diag){ 0 });
@@ -196,21 +185,19 @@ int replicate_begin(Setup *setup, const char *address, Diag *diag) {
 }
 
 int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag) {
-        char from[ETCD_URL_BYTES] = "", to[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
+        const EtcdUrl to = etcd_url(address, ETCD_CLIENT_PORT),
+                      peer = etcd_url(address, ETCD_PEER_PORT);
         _cleanup_(store_place_close) StorePlace target = { 0 }, source = { 0 };
-        _cleanup_(freep) char *members = NULL;
-        int r;
+        _cleanup_(freep) char *members = text_format("%s=%s", setup->identity.machine, peer.text);
+        EtcdUrl from = { "" };
+        int r = members ? etcd_start_new(setup, members, true, diag) : -ENOMEM;
 
-        etcd_format_url(address, ETCD_CLIENT_PORT, to);
-        etcd_format_url(address, ETCD_PEER_PORT, peer);
-        members = text_format("%s=%s", setup->identity.machine, peer);
-        r = members ? etcd_start_new(setup, members, true, diag) : -ENOMEM;
-        r = r ?: open_place(setup, NULL, to, &target, diag);
+        r = r ?: open_place(setup, NULL, to.text, &target, diag);
         r = r ?: service_enable(setup, ETCD_UNIT, diag);
         if (r == 0 && moves)
-                r = find_source(setup, from, diag);
-        if (r == 0 && *from)
-                r = open_place(setup, target.own_loop, from, &source, diag);
+                r = find_source(setup, &from, diag);
+        if (r == 0 && *from.text)
+                r = open_place(setup, target.own_loop, from.text, &source, diag);
         return r ?: switch_undisturbed(setup, &source.blocking, &target.blocking, address, diag);
 }
 
@@ -222,7 +209,7 @@ int replicate_resume(Setup *setup, const char *address, Diag *diag) {
                         diag, -ENODATA,
                         "the member of the store on this machine has no data. If other members run, use 'fleetd join --store'; otherwise 'fleetd restore'");
         if (!names_store(&setup->config))
-                edit_store(setup, address);
+                configure_use_store(setup, etcd_url(address, ETCD_CLIENT_PORT).text);
         r = service_enable(setup, ETCD_UNIT, diag);
         r = r ?: configure_write(setup, diag);
         r = r ?: state_remove(STATE_ETCD_UNUSED, diag);

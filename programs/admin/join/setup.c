@@ -10,6 +10,8 @@
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
+#include "machine/address.h"
+#include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
 
 enum {
@@ -127,8 +129,22 @@ void setup_report(Setup *setup, const char *format, ...) {
         va_start(args, format);
         text = text_vformat(format, args);
         va_end(args);
-        (void)printf("Changed: %s\n", text ? text : format);
+        (void)printf("Changed: %s\n", text ?: format);
         setup->has_changed = true;
+}
+
+int setup_own_address(const Setup *setup, const char *given, char ret_address[static ADDRESS_BYTES],
+                      Diag *diag) {
+        _cleanup_(strlist_done) StrList all = { 0 };
+        const char *address = *given ? given : setup->config.public_ip;
+        char routed[ADDRESS_BYTES];
+        int r;
+
+        if (!*address && address_of_default_route(routed))
+                address = routed;
+        r = machine_addresses(address, 1, &all, diag);
+        (void)snprintf(ret_address, ADDRESS_BYTES, "%s", all.n_items > 0 ? all.items[0] : "");
+        return r;
 }
 
 int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag) {

@@ -72,6 +72,10 @@ int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag 
 int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
                       char ret_text[static PKI_TOKEN_BYTES], Diag *diag);
 
+/* The address for others: `given` unless it is "", or public_ip, or that of the default route, or any; or "". */
+int setup_own_address(const Setup *setup, const char *given, char ret_address[static ADDRESS_BYTES],
+                      Diag *diag);
+
 /* Set a file or folder aside, if it exists, and report that. `what` names it for people. */
 int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag);
 
@@ -103,6 +107,9 @@ void configure_machine(Setup *setup, const char *address);
 /* Edit: the machine serves no store; it uses no etcd. */
 void configure_no_serving(Setup *setup);
 void configure_no_etcd(Setup *setup);
+
+/* Edit: the machine serves no store, and uses the one at this URL with its own certificate. */
+void configure_use_store(Setup *setup, const char *url);
 
 /* Copy the settings that a cluster's machines share from the text `from`, except those that the text `own`
  * has. Both may be NULL. */

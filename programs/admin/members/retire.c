@@ -20,17 +20,16 @@ enum { PROGRESS_MAX_BYTES = 1024 * 1024 };
 
 /* A machine that joins again is in etcd's list before the record says so, at first without its name. */
 static bool is_unlisted(const Keeper *keeper) {
-        _cleanup_(strlist_done) StrList own = { 0 };
-        char peer_url[ETCD_URL_BYTES];
+        char own[CLUSTER_HOST_BYTES];
 
-        if (peer_own_address(&own) < 0 || own.n_items == 0)
+        if (!peer_own_host(own))
                 return false;
-        etcd_format_url(own.items[0], ETCD_PEER_PORT, peer_url);
         for (size_t i = 0; i < keeper->cluster.n_members; i++) {
                 AdminMembers members;
 
                 if (admin_list(keeper->cluster.members[i].url, &members, &(Diag){ 0 }) == 0)
-                        return !admin_find(&members, keeper->machine, peer_url);
+                        return !admin_find(&members, keeper->machine,
+                                           etcd_url(own, ETCD_PEER_PORT).text);
         }
         return false;
 }
@@ -128,14 +127,14 @@ int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
                 return 0;
         if (is_taken_out && has_store)
                 look_at_drain(keeper);
-        if (!is_removed(keeper))
-                return is_taken_out
-                               ? diag_set(
-                                         diag, -EAGAIN, "%s",
-                                         keeper->is_drained
-                                                 ? "This machine is not a member of the store yet"
-                                                 : "This machine was taken out of the store, and waits until it is drained")
-                               : 0;
+        if (!is_removed(keeper)) {
+                const char *why =
+                        keeper->is_drained
+                                ? "This machine is not a member of the store yet"
+                                : "This machine was taken out of the store, and waits until it is drained";
+
+                return is_taken_out ? diag_set(diag, -EAGAIN, "%s", why) : 0;
+        }
 
         /* `fleetd join` may be making it a member again. */
         r = setup_open(&setup, diag);

@@ -73,7 +73,7 @@ static int lock_tidy(Keeper *keeper, Diag *diag) {
                 keeper->lock_revision = keeper->cluster.revision;
                 keeper->lock_since_us = now_us();
         }
-        return cluster_update(lock_release, keeper, diag);
+        return cluster_update(lock_release, keeper, 0, diag);
 }
 
 static int check(const char *machine, MemberTask task, Diag *diag) {
@@ -90,12 +90,12 @@ typedef int (*TaskFn)(Keeper *keeper, const char *machine, Diag *diag);
 static int run_locked(Keeper *keeper, const char *machine, MemberTask task, TaskFn fn, Diag *diag) {
         int r = check(machine, task, diag), released;
 
-        r = r ?: cluster_update(lock_take, keeper, diag);
+        r = r ?: cluster_update(lock_take, keeper, 0, diag);
         if (r < 0)
                 return r;
         r = check(machine, task, diag);
         r = r ?: fn(keeper, machine, diag);
-        released = cluster_update(lock_release, keeper, r < 0 ? &(Diag){ 0 } : diag);
+        released = cluster_update(lock_release, keeper, 0, r < 0 ? &(Diag){ 0 } : diag);
         return r ?: released;
 }
 
@@ -119,7 +119,7 @@ static void take_over_from(const Keeper *keeper, const AdminMember *member) {
 
 static int take_out(Keeper *keeper, const char *machine, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord now = { 0 };
-        const uint64_t deadline_us = now_us() + TAKE_OUT_US;
+        const Retry retry = retry_for(TAKE_OUT_US, POLL_MS);
         const AdminMember *member;
         AdminMembers members;
         int r = admin_list(own_url(keeper), &members, diag);
@@ -133,9 +133,9 @@ static int take_out(Keeper *keeper, const char *machine, Diag *diag) {
         if (member)
                 take_over_from(keeper, member);
         while (member && (r = admin_remove(own_url(keeper), member->id, diag)) == -EAGAIN &&
-               now_us() < deadline_us)
-                service_pause(POLL_MS);
-        r = r ?: cluster_update(forget, (void *)machine, diag);
+               retry_pause(&retry))
+                continue;
+        r = r ?: cluster_update(forget, (void *)machine, 0, diag);
         if (r == 0)
                 (void)fprintf(
                         stderr, "Took the member of machine %s out of the store\n",
@@ -166,7 +166,7 @@ static int take_out_next(Keeper *keeper, Diag *diag) {
 /* ---- restarting */
 
 static int await_return(const Keeper *keeper, Diag *diag) {
-        const uint64_t deadline_us = now_us() + RETURN_US;
+        const Retry retry = retry_for(RETURN_US, POLL_MS);
 
         do {
                 _cleanup_(quorum_done) Quorum quorum = { 0 };
@@ -180,8 +180,7 @@ static int await_return(const Keeper *keeper, Diag *diag) {
                                 service_pause(SETTLE_MS);
                         return 0;
                 }
-                service_pause(POLL_MS);
-        } while (now_us() < deadline_us);
+        } while (retry_pause(&retry));
         return diag_set(diag, -ETIMEDOUT,
                         "this member has not caught up again; see: journalctl -u " ETCD_UNIT);
 }

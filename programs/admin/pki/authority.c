@@ -167,12 +167,13 @@ static int keep_former_hosts(StrList *hosts) {
 static int list_hosts(const Authority *authority, const char *address, StrList *hosts,
                       StrList *authorities, Diag *diag) {
         static const char *const loopback[] = { "localhost", "127.0.0.1", "::1" };
+        char member[CLUSTER_HOST_BYTES];
         int r = strlist_copy(&authority->settings.hosts, hosts);
 
         if (r == 0)
                 r = machine_addresses(address, hosts->n_items + MACHINE_ADDRESSES_MAX, hosts, diag);
-        if (r == 0)
-                r = peer_own_address(hosts);
+        if (r == 0 && peer_own_host(member))
+                r = strlist_add_once(hosts, member);
         for (size_t i = 0; r == 0 && i < hosts->n_items; i++)
                 r = pki_address_add(authorities, hosts->items[i], PKI_PORT);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(loopback); i++)
@@ -198,17 +199,14 @@ static int certify(const char *key, const char *machine_id, const char *address,
         _cleanup_(authority_done) Authority authority = { 0 };
         _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
         _cleanup_(strlist_done) StrList hosts = { 0 };
-        PkiSubject subject = {
-                PKI_MACHINE,         machine_id, key, &hosts, .least_expiry_s = least_expiry_s,
-                .has_no_start = true
-        };
-        int r;
+        PkiSubject subject = { PKI_MACHINE, machine_id, key, &hosts, .has_no_start = true };
+        int r = authority_load(&authority, diag);
 
-        r = authority_load(&authority, diag);
         if (r == 0)
                 r = list_hosts(&authority, address, &hosts, &grant.authorities, diag);
         if (r < 0)
                 return r;
+        subject.least_expiry_s = least_expiry_s;
         subject.lifetime_s = authority.settings.lifetime_s[PKI_MACHINE];
         r = pki_sign(authority.keys[PKI_MACHINE], &subject, machine_now_s(), &certificate);
         if (r == 0 && ret_certificate)

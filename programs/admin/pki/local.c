@@ -174,10 +174,14 @@ static int attempt(ClusterChange change, void *userdata, Diag *diag) {
         return r == -EBUSY ? 1 : r;
 }
 
-int cluster_update(ClusterChange change, void *userdata, Diag *diag) {
-        int r = 1;
+int cluster_update(ClusterChange change, void *userdata, uint64_t retry_us, Diag *diag) {
+        const Retry retry = retry_for(retry_us, RETRY_MS);
+        int r;
 
-        for (unsigned i = 0; r > 0 && i < ATTEMPTS_MAX; i++)
-                r = attempt(change, userdata, diag);
+        do {
+                r = 1;
+                for (unsigned i = 0; r > 0 && i < ATTEMPTS_MAX; i++)
+                        r = attempt(change, userdata, diag);
+        } while ((r > 0 || r == -EAGAIN) && retry_pause(&retry));
         return r > 0 ? -EAGAIN : r;
 }

@@ -39,6 +39,6 @@ int cluster_get(ClusterRecord *ret_record, Diag *diag);
  * It may be called several times, and may find that its change has been made. */
 typedef int (*ClusterChange)(ClusterRecord *record, void *userdata, Diag *diag);
 
-/* Read, change and write it, again after a conflict. Writes nothing if nothing was changed. After
- * -EAGAIN the change may have been made. */
-int cluster_update(ClusterChange change, void *userdata, Diag *diag);
+/* Read, change and write it, again after a conflict, and for `retry_us` as local_send() does. Writes
+ * nothing if nothing was changed. After -EAGAIN the change may have been made. */
+int cluster_update(ClusterChange change, void *userdata, uint64_t retry_us, Diag *diag);

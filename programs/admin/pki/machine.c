@@ -58,7 +58,8 @@ bool machine_certificate_names(const char *host) {
                strlist_has(&hosts, host);
 }
 
-static int write_files(const PkiGrant *grant, const char *key, const char *pin, Diag *diag) {
+int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
+        char pin[PKI_DIGEST_BYTES + 1];
         const struct {
                 StateFile file;
                 const char *text;
@@ -69,7 +70,12 @@ static int write_files(const PkiGrant *grant, const char *key, const char *pin, 
                 { STATE_MACHINE_CERTIFICATE, grant->certificate },
                 { STATE_PIN, pin },
         };
+        PkiCertificate authority;
         int r = 0;
+
+        if (pki_certificate_read(grant->machines_ca, &authority) < 0)
+                return diag_set(diag, -EBADMSG, "the certificate of the authority is damaged");
+        (void)snprintf(pin, sizeof(pin), "%s\n", authority.fingerprint);
 
         if (grant->keyring)
                 r = keyring_install(state_path(STATE_SECRETS_KEY).text, grant->keyring,
@@ -80,32 +86,19 @@ static int write_files(const PkiGrant *grant, const char *key, const char *pin, 
         return r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
 }
 
-int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
-        char pin[PKI_DIGEST_BYTES + 1];
-        PkiCertificate authority;
-
-        if (pki_certificate_read(grant->machines_ca, &authority) < 0)
-                return diag_set(diag, -EBADMSG, "the certificate of the authority is damaged");
-        (void)snprintf(pin, sizeof(pin), "%s\n", authority.fingerprint);
-        return write_files(grant, key, pin, diag);
-}
-
 /* A member of the store signs for itself, and its authority refuses to sign for it. */
 static int follow_members(StrList *authorities) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        _cleanup_(strlist_done) StrList own = { 0 };
+        char own[CLUSTER_HOST_BYTES];
         int r;
 
         if (cluster_record_load(&cluster, NULL) < 0)
                 return 0;
-        r = peer_own_address(&own);
-        if (r == 0 && own.n_items > 0)
-                strlist_done(authorities);
-        r = r ?: cluster_record_authorities(&cluster, authorities);
-        if (r == 0 && own.n_items > 0)
-                r = pki_address_add(&own, own.items[0], PKI_PORT);
-        if (r == 0 && own.n_items > 1)
-                strlist_remove(authorities, own.items[1]);
+        if (!peer_own_host(own))
+                return cluster_record_authorities(&cluster, authorities);
+        strlist_done(authorities);
+        r = cluster_record_authorities(&cluster, authorities);
+        strlist_remove(authorities, address_join_port(own, PKI_PORT).text);
         return r;
 }
 

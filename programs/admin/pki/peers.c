@@ -7,7 +7,6 @@
 
 #include "lib/base/env.h"
 #include "lib/base/system/spawn.h"
-#include "lib/model/record/cluster.h"
 #include "programs/admin/pki/machine.h"
 
 enum { OUTPUT_MAX_BYTES = 4096 };
@@ -26,21 +25,19 @@ bool peer_is_here(void) {
         return state_has(STATE_ETCD_ENVIRONMENT);
 }
 
-int peer_own_address(StrList *hosts) {
+bool peer_own_host(char ret_host[static CLUSTER_HOST_BYTES]) {
         static const char variable[] = "ETCD_ADVERTISE_CLIENT_URLS=";
         _cleanup_(freep) char *text = NULL;
-        char host[CLUSTER_HOST_BYTES], *url = NULL;
+        char *url = NULL;
         uint16_t port;
 
         if (state_read(STATE_ETCD_ENVIRONMENT, &text, NULL) == 0)
                 url = strstr(text, variable);
         if (!url)
-                return 0;
+                return false;
         url += strlen(variable);
         url[strcspn(url, "\n")] = '\0';
-        return cluster_url_parse(url, host, &port) && pki_host_is_valid(host)
-                       ? strlist_add_once(hosts, host)
-                       : 0;
+        return cluster_url_parse(url, ret_host, &port) && pki_host_is_valid(ret_host);
 }
 
 int peer_authority_create(Diag *diag) {
@@ -78,14 +75,10 @@ int peer_send_keys(const Authority *authority, PkiMessage *reply, Diag *diag) {
                         return r;
                 pki_message_add(reply, keys[i].field, key);
         }
-        for (PkiKind kind = 0; kind < _PKI_KIND_MAX; kind++) {
-                char text[24];
-
-                (void)snprintf(text, sizeof(text), "%" PRIu64,
-                               authority->settings.lifetime_s[kind]);
-                pki_message_add(reply, kind == PKI_MACHINE ? "machine-lifetime" : "person-lifetime",
-                                text);
-        }
+        pki_message_add_number(reply, "machine-lifetime",
+                               authority->settings.lifetime_s[PKI_MACHINE]);
+        pki_message_add_number(reply, "person-lifetime",
+                               authority->settings.lifetime_s[PKI_PERSON]);
         return 0;
 }
 

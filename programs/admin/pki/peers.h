@@ -4,6 +4,7 @@
 /* The keys and certificates of a member of the replicated store (docs/replicated.md). Functions return 0
  * or a negative errno with a message. */
 
+#include "lib/model/record/cluster.h"
 #include "lib/pki/message.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/pki/authority.h"
@@ -13,8 +14,8 @@ enum { PEER_VERSION_BYTES = 8 }; /* MAJOR.MINOR, and NUL */
 /* Is this machine a member, or has it begun to become one? */
 bool peer_is_here(void);
 
-/* Append the address in this member's URLs, if it is one. Returns 0 or -ENOMEM. */
-int peer_own_address(StrList *hosts);
+/* Find the address in this member's URLs. False if the machine is no member. */
+bool peer_own_host(char ret_host[static CLUSTER_HOST_BYTES]);
 
 /* Make a new authority for the peer port. */
 int peer_authority_create(Diag *diag);

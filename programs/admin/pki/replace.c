@@ -60,14 +60,13 @@ static int check_alone(Diag *diag) {
 static int invite_machines(const Setup *setup, const char *pin, Diag *diag) {
         _cleanup_(freep) char *authorities = NULL, *host = NULL;
         char token[PKI_TOKEN_BYTES];
-        uint16_t port;
         int r = init_create_token(setup, pin, false, token, diag)
                         ?: state_read(STATE_AUTHORITIES, &authorities, diag);
 
         if (r < 0)
                 return r;
         authorities[strcspn(authorities, "\n")] = '\0';
-        (void)pki_address_parse(authorities, &host, &port, NULL);
+        (void)pki_address_parse(authorities, &host, NULL, NULL);
         (void)printf("The authorities are new. The store still admits the former certificates.\n"
                      "There is a new key in %s; " KEYRING_COPY_ADVICE ".\n"
                      "On every other machine, run:   fleetd join --force %s %s\n"
@@ -158,7 +157,6 @@ static int write_successors(const Authority *former, Diag *diag) {
                 StateFile file;
                 const char *text;
         } files[] = {
-
                 { STATE_AUTHORITY_ONLY_TOKENS, "" },
                 { STATE_AUTHORITY_FORMER, former->certificates[PKI_MACHINE] },
                 { STATE_AUTHORITY_CROSS, cross },

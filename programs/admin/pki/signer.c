@@ -153,11 +153,9 @@ static int add_file(PkiMessage *reply, const char *field, StateFile name, Diag *
 
 static void add_epoch(PkiMessage *reply) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        char text[24];
 
         (void)cluster_record_load(&cluster, NULL);
-        (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)cluster.epoch);
-        pki_message_add(reply, "epoch", text);
+        pki_message_add_number(reply, "epoch", cluster.epoch);
 }
 
 /* Lets a clone find out that the machine of which it is a copy still runs. */
@@ -240,9 +238,8 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
         };
         const Source source = source_of(from);
         char address[ADDRESS_BYTES];
-        int r;
+        int r = own_read(&own, diag);
 
-        r = own_read(&own, diag);
         if (r == 0)
                 r = applicant_read(&applicant, request, peer, &issuer, diag);
         if (r == 0)

@@ -179,10 +179,7 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         if (r == -ENOKEY || r == -EKEYREJECTED)
                 return diag_set(
                         diag, -EPERM,
-                        "%s the secrets key %s, with which the backup's authorities are encrypted: "
-                        "give --secrets-key, with a copy of %s that has it, from another machine "
-                        "or from before it was pruned. --force restores the units without those "
-                        "authorities, and without usable secrets",
+                        "%s the secrets key %s, with which the backup's authorities are encrypted: give --secrets-key, with a copy of %s that has it, from another machine or from before it was pruned. --force restores the units without those authorities, and without usable secrets",
                         restore->secrets_key ? "this machine and the given file lack"
                                              : "this machine lacks",
                         contents->key, state_path(STATE_SECRETS_KEY).text);
@@ -196,7 +193,7 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         }
         /* One of `fleetctl backup` has no keys. */
         if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
-            backup_folder_newest(newest, &(BackupHead){ 0 }, &(Diag){ 0 }) == 0)
+            backup_folder_newest(newest, NULL, NULL) == 0)
                 r = contents_read_files(contents, newest, diag);
         return r;
 }
@@ -226,7 +223,8 @@ static int choose_authority(const Setup *setup, Restore *restore, Diag *diag) {
 }
 
 static int check_machine(const Setup *setup, Diag *diag) {
-        char version[PEER_VERSION_BYTES], listen[32];
+        const HostAndPort listen = address_join_port("0.0.0.0", SETUP_STORE_PORT);
+        char version[PEER_VERSION_BYTES];
         const Config *config = &setup->config;
         int r = configure_check_certificate(setup, "store_certfile", config->store_certfile,
                                             "the other machines must run 'fleetd join --force'",
@@ -238,12 +236,11 @@ static int check_machine(const Setup *setup, Diag *diag) {
         if (r < 0 || setup->options.wants_store)
                 return r ?: etcd_check_machine(version, diag);
 
-        (void)snprintf(listen, sizeof(listen), "0.0.0.0:%d", SETUP_STORE_PORT);
-        if (config->store_listen.n_items == 0 && configure_port_is_taken(listen))
+        if (config->store_listen.n_items == 0 && configure_port_is_taken(listen.text))
                 return diag_set(
                         diag, -EADDRINUSE,
                         "another program listens at %s, such as the distribution's etcd: stop it, or give --replicated",
-                        listen);
+                        listen.text);
         return 0;
 }
 
@@ -327,7 +324,7 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         r = settings.error ?: (authority_is_here() ? join_retire_authorities(setup, diag) : 0);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
                 if (files[file])
-                        r = state_write(authority_file_name(file),
+                        r = state_write(authority_files[file],
                                         file == FILE_SETTINGS ? settings.text : files[file], diag);
         if (r == 0)
                 setup_report(setup, "installed the authorities in %s",

@@ -10,12 +10,8 @@
 
 enum { QUEUED_MAX = 1000 }; /* records of a backup that are in memory at once */
 
-StateFile authority_file_name(AuthorityFile file) {
-        static const StateFile names[] = { STATE_AUTHORITY_SETTINGS, STATE_AUTHORITY_JOIN_CONF,
-                                           STATE_AUTHORITY_PEOPLE, STATE_AUTHORITY_MACHINES };
-
-        return names[file];
-}
+const StateFile authority_files[] = { STATE_AUTHORITY_SETTINGS, STATE_AUTHORITY_JOIN_CONF,
+                                      STATE_AUTHORITY_PEOPLE, STATE_AUTHORITY_MACHINES };
 
 void contents_done(Contents *contents) {
         for (size_t i = 0; i < contents->n_machines; i++) {
@@ -162,15 +158,13 @@ static int take_file(const BackupEntry *entry, void *userdata, Diag *diag) {
         if (entry->n_value_bytes >= sizeof(contents->key))
                 memcpy(contents->key, entry->value, sizeof(contents->key) - 1);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
-                if (streq(name, state_name(authority_file_name(file))) && !contents->files[file])
+                if (streq(name, state_name(authority_files[file])) && !contents->files[file])
                         contents->files[file] = TAKE(text);
         return r;
 }
 
 int contents_read_files(Contents *contents, const char *path, Diag *diag) {
-        BackupHead head;
-
-        return backup_read(path, &head, take_file, contents, diag);
+        return backup_read(path, NULL, take_file, contents, diag);
 }
 
 int contents_read(Contents *contents, const char *path, bool wants_files, Diag *diag) {
@@ -320,12 +314,11 @@ int contents_stage(Contents *contents, const Staging *staging, Diag *diag) {
         const ClusterRecord cluster = { .epoch = staging->epoch,
                                         .unknown = contents->cluster.unknown };
         const OriginRecord origin = { staging->epoch * REGISTRY_EPOCH_REVISIONS };
-        BackupHead head;
         int r = store_place_open(&place, &options, diag);
 
         for (size_t i = 0; i < contents->known.n_items; i++)
                 contents->known.items[i].is_stored = false;
-        r = r ?: backup_read(staging->backup, &head, stage_record, &stage, diag);
+        r = r ?: backup_read(staging->backup, NULL, stage_record, &stage, diag);
         /* A key may be written only once in a transaction, and an unreadable one is written again. */
         r = r ?: blocking_flush(stage.store, diag);
         r = r ?: stage_later_keys(&stage);

@@ -29,16 +29,15 @@ typedef enum AuthorityFile {
 } AuthorityFile;
 
 /* Their names in the state directory. */
-StateFile authority_file_name(AuthorityFile file);
+extern const StateFile authority_files[_AUTHORITY_FILE_MAX];
 
 /* Zeroed is empty. All is owned. */
 typedef struct Contents {
         /* Set by the caller: what this machine knows of keys, and since when. */
         KeyTable known;
         uint64_t known_s;
-        const char
-                *secrets_key; /* borrowed: a file to try if this machine lacks the key, or NULL */
-        const char *own_key;  /* borrowed: the fingerprint of this machine's, or NULL */
+        const char *secrets_key; /* borrowed: a file to try if it lacks the key, or NULL */
+        const char *own_key;     /* borrowed: the fingerprint of this machine's, or NULL */
 
         BackupHead head;                  /* from here on: read from the backup */
         ClusterRecord cluster;            /* its record */

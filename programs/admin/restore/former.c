@@ -63,16 +63,14 @@ static void list_peers(Peers *peers, const Setup *setup, const Contents *content
 }
 
 static int list_open(const Peers *peers, Buf *urls) {
-        char url[ETCD_URL_BYTES];
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < peers->n_items; i++) {
                 const Peer *peer = &peers->items[i];
 
-                if (peer->port == PKI_PORT || peer->answer != PEER_OPEN)
-                        continue;
-                etcd_format_url(peer->host, peer->port, url);
-                r = buf_printf(urls, "%s%s", urls->n_bytes > 0 ? "," : "", url);
+                if (peer->port != PKI_PORT && peer->answer == PEER_OPEN)
+                        r = buf_printf(urls, "%s%s", urls->n_bytes > 0 ? "," : "",
+                                       etcd_url(peer->host, peer->port).text);
         }
         return r;
 }
@@ -82,24 +80,21 @@ static int list_open(const Peers *peers, Buf *urls) {
 static int make_certificate(Former *former, const Setup *setup, const char *authority, Diag *diag) {
         _cleanup_(freep) char *certificate = NULL, *ca = NULL;
         _cleanup_(pki_secret_freep) char *key = NULL;
+        PkiSubject subject = { PKI_MACHINE, setup->identity.machine, .lifetime_s = PKI_BACKDATE_S };
+        char *folder = former->directory;
         int r;
 
-        (void)snprintf(former->directory, sizeof(former->directory), "/run/fleet-restore.XXXXXX");
-        if (!mkdtemp(former->directory))
+        (void)snprintf(folder, sizeof(former->directory), "/run/fleet-restore.XXXXXX");
+        if (!mkdtemp(folder))
                 return diag_set(diag, -EIO, "cannot make a folder in /run: %s", strerror(errno));
-        r = pki_file_key(former->directory, state_name(STATE_MACHINE_KEY), &key, diag);
-        r = r
-                    ?: pki_sign(authority,
-                                &(PkiSubject){ PKI_MACHINE, setup->identity.machine, key, NULL,
-                                               PKI_BACKDATE_S },
-                                machine_now_s(), &certificate);
+        r = pki_file_key(folder, state_name(STATE_MACHINE_KEY), &key, diag);
+        subject.holder = key;
+        r = r ?: pki_sign(authority, &subject, machine_now_s(), &certificate);
         r = r ?: pki_authority_certificate(authority, &ca);
         r = r
-                    ?: pki_file_write(former->directory, state_name(STATE_MACHINE_CERTIFICATE),
-                                      certificate, 0600, diag);
-        return r
-                       ?: pki_file_write(former->directory, state_name(STATE_MACHINES_CA), ca, 0600,
-                                         diag);
+                    ?: pki_file_write(folder, state_name(STATE_MACHINE_CERTIFICATE), certificate,
+                                      0600, diag);
+        return r ?: pki_file_write(folder, state_name(STATE_MACHINES_CA), ca, 0600, diag);
 }
 
 static int note_epoch(const Record *record, void *userdata) {
@@ -114,9 +109,11 @@ int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag) {
 }
 
 static int note_member(const Record *record, void *userdata) {
-        return record->is_bad
-                       ? 0
-                       : contents_add_member(userdata, record->key.machine, &record->machine) ?: contents_add_later(userdata, record->key.machine, record->machine.hostname);
+        if (record->is_bad)
+                return 0;
+        return contents_add_member(userdata, record->key.machine, &record->machine)
+                       ?: contents_add_later(userdata, record->key.machine,
+                                             record->machine.hostname);
 }
 
 /* One without a quorum does not answer, and one that is closed or was replaced is not the cluster's. */
@@ -221,20 +218,13 @@ int former_replace(BlockingStore *store, const char *host, Diag *diag) {
 }
 
 int former_close(Former *former, Setup *setup, Diag *diag) {
-        _cleanup_(strlist_done) StrList addresses = { 0 };
-        const char *address = *setup->options.address ? setup->options.address
-                                                      : setup->config.public_ip;
-        char routed[ADDRESS_BYTES];
+        char address[ADDRESS_BYTES];
         int r;
 
         if (!former->answers)
                 return 0;
-        if (!*address && address_of_default_route(routed))
-                address = routed;
-        r = machine_addresses(address, 1, &addresses, diag);
-        r = r
-                    ?: former_replace(&former->place.blocking,
-                                      addresses.n_items > 0 ? addresses.items[0] : "ADDRESS", diag);
+        r = setup_own_address(setup, setup->options.address, address, diag);
+        r = r ?: former_replace(&former->place.blocking, *address ? address : "ADDRESS", diag);
         if (r < 0)
                 return diag_wrap(diag, r, "cannot close the former store");
         setup_report(setup, "closed the former store at %s", former->place.blocking.name);

@@ -88,12 +88,12 @@ static int ask(Peers *peers, Diag *diag) {
 static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };
-        char url[ETCD_URL_BYTES];
+        EtcdUrl url;
         uint64_t own = 0;
         int r = config_load(&config, NULL, environ, NULL, diag);
-        const StorePlaceOptions options = { url, config.etcd_key_prefix, .is_probe = true };
+        const StorePlaceOptions options = { url.text, config.etcd_key_prefix, .is_probe = true };
 
-        r = r ?: etcd_own_url(&config, url, diag);
+        r = r ?: etcd_own_url(&config, &url, diag);
         r = r ?: store_place_open(&place, &options, diag);
         r = r ?: former_read(&place.blocking, &own, diag);
         if (r < 0 || own >= epoch)

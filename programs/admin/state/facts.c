@@ -70,8 +70,7 @@ static bool is_list_foreign(const Texts *texts) {
         for (size_t i = 0; i < list.n_items; i++) {
                 _cleanup_(freep) char *host = NULL;
 
-                if (pki_address_parse(list.items[i], &host, &(uint16_t){ 0 }, NULL) == 0 &&
-                    streq(host, joined))
+                if (pki_address_parse(list.items[i], &host, NULL, NULL) == 0 && streq(host, joined))
                         return false;
         }
         return state_was_changed_after(STATE_AUTHORITIES, STATE_MACHINE_CERTIFICATE);

@@ -52,14 +52,13 @@ static bool is_clone(StateJudgement judgement) {
  * by init, and without a backup the keys stay damaged. */
 static int repair_authority(Setup *setup, StateFiles damaged, Diag *diag) {
         char path[PATH_MAX];
-        BackupHead head;
         int r = 0;
 
         for (StateFile file = STATE_AUTHORITY; r == 0 && file < _STATE_FILE_MAX; file++)
                 if (damaged & STATE_FILES(file) && state_is_replaceable(file))
                         r = state_remove(file, diag);
-        if (r == 0 && backup_folder_newest(path, &head, NULL) == 0)
-                (void)backup_read(path, &head, take_file, &(Repair){ setup, damaged, path }, diag);
+        if (r == 0 && backup_folder_newest(path, NULL, NULL) == 0)
+                (void)backup_read(path, NULL, take_file, &(Repair){ setup, damaged, path }, diag);
         return r;
 }
 
