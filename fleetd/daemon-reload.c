@@ -12,9 +12,6 @@
  * running; once it has ended they are in memory, and this process reads them without waiting.
  */
 
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -16,10 +16,7 @@
 
 #include "fleetd/daemon.h"
 
-#include <errno.h>
 #include <signal.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 

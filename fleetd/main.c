@@ -3,10 +3,7 @@
 /* fleetd, the daemon that runs on every machine. main() reads the arguments, the configuration and
  * the machine's identity; daemon.h does the rest. */
 
-#include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "fleetd/daemon.h"

@@ -13,11 +13,7 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <errno.h>
 #include <stdarg.h>
-#include <stddef.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/config-text.h"
 #include "lib/base/log.h"

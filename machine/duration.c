@@ -7,10 +7,6 @@
 #include "machine/duration.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 

@@ -3,8 +3,6 @@
 
 /* This machine's identity in the cluster. */
 
-#include <stdbool.h>
-
 #include "lib/base/diag.h"
 #include "lib/model/metadata.h"
 

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 
 static_assert(_STATE_FILE_MAX <= 64, "StateFiles has a bit for each");
 

@@ -2,9 +2,7 @@
 
 #include "machine/store-choice.h"
 
-#include <errno.h>
 #include <poll.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 

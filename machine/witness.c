@@ -2,7 +2,6 @@
 
 #include "machine/witness.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -6,7 +6,6 @@
  * logged and shown by `fleetctl doctor`, and each reload tries again.
  */
 
-#include <errno.h>
 #include <sys/stat.h>
 
 #include "fleetd/daemon-private.h"

@@ -14,9 +14,6 @@
  * (store/backend.c).
  */
 
-#include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"

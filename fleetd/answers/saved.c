@@ -2,7 +2,6 @@
 
 #include "fleetd/answers/saved.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -5,7 +5,6 @@
  * It judges the store itself, by the witness, which a child writes after changes. The keys need OpenSSL, so
  * `fleet-admin check` judges those: at the start, and when a file has changed. */
 
-#include <errno.h>
 #include <glob.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -6,9 +6,6 @@
  * that knows it will connect to tell it. So it runs `fleet-admin succession` when it has become a member,
  * and when the number of members changes. Until the first answer, no Exclusive unit comes here. */
 
-#include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "agent/restore/followers.h"

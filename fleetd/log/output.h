@@ -4,8 +4,6 @@
 /* Writes a text to a shared descriptor whose reader may be slow or absent. Never blocks; handles
  * one text at a time. */
 
-#include <stdbool.h>
-
 #include "fleetd/log/nonblock.h"
 #include "lib/base/buf.h"
 #include "lib/loop/loop.h"

@@ -29,9 +29,6 @@
  * affects a daemon that hangs.
  */
 
-#include <string.h>
-#include <syslog.h>
-
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
 

@@ -4,9 +4,7 @@
  * reaches the store, and not before: a machine that is booting may have no address until then.
  */
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "agent/health/unstarted.h"
 #include "agent/restore/found.h"

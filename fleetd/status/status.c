@@ -5,9 +5,7 @@
  * composed at once and written as fast as its reader takes it (output.h); until it is written, no
  * other is made. */
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"

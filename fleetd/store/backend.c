@@ -2,18 +2,11 @@
 
 /* Chooses the daemon's store and makes it. No other file of the daemon makes a concrete store. */
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "fleetd/cpu-slice.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
-#include "lib/base/system/state.h"
-#include "lib/builtin/builtin.h"
 #include "lib/etcd/client.h"
 #include "machine/store-choice.h"
 

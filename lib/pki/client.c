@@ -11,7 +11,6 @@
 #include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/revoked.h"
-#include "lib/base/text.h"
 #include "lib/pki/channel.h"
 #include "lib/pki/sign.h"
 

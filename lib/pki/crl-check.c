@@ -7,7 +7,6 @@
 
 #include "lib/pki/crl-check.h"
 
-#include <errno.h>
 #include <openssl/pem.h>
 
 #include "lib/base/collections/array.h"

@@ -2,8 +2,6 @@
 
 #include "lib/pki/files.h"
 
-#include <stdio.h>
-
 #include "lib/base/macro.h"
 #include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"

@@ -5,8 +5,6 @@
 
 #include "programs/admin/backup/authority.h"
 
-#include <sys/stat.h>
-
 #include "lib/base/text.h"
 #include "lib/loop/cipher.h"
 #include "programs/admin/pki/machine.h"

@@ -3,7 +3,6 @@
 #include "programs/admin/backup/copies.h"
 
 #include <fcntl.h>
-#include <inttypes.h>
 #include <unistd.h>
 
 #include "lib/base/system/keyring.h"

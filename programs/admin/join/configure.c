@@ -8,12 +8,10 @@
 #include <unistd.h>
 
 #include "lib/base/system/file.h"
-#include "lib/base/system/state.h"
 #include "lib/pki/files.h"
 #include "lib/serve/serve.h"
 #include "machine/store-choice.h"
 #include "programs/admin/join/setup.h"
-#include "programs/admin/pki/machine.h"
 
 int configure_check_certificate(const Setup *setup, const char *key, const char *value,
                                 const char *effect, Diag *diag) {

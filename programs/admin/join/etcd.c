@@ -8,7 +8,6 @@
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
-#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 
 /* fleet-etcd.service knows these. */

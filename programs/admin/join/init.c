@@ -8,10 +8,8 @@
 
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
-#include "lib/base/text.h"
 #include "lib/pki/files.h"
 #include "lib/serve/serve.h"
-#include "machine/address.h"
 #include "machine/store-choice.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"

@@ -6,11 +6,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "lib/base/system/keyring.h"
-#include "lib/base/system/state.h"
-#include "lib/base/text.h"
 #include "lib/builtin/builtin.h"
 #include "lib/model/record/history.h"
 #include "machine/address.h"

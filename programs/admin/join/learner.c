@@ -10,14 +10,10 @@
  * learner does not count for the quorum, and nothing here stops or removes a voter. */
 
 #include <stdio.h>
-#include <unistd.h>
 
 #include "lib/base/env.h"
-#include "lib/base/text.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/admin.h"
-#include "programs/admin/pki/local.h"
-#include "programs/admin/pki/machine.h"
 
 enum {
         POLL_MS = 250,

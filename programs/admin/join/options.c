@@ -2,7 +2,6 @@
 
 #include "programs/admin/join/options.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/env.h"

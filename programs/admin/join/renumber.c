@@ -13,7 +13,6 @@
 #include "machine/address.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/admin.h"
-#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 
 enum { POLL_MS = 250, LISTEN_MAX_BYTES = 4096 };

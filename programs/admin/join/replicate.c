@@ -9,16 +9,12 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "lib/base/retry.h"
-#include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/registry/migrate.h"
 #include "lib/serve/serve.h"
 #include "machine/store-choice.h"
 #include "programs/admin/join/etcd.h"
-#include "programs/admin/pki/machine.h"
 #include "programs/store/place.h"
 
 /* fleetd has the file open, so a store that is not shared is served here while it is copied. */

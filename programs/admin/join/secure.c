@@ -14,8 +14,6 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/join/awaited.h"
 #include "programs/admin/join/setup.h"
-#include "programs/admin/pki/authority.h"
-#include "programs/admin/pki/machine.h"
 
 enum {
         NAMES_BYTES = 300,

@@ -3,16 +3,13 @@
 /* Starts the services, by systemctl, and asks fleetd. */
 
 #include <poll.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
-#include "lib/base/text.h"
 #include "lib/model/record/record.h"
 #include "programs/admin/join/setup.h"
-#include "programs/admin/pki/local.h"
 
 enum {
         CALL_US = 10 * US_PER_S,

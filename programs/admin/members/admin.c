@@ -3,7 +3,6 @@
 #include "programs/admin/members/admin.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 
 #include "lib/etcd/message.h"

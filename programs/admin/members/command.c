@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/inotify.h>
@@ -10,7 +9,6 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
-#include "programs/admin/pki/machine.h"
 
 enum { RETRY_MIN_MS = 500, RETRY_MAX_MS = 16000, IDLE_MS = 300000 };
 

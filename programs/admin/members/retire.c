@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <errno.h>
 #include <glob.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -12,7 +11,6 @@
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
 #include "programs/admin/members/rules.h"
-#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 
 enum { FIRST_ASK_US = 3 * US_PER_S, ASK_INTERVAL_US = 30 * US_PER_S, ASK_US = 3 * US_PER_S };

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <errno.h>
 #include <unistd.h>
 
 #include "api/keys/table.h"
 #include "lib/base/system/file.h"
-#include "lib/base/text.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/join/setup.h"
 #include "programs/admin/members/private.h"
-#include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 
 /* In the runtime directory of fleet-members.service, so a full disk cannot keep etcd from starting. */

@@ -2,8 +2,6 @@
 
 #include "programs/admin/members/rules.h"
 
-#include <errno.h>
-
 #include "lib/base/macro.h"
 
 /* etcd reuses free pages, so a small gain is not worth the pause. */

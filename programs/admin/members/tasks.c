@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -9,7 +8,6 @@
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
 #include "programs/admin/members/rules.h"
-#include "programs/admin/pki/local.h"
 
 enum {
         /* Longer than any task takes. Each member times it by its own clock. */

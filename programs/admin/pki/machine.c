@@ -3,14 +3,11 @@
 #include "programs/admin/pki/machine.h"
 
 #include <ifaddrs.h>
-#include <limits.h>
 #include <stdio.h>
 
 #include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/system/keyring.h"
-#include "lib/base/system/state.h"
-#include "lib/base/text.h"
 #include "lib/model/record/cluster.h"
 #include "programs/admin/pki/peers.h"
 

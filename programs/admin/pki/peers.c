@@ -2,9 +2,6 @@
 
 #include "programs/admin/pki/peers.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "lib/base/env.h"
 #include "lib/base/system/spawn.h"
 #include "programs/admin/pki/machine.h"

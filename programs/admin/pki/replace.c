@@ -7,15 +7,11 @@
 #include <stdio.h>
 
 #include "lib/base/system/keyring.h"
-#include "lib/base/text.h"
-#include "lib/model/entity/access.h"
-#include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/setup.h"
 #include "programs/admin/pki/authority.h"
-#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/pki/peers.h"
 #include "programs/admin/state/facts.h"

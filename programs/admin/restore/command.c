@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"
@@ -23,7 +22,6 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/authority.h"
-#include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/former.h"
 #include "programs/admin/restore/peers.h"

@@ -3,11 +3,9 @@
 #include "programs/admin/restore/former.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 #include "lib/pki/files.h"
 #include "lib/pki/sign.h"
-#include "machine/address.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/peers.h"
