@@ -68,35 +68,24 @@ static int lock(Run *run, Diag *diag) {
 
 /* ---- asking fleetd; -EAGAIN while that has no store */
 
-static int ask_admitted(StrList *admitted, Diag *diag) {
+/* Fills zeroed lists. */
+static int ask_machines(BackupMachines *machines, Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
+        _cleanup_(machine_walk_done) MachineWalk walk = { 0 };
         int r = local_get("keys", &key_list_schema, &keys, 0, diag);
 
         for (size_t i = 0; r == 0 && i < keys.n_items; i++) {
                 const KeyRecord *key = &keys.items[i].key;
 
                 if (key->kind == HOLDER_MACHINE && key->name && key->revoked_s == 0)
-                        r = strlist_add(admitted, key->name);
+                        r = strlist_add(&machines->admitted, key->name);
         }
-        return r;
-}
-
-static int add_present(const Machine *machine, void *userdata) {
-        BackupMachines *machines = userdata;
-
-        return machine->id && machine->missing_since_s == 0 && !machine->is_leaving &&
-                               strlist_has(&machines->admitted, machine->id)
-                       ? strlist_add(&machines->present, machine->id)
-                       : 0;
-}
-
-/* Fills zeroed lists. */
-static int ask_machines(BackupMachines *machines, Diag *diag) {
-        int r = ask_admitted(&machines->admitted, diag);
-
-        r = r ?: local_each_machine(add_present, machines, 0, diag);
+        for (const Machine *machine; r == 0 && (machine = machine_walk_next(&walk, diag));)
+                if (machine->id && machine->missing_since_s == 0 && !machine->is_leaving &&
+                    strlist_has(&machines->admitted, machine->id))
+                        r = strlist_add(&machines->present, machine->id);
         strlist_sort(&machines->present);
-        return r;
+        return r ?: walk.error;
 }
 
 static int get_page(const char *query, Buf *page, void *userdata, Diag *diag) {

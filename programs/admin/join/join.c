@@ -478,33 +478,24 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
         return r < 0 ? r : check_key(setup, join, diag);
 }
 
-/* Finds the address in this machine's record. */
-typedef struct RecordedAddress {
-        const char *machine;
-        char text[ADDRESS_BYTES];
-} RecordedAddress;
-
-static int note_address(const Machine *machine, void *userdata) {
-        RecordedAddress *own = userdata;
-
-        if (streq(machine->id, own->machine) && machine->primary_ip)
-                (void)snprintf(own->text, sizeof(own->text), "%s", machine->primary_ip);
-        return 0;
-}
-
 static int join_store(Setup *setup, const Join *join, Diag *diag) {
-        RecordedAddress own = { .machine = setup->identity.machine };
-        int r = service_each_machine(note_address, &own, diag);
+        _cleanup_(machine_walk_done) MachineWalk walk = service_walk_machines(diag);
+        char address[ADDRESS_BYTES] = ""; /* as in this machine's record */
+        int r;
 
-        if (r == 0 && !address_is_reachable(own.text))
+        for (const Machine *machine; (machine = machine_walk_next(&walk, diag));)
+                if (streq(machine->id, setup->identity.machine) && machine->primary_ip)
+                        (void)snprintf(address, sizeof(address), "%s", machine->primary_ip);
+        r = walk.error;
+        if (r == 0 && !address_is_reachable(address))
                 r = diag_set(
                         diag, -EINVAL,
                         "this machine knows no address by which the other members could reach it: give --address");
         if (r == 0 && !peer_is_here())
-                r = etcd_configure(setup, own.text, diag);
+                r = etcd_configure(setup, address, diag);
         if (r == 0 && !authority_is_here())
                 r = service_note_restart(diag) ?: peer_receive_keys(&join->grant.reply, diag);
-        return r ?: learner_join(setup, own.text, join->version, diag);
+        return r ?: learner_join(setup, address, join->version, diag);
 }
 
 static int prepare_store(Join *join, Diag *diag) {

@@ -49,8 +49,13 @@ static char *found_etcd(const Config *config) {
         return TAKE(remembered);
 }
 
-static int refuse_other(const Machine *machine, void *userdata) {
-        return streq(machine->id, userdata) ? 0 : -EALREADY;
+static int refuse_others(const Setup *setup, Diag *diag) {
+        _cleanup_(machine_walk_done) MachineWalk walk = service_walk_machines(diag);
+
+        for (const Machine *machine; (machine = machine_walk_next(&walk, diag));)
+                if (!streq(machine->id, setup->identity.machine))
+                        return -EALREADY;
+        return walk.error;
 }
 
 int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
@@ -66,7 +71,7 @@ int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
         else if (found) {
                 r = service_do("start", "fleet.service", diag);
                 r = r ?: service_await_member(setup, diag);
-                r = r ?: service_each_machine(refuse_other, (char *)setup->identity.machine, diag);
+                r = r ?: refuse_others(setup, diag);
         }
         if (r != -EALREADY)
                 return r;

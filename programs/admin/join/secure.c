@@ -78,30 +78,19 @@ static int discard(const Setup *setup, Diag *diag) {
 
 /* ---- members */
 
-/* The members that fail a condition. */
-typedef struct Survey {
-        StrList members;
-        KeyList keys;
-} Survey;
+/* Updates the list as awaited_note() does, for all machines or only for those that are too old to join. */
+static int survey(StrList *awaited, const KeyList *keys, bool only_old, Diag *diag) {
+        _cleanup_(machine_walk_done) MachineWalk walk = service_walk_machines(diag);
+        int r = 0;
 
-static void survey_done(Survey *survey) {
-        strlist_done(&survey->members);
-        key_list_done(&survey->keys);
-}
-
-static int note_unswitched(const Machine *machine, void *userdata) {
-        Survey *survey = userdata;
-
-        return awaited_note(&survey->members, machine, &survey->keys);
-}
-
-static int note_old(const Machine *machine, void *userdata) {
-        return machine->level < feature_level(FEATURE_ACCESS) ? note_unswitched(machine, userdata)
-                                                              : 0;
+        for (const Machine *machine; r == 0 && (machine = machine_walk_next(&walk, diag));)
+                if (!only_old || machine->level < feature_level(FEATURE_ACCESS))
+                        r = awaited_note(awaited, machine, keys);
+        return r ?: walk.error;
 }
 
 int secure_check_members(const Setup *setup, Diag *diag) {
-        _cleanup_(survey_done) Survey survey = { 0 };
+        _cleanup_(strlist_done) StrList awaited = { 0 };
         char names[NAMES_BYTES];
         const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS);
         int r = service_await_member(setup, diag);
@@ -109,11 +98,11 @@ int secure_check_members(const Setup *setup, Diag *diag) {
         if (r < 0)
                 return r;
         do
-                r = service_each_machine(note_old, &survey, diag);
+                r = survey(&awaited, &(KeyList){ 0 }, true, diag);
         while (r == -EAGAIN && retry_pause(&retry));
-        if (r < 0 || survey.members.n_items == 0)
+        if (r < 0 || awaited.n_items == 0)
                 return r;
-        awaited_format(&survey.members, names, sizeof(names));
+        awaited_format(&awaited, names, sizeof(names));
         return diag_set(
                 diag, -EPROTONOSUPPORT,
                 "all members need fleet %s or later to join: upgrade and restart it on %s, which touches no unit. Nothing was changed",
@@ -122,20 +111,21 @@ int secure_check_members(const Setup *setup, Diag *diag) {
 
 /* Writes who is missing; "" if nobody is. */
 static int find_missing(const Setup *setup, char ret_names[static NAMES_BYTES], Diag *diag) {
-        _cleanup_(survey_done) Survey survey = { 0 };
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        _cleanup_(key_list_done) KeyList keys = { 0 };
         int r;
 
         *ret_names = '\0';
         if (!setup->config.store_admit_plain)
                 return 0;
-        r = state_read_lines(STATE_AUTHORITY_AWAITED, &survey.members, diag);
+        r = state_read_lines(STATE_AUTHORITY_AWAITED, &awaited, diag);
         if (r == 0)
-                r = service_get("keys", &key_list_schema, &survey.keys, diag);
+                r = service_get("keys", &key_list_schema, &keys, diag);
         if (r == 0)
-                r = service_each_machine(note_unswitched, &survey, diag);
+                r = survey(&awaited, &keys, false, diag);
         if (r == 0)
-                r = state_write_lines(STATE_AUTHORITY_AWAITED, &survey.members, diag);
-        awaited_format(&survey.members, ret_names, NAMES_BYTES);
+                r = state_write_lines(STATE_AUTHORITY_AWAITED, &awaited, diag);
+        awaited_format(&awaited, ret_names, NAMES_BYTES);
         return r;
 }
 

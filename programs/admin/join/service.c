@@ -190,7 +190,6 @@ int service_get(const char *path, const Schema *schema, void *ret_value, Diag *d
         return r == -EREMOTEIO ? -EAGAIN : r; /* an older fleetd lacks the route */
 }
 
-int service_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
-                         Diag *diag) {
-        return check_active(diag) ?: local_each_machine(fn, userdata, 0, diag);
+MachineWalk service_walk_machines(Diag *diag) {
+        return (MachineWalk){ .error = check_active(diag) };
 }

@@ -163,10 +163,9 @@ int service_await_member(const Setup *setup, Diag *diag);
 /* Does fleetd say that its built-in store has lost its records? */
 bool service_has_lost_store(void);
 
-/* local_get() and local_each_machine(), with one attempt, and without starting fleetd. */
+/* local_get() and a walk over the machines, with one attempt, and without starting fleetd. */
 int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);
-int service_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
-                         Diag *diag);
+MachineWalk service_walk_machines(Diag *diag);
 
 /* Wait this long. */
 void service_pause(unsigned ms);

@@ -195,22 +195,22 @@ static int restart(Keeper *keeper, const char *machine, Diag *diag) {
         return r ?: await_return(keeper, diag);
 }
 
-static int refuse_revoked(const Machine *machine, void *userdata) {
-        return rules_is_revoked(userdata, machine->id) ? -EKEYREVOKED : 0;
-}
-
 static int restart_if_due(Keeper *keeper, Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
+        _cleanup_(machine_walk_done) MachineWalk walk = { 0 };
         int r;
 
         if (!revoked_restart_is_due())
                 return 0;
         r = service_get("keys", &key_list_schema, &keys, diag);
-        r = r ?: service_each_machine(refuse_revoked, &keys, diag);
-        if (r < 0 && r != -EKEYREVOKED)
+        if (r < 0)
                 return r;
-        return run_locked(keeper, keeper->machine, r < 0 ? TASK_RESTART_URGENT : TASK_RESTART,
-                          restart, diag);
+        walk = service_walk_machines(diag);
+        for (const Machine *machine; (machine = machine_walk_next(&walk, diag));)
+                if (rules_is_revoked(&keys, machine->id))
+                        return run_locked(keeper, keeper->machine, TASK_RESTART_URGENT, restart,
+                                          diag);
+        return walk.error ?: run_locked(keeper, keeper->machine, TASK_RESTART, restart, diag);
 }
 
 /* ---- defragmenting */

@@ -131,21 +131,24 @@ int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t 
                        ?: schema_decode(schema, body.data ?: "", body.n_bytes, ret_value, diag);
 }
 
-int local_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
-                       uint64_t retry_us, Diag *diag) {
-        char path[1024] = "machines?facts=true";
+const Machine *machine_walk_next(MachineWalk *walk, Diag *diag) {
+        while (walk->error == 0 && walk->n_taken == walk->page.n_machines) {
+                const char *token = walk->page.next_page_token;
+                char path[1024];
 
-        for (;;) {
-                _cleanup_(page_done) Page page = { 0 };
-                int r = local_get(path, &page_schema, &page, retry_us, diag);
-
-                for (size_t i = 0; r == 0 && i < page.n_machines; i++)
-                        r = fn(&page.machines[i], userdata);
-                if (r < 0 || !page.next_page_token)
-                        return r;
-                (void)snprintf(path, sizeof(path), "machines?facts=true&nextPageToken=%s",
-                               page.next_page_token);
+                if (walk->has_begun && !token)
+                        return NULL;
+                (void)snprintf(path, sizeof(path), "machines?facts=true%s%s",
+                               token ? "&nextPageToken=" : "", token ?: "");
+                page_done(&walk->page);
+                *walk = (MachineWalk){ walk->retry_us, .has_begun = true };
+                walk->error = local_get(path, &page_schema, &walk->page, walk->retry_us, diag);
         }
+        return walk->error == 0 ? &walk->page.machines[walk->n_taken++] : NULL;
+}
+
+void machine_walk_done(MachineWalk *walk) {
+        page_done(&walk->page);
 }
 
 /* ---- the record `cluster` */

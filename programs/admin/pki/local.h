@@ -28,9 +28,18 @@ int local_send(const char *method, const char *path, const char *json, uint64_t 
 int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
               Diag *diag);
 
-/* Call `fn` for each machine, with its facts, until it returns an error. Returns that, or as above. */
-int local_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
-                       uint64_t retry_us, Diag *diag);
+/* A walk over all machines, with their facts, page by page. Set `retry_us`, and zero the rest. */
+typedef struct MachineWalk {
+        uint64_t retry_us;
+        int error; /* as above; it ends the walk */
+        Page page;
+        size_t n_taken;
+        bool has_begun;
+} MachineWalk;
+
+/* The next machine, borrowed until the next call; NULL at the end or after an error. Free the members. */
+const Machine *machine_walk_next(MachineWalk *walk, Diag *diag);
+void machine_walk_done(MachineWalk *walk);
 
 /* Read the record `cluster` from the store; zeroed if there is none. Errors as local_send(). */
 int cluster_get(ClusterRecord *ret_record, Diag *diag);

@@ -89,33 +89,22 @@ static const char *hostname_of(const KeyList *keys, const char *id) {
         return NULL;
 }
 
-/* The members that have not joined since a time. */
-typedef struct Behind {
-        KeyList keys;
-        uint64_t since_s;
-        int n;
-} Behind;
-
-static int note_behind(const Machine *machine, void *userdata) {
-        Behind *behind = userdata;
-
-        if (has_joined(&behind->keys, machine->id, behind->since_s))
-                return 0;
-        (void)fprintf(stderr, "Has not joined again: %s (%s)\n",
-                      machine_name(machine->id, hostname_of(&behind->keys, machine->id), true).text,
-                      machine->primary_ip ?: "no address");
-        behind->n++;
-        return 0;
-}
-
-/* Returns how many there are, and names them. */
+/* Names the machines that have not joined since this time. Returns how many there are. */
 static int list_behind(uint64_t since_s, Diag *diag) {
-        Behind behind = { .since_s = since_s };
-        int r = local_get("keys", &key_list_schema, &behind.keys, STORE_US, diag);
+        _cleanup_(key_list_done) KeyList keys = { 0 };
+        _cleanup_(machine_walk_done) MachineWalk walk = { STORE_US };
+        int n = 0;
 
-        r = r ?: local_each_machine(note_behind, &behind, STORE_US, diag);
-        key_list_done(&behind.keys);
-        return r ?: behind.n;
+        walk.error = local_get("keys", &key_list_schema, &keys, STORE_US, diag);
+        for (const Machine *machine; (machine = machine_walk_next(&walk, diag));) {
+                if (has_joined(&keys, machine->id, since_s))
+                        continue;
+                (void)fprintf(stderr, "Has not joined again: %s (%s)\n",
+                              machine_name(machine->id, hostname_of(&keys, machine->id), true).text,
+                              machine->primary_ip ?: "no address");
+                n++;
+        }
+        return walk.error ?: n;
 }
 
 /* ---- files */

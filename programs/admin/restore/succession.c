@@ -30,12 +30,13 @@ static void search_add(Search *search, const char *host) {
                 peers_add(&search->peers, host, PKI_PORT);
 }
 
-static int add_member(const Machine *machine, void *userdata) {
-        Search *search = userdata;
+static int add_members(Search *search, Diag *diag) {
+        _cleanup_(machine_walk_done) MachineWalk walk = { 0 };
 
-        search_add(search, machine->primary_ip);
+        for (const Machine *machine; (machine = machine_walk_next(&walk, diag));)
+                search_add(search, machine->primary_ip);
         search->n_members = search->peers.n_items;
-        return 0;
+        return walk.error;
 }
 
 /* A machine that does not lead is not run for each new member; the backup has those. */
@@ -154,7 +155,7 @@ int command_succession(int argc, char **argv, Diag *diag) {
         /* The epoch on disk would not do: a new member of the restored store has none yet. */
         r = machine_addresses(NULL, SIZE_MAX, &search->own, diag);
         r = r ?: cluster_get(&cluster, diag);
-        r = r ?: local_each_machine(add_member, search, 0, diag);
+        r = r ?: add_members(search, diag);
         if (r == 0) {
                 add_former(search);
                 r = ask(&search->peers, diag) ?: conclude(search, &cluster, diag);
