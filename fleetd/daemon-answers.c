@@ -6,7 +6,6 @@
 
 #include "fleetd/answers/saved.h"
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/unit/options/endpoint.h"
 
 static void on_unneeded(void *userdata) {

@@ -15,12 +15,11 @@
 #include "fleetd/daemon-jobs.h"
 #include "fleetd/daemon.h"
 #include "fleetd/jobs/renewal.h"
-#include "fleetd/member/address.h"
-#include "fleetd/member/leave.h"
 #include "fleetd/member/member.h"
 #include "fleetd/memory.h"
 #include "fleetd/status/status.h"
 #include "fleetd/store/backend.h"
+#include "lib/base/log.h"
 #include "lib/base/system/state.h"
 #include "lib/builtin/builtin.h"
 #include "lib/http/server.h"
@@ -96,6 +95,15 @@ void daemon_close(Daemon *daemon, int exit_code);
 
 /* Make a server for the API, without a socket. Returns 0 or -ENOMEM. */
 int daemon_make_server(Daemon *daemon, unsigned max_connections, HttpServer **ret_server);
+
+/* Serve on every listening stream socket that the service manager passed (sd_listen_fds(3)), and on
+ * no other. Descriptors that cannot be served are logged and closed. Makes `link` a symbolic link to
+ * the first unix socket, by which fleet-admin finds this daemon. Returns the number of sockets served, or a negative errno. */
+int listen_inherited(HttpServer *server, const char *link);
+
+/* Serve at an address of the configuration, which the machine need not have yet. Returns 0 or a
+ * negative errno. */
+int listen_at(HttpServer *server, const char *address);
 
 /* With keep_schedule, make the disk and add it to the agent's options; else remove its file. Returns 0
  * or -ENOMEM. Free it, and end its task. */

@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/base/system/file.h"
 #include "lib/registry/registry.h"
 

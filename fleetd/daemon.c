@@ -23,8 +23,6 @@
 #include "agent/member/lease-file.h"
 #include "api/openapi/document.h"
 #include "fleetd/daemon-private.h"
-#include "fleetd/listen.h"
-#include "lib/base/log.h"
 #include "lib/host/systemd/systemd.h"
 #include "lib/loop/program.h"
 #include "lib/registry/registry.h"

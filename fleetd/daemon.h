@@ -9,11 +9,8 @@
 
 typedef struct Daemon Daemon;
 
-enum {
-        /* EX_TEMPFAIL of sysexits.h: the error may be temporary, so fleet.service starts fleetd
-         * again */
-        DAEMON_EXIT_AGAIN = 75
-};
+/* EX_TEMPFAIL of sysexits.h: the error may be temporary, so fleet.service starts fleetd again. */
+enum { DAEMON_EXIT_AGAIN = 75 };
 
 /* Run until SIGTERM or SIGINT. Everything is borrowed. A reload replaces the contents of `config`,
  * which was read from `config_path` (NULL = the default file). Logs errors. Returns the exit code

@@ -4,17 +4,12 @@
  * tests/compatibility.md). fleet.socket decides who may reach them: that is where an admin looks, and
  * it applies before the daemon runs. */
 
-#include "fleetd/listen.h"
-
-#include <errno.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
-#include "lib/serve/serve.h"
+#include "fleetd/daemon-private.h"
 
 /* The first link stays. */
 static void link_socket(int fd, const char *link) {

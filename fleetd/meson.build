@@ -1,5 +1,5 @@
 # Everything except main() and the wiring, for fleetd and its unit tests.
-fleetd_parts = static_library('fleetd-parts', 'cpu-slice.c', 'jobs/renewal.c', 'log/flow.c', 'log/nonblock.c', 'log/output.c',
+fleetd_parts = static_library('fleetd-parts', 'cpu-slice.c', 'jobs/renewal.c', 'log/flow.c', 'log/output.c',
   'log/target.c',
   link_with: [machine, store_parts, secrets_key_parts], include_directories: root)
 

@@ -9,8 +9,6 @@
 #include <sys/stat.h>
 
 #include "fleetd/daemon-private.h"
-#include "fleetd/listen.h"
-#include "lib/base/log.h"
 #include "lib/base/system/file.h"
 
 /* The rules */

@@ -17,7 +17,6 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/base/revoked.h"
 #include "lib/base/system/file.h"
 #include "lib/registry/follow.h"

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/base/system/spawn.h"
 #include "lib/loop/periodic.h"
 #include "programs/admin/commands.h"

@@ -12,7 +12,6 @@
 
 #include "agent/member/lease-file.h"
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/loop/periodic.h"
 

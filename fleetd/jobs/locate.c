@@ -10,7 +10,6 @@
 
 #include "fleetd/daemon-private.h"
 #include "lib/base/backoff.h"
-#include "lib/base/log.h"
 #include "lib/loop/periodic.h"
 #include "programs/admin/commands.h"
 

@@ -10,7 +10,6 @@
 
 #include "agent/restore/followers.h"
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/base/system/durable.h"
 #include "lib/loop/periodic.h"
 #include "programs/admin/commands.h"

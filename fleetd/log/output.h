@@ -1,12 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Writes a text to a shared descriptor whose reader may be slow or absent. Never blocks; handles
- * one text at a time. */
+/* Writes to a descriptor that other processes share, and whose reader may be slow or absent: piece by
+ * piece (Nonblock), or one whole text at a time from the loop (Output). */
 
-#include "fleetd/log/nonblock.h"
+#include <sys/types.h>
+
 #include "lib/base/buf.h"
 #include "lib/loop/loop.h"
+
+/* Private, except for `fd`, which a loop may watch. */
+typedef struct Nonblock {
+        int fd;
+        bool is_socket;
+        bool is_ours;
+} Nonblock;
+
+/* Prepare to write to what `fd` refers to. `fd` itself stays open and unchanged, since its other
+ * users may want it to block. Returns 0 or a negative errno. */
+int nonblock_open(Nonblock *ret_nonblock, int fd);
+
+/* Like write(2), but returns -1 with EAGAIN instead of blocking. Files are written at once. */
+ssize_t nonblock_write(const Nonblock *nonblock, const void *data, size_t n_bytes);
+
+/* Wait until `fd` is writable, but not beyond `until_us` (env_now_us(env_system())); a time in the
+ * past only checks. Returns whether it is writable or has failed; the next write tells which. */
+bool nonblock_wait(int fd, uint64_t until_us);
+
+/* Release it; `fd` stays open. */
+void nonblock_close(Nonblock *nonblock);
 
 /* The text being written; embed it, and zero it before the first use. The members are private. */
 typedef struct Output {
@@ -18,10 +40,8 @@ typedef struct Output {
         Nonblock to;
 } Output;
 
-enum {
-        /* If the reader takes nothing for this long, the rest is dropped. */
-        OUTPUT_TIMEOUT_US = 10000 * US_PER_MS,
-};
+/* If the reader takes nothing for this long, the rest is dropped. */
+enum { OUTPUT_TIMEOUT_US = 10000 * US_PER_MS };
 
 /* Write `text`, whose ownership passes to the output, to `fd`: as much as possible at once, the
  * rest from the loop. Returns 0; -EBUSY if another text is still being written; or the error of

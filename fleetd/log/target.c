@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "fleetd/log/flow.h"
-#include "fleetd/log/nonblock.h"
+#include "fleetd/log/output.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/datagram.h"
 

@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/host/systemd/systemd.h"
 
 enum {

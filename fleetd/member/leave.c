@@ -30,7 +30,6 @@
  */
 
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 
 enum {
         LEAVE_BEAT_US = US_PER_S,

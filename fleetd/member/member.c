@@ -9,7 +9,6 @@
 #include "agent/health/unstarted.h"
 #include "agent/restore/found.h"
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/host/health.h"
 #include "lib/model/cluster-ttl.h"
 

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The connection to the store, and the membership of this machine in the cluster. */
+/* This machine in the cluster: its connection to the store and its membership (member.c), the address and
+ * host name by which it is known (address.c), and how it leaves (leave.c). */
 
+#include "agent/moves/takeover.h"
 #include "fleetd/daemon.h"
 #include "lib/store/store.h"
+#include "machine/address.h"
 
 /* What is known of the connection to the store. */
 typedef struct DaemonConnection {
@@ -46,3 +49,60 @@ uint64_t daemon_ttl_us(const Daemon *daemon);
 
 /* The same for other machines with this one's agent_ttl. With auto, they may have a longer lease already. */
 uint64_t daemon_others_ttl_us(const Daemon *daemon);
+
+/* ---- the address */
+
+/* The address, and what is needed to notice a change. */
+typedef struct DaemonAddress {
+        OwnAddress own;
+        LoopIo netlink;          /* reports changes of the machine's addresses */
+        LoopTimer settle;        /* set from such a report until the next look-up */
+        uint64_t looked_us;      /* when the address was last looked up */
+        unsigned n_seen_clients; /* of the store that we serve, at that time */
+        uint64_t named_us;       /* when the host name was last read */
+        int64_t clock_s;         /* the wall clock minus the monotonic one, after its last step */
+} DaemonAddress;
+
+/* The address by which others know this machine, or NULL; borrowed. */
+const char *daemon_address(const Daemon *daemon);
+
+/* Look up the address. Returns whether it has changed. */
+bool daemon_find_address(Daemon *daemon);
+
+/* Look up the address, and update the machine's record if it has changed. */
+void daemon_renew_address(Daemon *daemon);
+
+/* The same, but only if there may be a change; and likewise for the host name. Cheap enough for every
+ * turn of the loop. */
+void daemon_check_address(Daemon *daemon);
+
+/* Start, and stop, watching the machine's addresses, and renewing the certificate that names them. */
+void daemon_start_address(Daemon *daemon);
+void daemon_stop_address(Daemon *daemon);
+
+/* ---- between a termination signal and daemon_close() */
+
+/* The stages of a shutdown; see leave.c. */
+typedef enum LeaveStage {
+        LEAVE_NOT,
+        LEAVE_ASKS,
+        LEAVE_JOINS,
+        LEAVE_HANDS_OVER,
+        LEAVE_STOPS,
+        LEAVE_SERVES,
+        LEAVE_DONE,
+} LeaveStage;
+
+/* The progress of a shutdown. */
+typedef struct DaemonLeave {
+        LeaveStage stage;
+        bool is_shutdown;   /* the whole machine is going down */
+        uint64_t until_us;  /* the deadline of this stage */
+        uint64_t member_us; /* when this machine was last seen to be a member */
+        LoopTimer beat;     /* set from the signal until the daemon closes */
+        Takeover *takeover; /* owned; NULL unless the store is served here */
+} DaemonLeave;
+
+/* Handler of SIGTERM and SIGINT: shut down, and leave the cluster first if the service is being
+ * stopped. */
+void daemon_on_end(void *userdata);

@@ -7,12 +7,12 @@
  */
 
 #include <dirent.h>
-#include <stdio.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
 #include "lib/base/metrics.h"
+#include "lib/base/system/file.h"
 #include "lib/model/health.h"
 
 static double seconds(uint64_t us) {
@@ -238,16 +238,13 @@ static double count_descriptors(void) {
 
 /* Reads memory sizes in bytes (proc(5), statm); 0 if they are unavailable. */
 static void read_memory(double *ret_virtual, double *ret_resident) {
-        FILE *file = fopen("/proc/self/statm", "re");
-        unsigned long virtual = 0, resident = 0;
-        double page_bytes = (double)sysconf(_SC_PAGESIZE);
+        const double page_bytes = (double)sysconf(_SC_PAGESIZE);
+        _cleanup_(freep) char *text = NULL;
+        char *rest;
 
-        if (file && fscanf(file, "%lu %lu", &virtual, &resident) != 2)
-                virtual = resident = 0;
-        if (file)
-                (void)fclose(file);
-        *ret_virtual = (double)virtual * page_bytes;
-        *ret_resident = (double)resident * page_bytes;
+        (void)file_read("/proc/self/statm", 256, &text, NULL);
+        *ret_virtual = (double)strtoul(text ?: "", &rest, 10) * page_bytes;
+        *ret_resident = (double)strtoul(rest, NULL, 10) * page_bytes;
 }
 
 static double cpu_seconds(const struct rusage *usage) {

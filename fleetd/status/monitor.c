@@ -5,8 +5,6 @@
  * the API nor displace those of the API. */
 
 #include "fleetd/daemon-private.h"
-#include "fleetd/listen.h"
-#include "lib/base/log.h"
 
 enum { MONITOR_REPLY_MAX_BYTES = 1024 * 1024 };
 

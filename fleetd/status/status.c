@@ -10,7 +10,6 @@
 
 #include "fleetd/daemon-private.h"
 #include "fleetd/log/target.h"
-#include "lib/base/log.h"
 #include "lib/model/dump.h"
 #include "lib/store/space.h"
 

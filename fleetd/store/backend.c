@@ -6,7 +6,6 @@
 
 #include "fleetd/cpu-slice.h"
 #include "fleetd/daemon-private.h"
-#include "lib/base/log.h"
 #include "lib/etcd/client.h"
 #include "machine/store-choice.h"
 

@@ -5,7 +5,7 @@
 
 #include "lib/model/record/cluster.h"
 #include "programs/admin/join/setup.h"
-#include "programs/admin/pki/peers.h"
+#include "programs/admin/pki/authority.h"
 
 /* Runs the member. */
 #define ETCD_UNIT "fleet-etcd.service"

@@ -13,7 +13,6 @@
 #include "machine/store-choice.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
-#include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/store/place.h"
 

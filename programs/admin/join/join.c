@@ -12,7 +12,6 @@
 #include "machine/address.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
-#include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 
 enum { TOKEN_FILE_MAX_BYTES = 4096 };

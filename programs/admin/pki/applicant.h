@@ -5,7 +5,7 @@
 
 #include "lib/pki/message.h"
 #include "lib/pki/token.h"
-#include "programs/admin/pki/peers.h"
+#include "programs/admin/pki/authority.h"
 
 enum { APPLICANT_REQUEST_MAX_BYTES = 4096 }; /* before anything is known of the client */
 

@@ -10,7 +10,6 @@
 #include "lib/pki/files.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/pki/machine.h"
-#include "programs/admin/pki/peers.h"
 
 enum { BOOT_US = 300 * US_PER_S, HOSTS_MAX = 3 * MACHINE_ADDRESSES_MAX };
 

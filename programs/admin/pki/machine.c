@@ -9,7 +9,7 @@
 #include "lib/base/env.h"
 #include "lib/base/system/keyring.h"
 #include "lib/model/record/cluster.h"
-#include "programs/admin/pki/peers.h"
+#include "programs/admin/pki/authority.h"
 
 /* Several attempts fit into what is left of the shortest lifetime. */
 enum { RENEW_ATTEMPT_US = 10 * US_PER_S };

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/pki/peers.h"
+/* The keys and certificates of a member of the replicated store. */
 
 #include "lib/base/env.h"
 #include "lib/base/system/spawn.h"
+#include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 
 enum { OUTPUT_MAX_BYTES = 4096 };

@@ -13,7 +13,6 @@
 #include "programs/admin/join/setup.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
-#include "programs/admin/pki/peers.h"
 #include "programs/admin/state/facts.h"
 
 enum { STORE_US = 30 * US_PER_S };

@@ -21,7 +21,6 @@
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
-#include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/former.h"
 #include "programs/admin/restore/peers.h"

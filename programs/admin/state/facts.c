@@ -10,7 +10,6 @@
 #include "lib/base/system/keyring.h"
 #include "machine/address.h"
 #include "programs/admin/join/etcd.h"
-#include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 
 /* The texts of the small files; NULL for one that is missing. */

@@ -5,7 +5,6 @@
 #include "programs/admin/backup/authority.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/join/etcd.h"
-#include "programs/admin/pki/authority.h"
 #include "programs/admin/state/facts.h"
 
 /* The files that are to be taken from a backup. */

@@ -31,7 +31,7 @@ test('fleetd output',
   suite: 'unit', env: ['CK_FORK=no'])
 
 test('fleetd log-target',
-  executable('test-fleetd-log-target', 'test-log-target.c', dependencies: unit_test, link_with: [fleetd_parts, base]),
+  executable('test-fleetd-log-target', 'test-log-target.c', dependencies: unit_test, link_with: [fleetd_parts, loop, base]),
   suite: 'unit', env: ['CK_FORK=no'])
 
 test('fleetd log-flow',
