@@ -117,10 +117,8 @@ static int run(const Arguments *arguments) {
 
         log_target_start();
         r = load_config(&config, arguments->config_path, &diag);
-        if (r == 0)
-                r = identity_read(&identity, "", &diag);
-        if (r == 0)
-                r = runtime_open(&runtime, getenv("RUNTIME_DIRECTORY"), &diag);
+        r = r ?: identity_read(&identity, "", &diag);
+        r = r ?: runtime_open(&runtime, getenv("RUNTIME_DIRECTORY"), &diag);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot start: %s",
                          diag.message[0] ? diag.message : strerror(-r));

@@ -103,8 +103,7 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
 
         (void)snprintf(where, sizeof(where), "%s:%u", reader->path, line);
         r = check_form(reader, key, assignment);
-        if (r == 0)
-                r = key_apply(key, reader, where, assignment->value, diag);
+        r = r ?: key_apply(key, reader, where, assignment->value, diag);
         return r == -EINVAL ? diag_wrap(diag, r, "%s", name) : r;
 }
 
@@ -235,8 +234,7 @@ static int check(const Config *config, Diag *diag) {
                         : config->etcd_servers.n_items > 0 ? "etcd_servers is set"
                                                            : "etcd_username is set");
         r = check_served(config, diag);
-        if (r == 0)
-                r = check_api(config, diag);
+        r = r ?: check_api(config, diag);
         return r < 0 ? r : check_tls(config, diag);
 }
 

@@ -125,10 +125,8 @@ int facts_read(Metadata *facts) {
 
         if (uname(&names) == 0)
                 r = metadata_set(facts, "arch", facts_architecture(names.machine));
-        if (r == 0)
-                r = set_number(facts, "cores", sysconf(_SC_NPROCESSORS_ONLN));
-        if (r == 0)
-                r = set_podman(facts);
+        r = r ?: set_number(facts, "cores", sysconf(_SC_NPROCESSORS_ONLN));
+        r = r ?: set_podman(facts);
         return r < 0 ? r : set_number(facts, "memory", sysconf(_SC_PHYS_PAGES) / pages_per_mib);
 }
 

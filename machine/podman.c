@@ -38,7 +38,6 @@ int podman_run(const char *const *argv, int fd, Buf *out) {
         (void)close(fds[0]);
         if (pid > 0 && TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
                 return -errno;
-        if (r == 0)
-                r = buf_append_string(out, "");
+        r = r ?: buf_append_string(out, "");
         return r < 0 ? r : status != 0;
 }

@@ -44,8 +44,7 @@ static void pack_one(const char *key, void *userdata) {
 
         make_path(packing->directory, key, suffix, path);
         r = file_read(path, ANSWER_FILE_MAX_BYTES, &lines, NULL);
-        if (r == 0)
-                r = buf_printf(&packing->text, "=%s\n%s", key, lines);
+        r = r ?: buf_printf(&packing->text, "=%s\n%s", key, lines);
         if (r == -ENOMEM)
                 packing->result = r;
 }

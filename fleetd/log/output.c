@@ -108,8 +108,7 @@ int output_write(Output *output, Loop *loop, int fd, Buf *text) {
         };
         *text = buf_make(0);
         r = nonblock_open(&output->to, fd);
-        if (r == 0)
-                r = output_flush(output);
+        r = r ?: output_flush(output);
         if (r == -EAGAIN) {
                 r = loop_io_watch(loop, &output->io, output->to.fd, LOOP_WRITE);
                 if (r == 0) {

@@ -215,8 +215,7 @@ static int append_units(const Agent *agent, const Host *host, Buf *out) {
         size_t n_units = 0;
         int r = agent_dump(agent, &units, &n_units);
 
-        if (r == 0)
-                r = append_states(units, n_units, out);
+        r = r ?: append_states(units, n_units, out);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(troubles); i++)
                 r = append_trouble(&troubles[i], host, units, n_units, out);
         return r < 0 ? r : metrics_append(out, &restarts, 1);

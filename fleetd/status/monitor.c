@@ -65,8 +65,7 @@ void daemon_start_monitor(Daemon *daemon) {
         if (daemon->monitor || !*address)
                 return;
         r = http_server_new(&daemon->monitor, daemon->loop, "fleetd", &limits, on_request, daemon);
-        if (r == 0)
-                r = listen_at(daemon->monitor, address);
+        r = r ?: listen_at(daemon->monitor, address);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot listen at metrics_listen=%s: %s; a reload tries again",
                          address, strerror(-r));

@@ -190,12 +190,9 @@ void daemon_on_dump(void *userdata) {
                 return;
 
         r = agent_dump(daemon->agent, &units, &n_units);
-        if (r == 0)
-                r = append_dump(daemon, units, n_units, &text);
-        if (r == 0)
-                r = buf_append_string(&text, "\n");
-        if (r == 0)
-                r = output_write(&daemon->status.output, daemon->loop, STDOUT_FILENO, &text);
+        r = r ?: append_dump(daemon, units, n_units, &text);
+        r = r ?: buf_append_string(&text, "\n");
+        r = r ?: output_write(&daemon->status.output, daemon->loop, STDOUT_FILENO, &text);
         if (r == -EBUSY)
                 log_line(
                         LOG_NOTICE,

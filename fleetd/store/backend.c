@@ -250,8 +250,7 @@ static int make_builtin(Daemon *daemon, const StoreChoice *choice) {
         cpu_slice_shorten();
         r = daemon_take_restored_store();
         r = r ?: builtin_new(&daemon->sqlite, daemon->loop, &options);
-        if (r == 0)
-                r = builtin_client_new(&daemon->store, daemon->sqlite);
+        r = r ?: builtin_client_new(&daemon->store, daemon->sqlite);
         if (r == 0 && daemon->config->store_listen.n_items > 0)
                 r = serve_builtin(daemon);
         return r;

@@ -99,8 +99,7 @@ static int place_probe(StorePlace *place, Diag *diag) {
         place->listener.on_trouble = on_trouble;
         store_listen(place->blocking.store, &place->listener, on_connection);
         r = store_status(place->blocking.store, &place->probe, TIMEOUT_US, on_probed);
-        if (r == 0)
-                r = loop_run(place->blocking.loop);
+        r = r ?: loop_run(place->blocking.loop);
         if (r < 0)
                 return r;
         if (place->is_known && place->status == 0)

@@ -195,8 +195,7 @@ int configure_write(Setup *setup, Diag *diag) {
         if (r < 0 || file_has_text(CONFIG_DEFAULT_PATH, text))
                 return r;
         r = service_note_restart(diag);
-        if (r == 0)
-                r = replace_file(text, diag);
+        r = r ?: replace_file(text, diag);
         if (r < 0)
                 return r;
         config_done(&setup->config);

@@ -244,8 +244,7 @@ static int prepare(Setup *setup, Init *init, Diag *diag) {
         if (r == 0)
                 r = configure_check_certificate(setup, "api_certfile", config->api_certfile,
                                                 "people need an invitation", diag);
-        if (r == 0)
-                r = choose_store(setup, init, diag);
+        r = r ?: choose_store(setup, init, diag);
         if (r == 0)
                 r = choose_address(setup, init, diag)
                             ?: renumber_prepare(setup, init->address, diag);
@@ -276,14 +275,10 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
         if (r == 0 && is_new)
                 r = state_remove(STATE_CLUSTER, diag);
         (void)state_read(STATE_AUTHORITY_SETTINGS, &before, NULL);
-        if (r == 0)
-                r = authority_create(&changes, diag);
-        if (r == 0)
-                r = state_read(STATE_AUTHORITY_SETTINGS, &after, diag);
-        if (r == 0)
-                r = authority_load(&authority, diag);
-        if (r == 0)
-                r = pki_certificate_read(authority.certificates[PKI_MACHINE], &certificate);
+        r = r ?: authority_create(&changes, diag);
+        r = r ?: state_read(STATE_AUTHORITY_SETTINGS, &after, diag);
+        r = r ?: authority_load(&authority, diag);
+        r = r ?: pki_certificate_read(authority.certificates[PKI_MACHINE], &certificate);
         if (r < 0)
                 return r;
 
@@ -300,8 +295,7 @@ static int make_keys(Setup *setup, Init *init, Diag *diag) {
         bool has_new_settings = false;
         int r = make_authorities(setup, init, &has_new_settings, diag);
 
-        if (r == 0)
-                r = keyring_create(keyring.text, diag);
+        r = r ?: keyring_create(keyring.text, diag);
         if (r < 0)
                 return r;
         if (r > 0)
@@ -366,17 +360,14 @@ int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
         PkiToken token;
         int r = pki_token_new(pin, &token);
 
-        if (r == 0)
-                r = pki_token_hash(&token, hash);
-        if (r == 0)
-                r = token_request_encode(&request, &json);
+        r = r ?: pki_token_hash(&token, hash);
+        r = r ?: token_request_encode(&request, &json);
         if (r < 0)
                 return r;
         (void)snprintf(path, sizeof(path), "tokens/%s", token.id);
         pki_token_format(&token, ret_text);
         r = secure_admit(token.id, hash, diag);
-        if (r == 0)
-                r = local_send("PUT", path, json.data, setup->options.timeout_us, NULL, diag);
+        r = r ?: local_send("PUT", path, json.data, setup->options.timeout_us, NULL, diag);
         return r < 0 ? diag_wrap(diag, r, "cannot create a token") : 0;
 }
 
@@ -508,12 +499,9 @@ static int set_up(Setup *setup, Init *init, Diag *diag) {
         if (r == 0)
                 r = is_replicated(init) ? start_replicated(setup, init, diag)
                                         : start(setup, init, diag);
-        if (r == 0)
-                r = init_record_key(setup, &init->certificate, diag);
-        if (r == 0)
-                r = service_enable(setup, "fleet-authority.socket", diag);
-        if (r == 0)
-                r = secure_continue(setup, diag);
+        r = r ?: init_record_key(setup, &init->certificate, diag);
+        r = r ?: service_enable(setup, "fleet-authority.socket", diag);
+        r = r ?: secure_continue(setup, diag);
         return r;
 }
 

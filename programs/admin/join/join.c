@@ -184,8 +184,7 @@ static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
         int r = strlist_add(&authorities, setup->options.authority);
 
-        if (r == 0)
-                r = machine_addresses(own_address(setup), MACHINE_ADDRESSES_MAX, &addresses, diag);
+        r = r ?: machine_addresses(own_address(setup), MACHINE_ADDRESSES_MAX, &addresses, diag);
         if (r < 0)
                 return r;
         request.kind = PKI_MACHINE;
@@ -363,12 +362,9 @@ static int install(Setup *setup, Join *join, Diag *diag) {
             (join->credentials > CREDENTIALS_UNUSABLE || !state_has(STATE_JOIN_NEW_SETTINGS)) &&
             !streq(join->grant.issued.fingerprint, join->certificate.fingerprint))
                 r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
-        if (r == 0)
-                r = service_note_restart(diag);
-        if (r == 0)
-                r = state_write(STATE_JOIN_NEW_SETTINGS, join->settings.text, diag);
-        if (r == 0)
-                r = machine_install(&join->grant, join->key, diag);
+        r = r ?: service_note_restart(diag);
+        r = r ?: state_write(STATE_JOIN_NEW_SETTINGS, join->settings.text, diag);
+        r = r ?: machine_install(&join->grant, join->key, diag);
         /* Nobody else gets a certificate for the address of a member. */
         if (r == 0 && authority_is_here())
                 r = authority_certify_self(setup->identity.machine, own_address(setup), NULL, diag);
@@ -462,18 +458,13 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
 
         drop_inherited_address(setup, join);
         r = obtain(setup, join, diag);
-        if (r == 0)
-                r = edit_config(setup, join, diag);
+        r = r ?: edit_config(setup, join, diag);
         if (r == 0 && join->grant.certificate)
                 r = install(setup, join, diag);
-        if (r == 0)
-                r = configure_write(setup, diag);
-        if (r == 0)
-                r = state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
-        if (r == 0)
-                r = state_remove(STATE_JOIN_NEW_SETTINGS, diag);
-        if (r == 0)
-                r = service_start_fleet(setup, diag);
+        r = r ?: configure_write(setup, diag);
+        r = r ?: state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
+        r = r ?: state_remove(STATE_JOIN_NEW_SETTINGS, diag);
+        r = r ?: service_start_fleet(setup, diag);
         return r < 0 ? r : check_key(setup, join, diag);
 }
 
@@ -523,8 +514,7 @@ int command_join(Setup *setup, Diag *diag) {
         _cleanup_(join_done) Join join = { 0 };
         int r = pki_address_parse(setup->options.authority, &join.host, NULL, diag);
 
-        if (r == 0)
-                r = read_token(&setup->options, &join.token, diag);
+        r = r ?: read_token(&setup->options, &join.token, diag);
         if (r < 0)
                 return r;
         join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);

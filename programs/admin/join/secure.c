@@ -59,8 +59,7 @@ int secure_admit(const char *id, const char *hash, Diag *diag) {
         r = state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, diag);
         if (r == 0 && lines.n_items >= ADMITTED_MAX)
                 strlist_remove(&lines, lines.items[0]);
-        if (r == 0)
-                r = strlist_addf(&lines, "%s:%s", id, hash);
+        r = r ?: strlist_addf(&lines, "%s:%s", id, hash);
         return r < 0 ? r : state_write_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, diag);
 }
 
@@ -69,10 +68,8 @@ static int discard(const Setup *setup, Diag *diag) {
         _cleanup_(buf_done) Buf json = buf_make(LIST_MAX_BYTES);
         int r = state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &request.keep, diag);
 
-        if (r == 0)
-                r = discard_request_encode(&request, &json);
-        if (r == 0)
-                r = local_send("POST", "discard", json.data, setup->options.timeout_us, NULL, diag);
+        r = r ?: discard_request_encode(&request, &json);
+        r = r ?: local_send("POST", "discard", json.data, setup->options.timeout_us, NULL, diag);
         return r < 0 ? diag_wrap(diag, r, "cannot discard the former tokens and roles") : 0;
 }
 
@@ -119,12 +116,9 @@ static int find_missing(const Setup *setup, char ret_names[static NAMES_BYTES], 
         if (!setup->config.store_admit_plain)
                 return 0;
         r = state_read_lines(STATE_AUTHORITY_AWAITED, &awaited, diag);
-        if (r == 0)
-                r = service_get("keys", &key_list_schema, &keys, diag);
-        if (r == 0)
-                r = survey(&awaited, &keys, false, diag);
-        if (r == 0)
-                r = state_write_lines(STATE_AUTHORITY_AWAITED, &awaited, diag);
+        r = r ?: service_get("keys", &key_list_schema, &keys, diag);
+        r = r ?: survey(&awaited, &keys, false, diag);
+        r = r ?: state_write_lines(STATE_AUTHORITY_AWAITED, &awaited, diag);
         awaited_format(&awaited, ret_names, NAMES_BYTES);
         return r;
 }
@@ -138,14 +132,10 @@ static int finish(Setup *setup, Diag *diag) {
         /* The restart also ends the plain connections. */
         edit_delete(&setup->edit, "store_admit_plain");
         r = configure_write(setup, diag);
-        if (r == 0)
-                r = service_start_fleet(setup, diag);
-        if (r == 0)
-                r = discard(setup, diag);
-        if (r == 0)
-                r = state_remove(STATE_AUTHORITY_AWAITED, diag);
-        if (r == 0)
-                r = state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
+        r = r ?: service_start_fleet(setup, diag);
+        r = r ?: discard(setup, diag);
+        r = r ?: state_remove(STATE_AUTHORITY_AWAITED, diag);
+        r = r ?: state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
         if (r < 0 || !was_open)
                 return r;
         setup_report(
@@ -174,8 +164,7 @@ int secure_continue(Setup *setup, Diag *diag) {
                 return finish(setup, diag);
 
         r = discard(setup, diag);
-        if (r == 0)
-                r = service_enable(setup, watcher, diag);
+        r = r ?: service_enable(setup, watcher, diag);
         if (r == 0)
                 (void)printf(
                         "The store is STILL OPEN to anybody, until these members have run 'fleetd join': %s.\n"

@@ -130,8 +130,7 @@ int service_start_fleet(Setup *setup, Diag *diag) {
         const char *listen = setup->config.api_listen;
         int r = service_restart_fleet(setup, diag);
 
-        if (r == 0)
-                r = service_await_member(setup, diag);
+        r = r ?: service_await_member(setup, diag);
         if (r == 0 && *listen && !configure_port_is_taken(listen))
                 return diag_set(diag, -EIO,
                                 "fleetd does not listen at api_listen=%s; see: journalctl -u fleet",

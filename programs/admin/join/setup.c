@@ -97,8 +97,7 @@ static int open_and_run(Setup *setup, int (*run)(Setup *setup, Diag *diag), Diag
         /* fleet.service will not see what the caller has set. */
         (void)unsetenv("STATE_DIRECTORY");
         r = service_check_environment(diag);
-        if (r == 0)
-                r = setup_open(setup, diag);
+        r = r ?: setup_open(setup, diag);
         return r < 0 ? r : run(setup, diag);
 }
 

@@ -72,8 +72,7 @@ static int settings_read(AuthoritySettings *ret_settings, Diag *diag) {
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         r = config_text_parse("line", text, strlen(text), on_setting, ret_settings, diag);
-        if (r == 0)
-                r = settings_check(ret_settings, diag);
+        r = r ?: settings_check(ret_settings, diag);
         return r < 0 ? diag_wrap(diag, r, "%s", state_path(STATE_AUTHORITY_SETTINGS).text) : 0;
 }
 
@@ -95,8 +94,7 @@ int authority_configure(const AuthoritySettings *changes, Diag *diag) {
         }
         for (size_t i = 0; r == 0 && i < after.hosts.n_items; i++)
                 r = buf_printf(&text, "host=%s\n", after.hosts.items[i]);
-        if (r == 0)
-                r = settings_check(&after, diag);
+        r = r ?: settings_check(&after, diag);
         return r < 0 ? r : state_write(STATE_AUTHORITY_SETTINGS, text.data, diag);
 }
 
@@ -115,8 +113,7 @@ static int create_key(PkiKind kind, Diag *diag) {
 int authority_create(const AuthoritySettings *changes, Diag *diag) {
         int r = authority_configure(changes, diag);
 
-        if (r == 0)
-                r = create_key(PKI_PERSON, diag);
+        r = r ?: create_key(PKI_PERSON, diag);
         return r < 0 ? r : create_key(PKI_MACHINE, diag);
 }
 
@@ -169,8 +166,7 @@ static int list_hosts(const Authority *authority, const char *address, StrList *
         char member[CLUSTER_HOST_BYTES];
         int r = strlist_copy(&authority->settings.hosts, hosts);
 
-        if (r == 0)
-                r = machine_addresses(address, hosts->n_items + MACHINE_ADDRESSES_MAX, hosts, diag);
+        r = r ?: machine_addresses(address, hosts->n_items + MACHINE_ADDRESSES_MAX, hosts, diag);
         if (r == 0 && peer_own_host(member))
                 r = strlist_add_once(hosts, member);
         for (size_t i = 0; r == 0 && i < hosts->n_items; i++)
@@ -201,8 +197,7 @@ static int certify(const char *key, const char *machine_id, const char *address,
         PkiSubject subject = { PKI_MACHINE, machine_id, key, &hosts, .has_no_start = true };
         int r = authority_load(&authority, diag);
 
-        if (r == 0)
-                r = list_hosts(&authority, address, &hosts, &grant.authorities, diag);
+        r = r ?: list_hosts(&authority, address, &hosts, &grant.authorities, diag);
         if (r < 0)
                 return r;
         subject.least_expiry_s = least_expiry_s;
@@ -216,8 +211,7 @@ static int certify(const char *key, const char *machine_id, const char *address,
 
         /* First, since only the other certificate says whether a renewal is due. */
         r = peer_certify(&subject, diag);
-        if (r == 0)
-                r = join_file(certificate, STATE_AUTHORITY_CROSS, &chain, diag);
+        r = r ?: join_file(certificate, STATE_AUTHORITY_CROSS, &chain, diag);
         if (r == 0)
                 r = join_file(authority.certificates[PKI_MACHINE], STATE_AUTHORITY_FORMER, &trusted,
                               diag);

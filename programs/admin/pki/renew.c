@@ -49,8 +49,7 @@ static bool is_due(const Present *present) {
 static int renew(const char *address, Present *present, Diag *diag) {
         int r = state_renew(present->certificate.name, address, diag);
 
-        if (r == 0)
-                r = look(address, present, diag);
+        r = r ?: look(address, present, diag);
         if (r == 0 && !present->has_address)
                 return diag_set(
                         diag, -EADDRINUSE,

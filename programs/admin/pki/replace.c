@@ -168,8 +168,7 @@ static int look(Authority *authority, PkiCertificate *ret_present, Stage *ret_st
 
         authority_done(authority);
         r = authority_load(authority, diag);
-        if (r == 0)
-                r = pki_certificate_read(authority->certificates[PKI_MACHINE], ret_present);
+        r = r ?: pki_certificate_read(authority->certificates[PKI_MACHINE], ret_present);
         if (r < 0)
                 return r;
         r = state_read(STATE_AUTHORITY_REPLACED_PIN, &replaced, diag);
@@ -211,21 +210,14 @@ static int finish(const Setup *setup, const PkiCertificate *present, bool is_for
                         "these members would be cut off: run 'fleetd join' on them, remove them, or add --force");
         if (r >= 0)
                 r = state_remove(STATE_AUTHORITY_FORMER, diag);
-        if (r == 0)
-                r = state_remove(STATE_AUTHORITY_CROSS, diag);
-        if (r == 0)
-                r = change_own_key(setup, diag);
+        r = r ?: state_remove(STATE_AUTHORITY_CROSS, diag);
+        r = r ?: change_own_key(setup, diag);
         /* It closes the connections of former certificates, over which tokens could still be written. */
-        if (r == 0)
-                r = service_do("restart", "fleet.service", diag);
-        if (r == 0)
-                r = local_send("POST", "discard", "{}", STORE_US, NULL, diag);
-        if (r == 0)
-                r = state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
-        if (r == 0)
-                r = state_write(STATE_BACKUP_DUE, "", diag);
-        if (r == 0)
-                r = state_remove(STATE_AUTHORITY_REPLACED_PIN, diag);
+        r = r ?: service_do("restart", "fleet.service", diag);
+        r = r ?: local_send("POST", "discard", "{}", STORE_US, NULL, diag);
+        r = r ?: state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
+        r = r ?: state_write(STATE_BACKUP_DUE, "", diag);
+        r = r ?: state_remove(STATE_AUTHORITY_REPLACED_PIN, diag);
         if (r == 0)
                 (void)puts(
                         "The former authorities are no longer trusted. Invite people again, and give every secret a new value.");

@@ -111,8 +111,7 @@ static int client_step(Server *server, Client *client) {
         if (!client->reply.bytes.data) {
                 r = pki_channel_receive(client->channel, &client->request,
                                         APPLICANT_REQUEST_MAX_BYTES);
-                if (r == 0)
-                        r = pki_channel_peer(client->channel, &peer);
+                r = r ?: pki_channel_peer(client->channel, &peer);
                 if (r != 0)
                         return r;
                 signer_answer(&server->signer, &client->request, peer, &client->from,

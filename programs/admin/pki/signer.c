@@ -240,18 +240,14 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
         char address[ADDRESS_BYTES];
         int r = own_read(&own, diag);
 
-        if (r == 0)
-                r = applicant_read(&applicant, request, peer, &issuer, diag);
-        if (r == 0)
-                r = ask_cluster(signer, &applicant, &source, &entry, diag);
+        r = r ?: applicant_read(&applicant, request, peer, &issuer, diag);
+        r = r ?: ask_cluster(signer, &applicant, &source, &entry, diag);
         if (r == 0 && applicant.kind == PKI_MACHINE && !applicant.has_token &&
             pki_message_get(request, "backup"))
                 return backup_copies_serve(own.certificate.name, applicant.name, request, reply,
                                            diag);
-        if (r == 0)
-                r = grant(authority, &applicant, &entry, peer, reply, diag);
-        if (r == 0)
-                r = grant_store(authority, &applicant, &own, reply, diag);
+        r = r ?: grant(authority, &applicant, &entry, peer, reply, diag);
+        r = r ?: grant_store(authority, &applicant, &own, reply, diag);
         if (r < 0)
                 return r;
         pki_message_add_all(reply, "host", &own.certified);
