@@ -4,7 +4,7 @@
 
 #include "lib/pki/client.h"
 #include "lib/pki/sign.h"
-#include "programs/admin/pki/applicant.h"
+#include "programs/admin/pki/signer.h"
 #include "tests/fuzz/fuzz.h"
 
 #define STORE_ID "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

@@ -2,7 +2,7 @@
 """Mutations of fleetd/; `run` says what the columns are."""
 
 MUTATIONS = [
-    ("dns-takes-a-new-lease-for-a-withdrawal", "fleetd/answers/retention.c",
+    ("dns-takes-a-new-lease-for-a-withdrawal", "fleetd/answers/inquiries.c",
      "if (c->presence == PRESENCE_SAME_LEASE)", "if (c->presence == PRESENCE_SAME_LEASE || c->presence == PRESENCE_NEW_LEASE)",
      "tests/unit/fleetd/test-answers", "a machine that returns has time to announce its units again"),
     ("dns-forgets-names-before-the-resolver-runs", "fleetd/answers/answers.c",

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/pki/applicant.h"
-
 #include <stdio.h>
 
-#include "lib/base/address.h"
-#include "lib/pki/sign.h"
 #include "programs/admin/pki/machine.h"
+#include "programs/admin/pki/signer.h"
 
 enum { MACHINE_ID_DIGITS = 32 };
 

@@ -16,7 +16,6 @@
 #include "lib/base/text.h"
 #include "lib/pki/channel.h"
 #include "programs/admin/commands.h"
-#include "programs/admin/pki/applicant.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/pki/signer.h"
 

@@ -8,10 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/revoked.h"
 #include "lib/model/entity/access.h"
-#include "lib/model/record/cluster.h"
-#include "lib/pki/sign.h"
 #include "programs/admin/backup/copies.h"
-#include "programs/admin/pki/applicant.h"
 #include "programs/admin/pki/local.h"
 #include "programs/admin/pki/machine.h"
 

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/pki/source.h"
-
 #include <string.h>
 
 #include "lib/base/env.h"
+#include "programs/admin/pki/signer.h"
 
 Source source_of(const Address *address) {
         Source source = { 0 };

@@ -22,8 +22,8 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
-#include "programs/admin/restore/former.h"
 #include "programs/admin/restore/peers.h"
+#include "programs/admin/restore/private.h"
 #include "programs/admin/state/facts.h"
 
 typedef struct Restore {

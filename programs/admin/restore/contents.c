@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/restore/contents.h"
-
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 #include "programs/admin/backup/authority.h"
 #include "programs/admin/pki/authority.h"
-#include "programs/store/place.h"
+#include "programs/admin/restore/private.h"
 
 enum { QUEUED_MAX = 1000 }; /* records of a backup that are in memory at once */
 

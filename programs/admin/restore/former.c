@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/restore/former.h"
-
 #include <stdio.h>
 
 #include "lib/pki/files.h"
@@ -9,6 +7,7 @@
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/restore/peers.h"
+#include "programs/admin/restore/private.h"
 
 enum { URLS_MAX_BYTES = 64 * 1024 };
 

@@ -11,8 +11,8 @@
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"
-#include "programs/admin/restore/former.h"
 #include "programs/admin/restore/peers.h"
+#include "programs/admin/restore/private.h"
 
 enum {
         NETWORK_US = 5 * US_PER_S, /* after a boot, for any machine to answer */

@@ -7,9 +7,9 @@
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
-#include "programs/admin/join/awaited.h"
 #include "programs/admin/join/edit.h"
 #include "programs/admin/join/options.h"
+#include "programs/admin/join/setup.h"
 #include "tests/unit/fault.h"
 
 START_TEST(test_edits_keep_the_rest) {

@@ -3,8 +3,7 @@
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
 #include "lib/pki/sign.h"
-#include "programs/admin/pki/applicant.h"
-#include "programs/admin/pki/source.h"
+#include "programs/admin/pki/signer.h"
 #include "tests/unit/fault.h"
 
 #define STORE_ID  "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

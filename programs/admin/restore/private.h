@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What a backup says about the cluster, and the store that a restore makes of it. Functions block, and
- * return 0 or a negative errno with a message. */
+/* The parts of a restore. Functions block, and return 0 or a negative errno with a message. */
 
 #include "api/keys/table.h"
 #include "engine/failure/eviction-rule.h"
 #include "lib/backup/file.h"
 #include "lib/base/system/keyring.h"
-#include "lib/base/system/state.h"
 #include "lib/model/record/record.h"
+#include "programs/admin/join/setup.h"
+#include "programs/store/place.h"
+
+/* ---- contents.c: what a backup says about the cluster, and the store that a restore makes of it */
 
 /* A machine that the backup names. Strings are owned, and but for the ID may be NULL. */
 typedef struct FormerMachine {
@@ -76,3 +78,33 @@ typedef struct Staging {
 
 /* Make the file of a built-in store from the backup that was read. */
 int contents_stage(Contents *contents, const Staging *staging, Diag *diag);
+
+/* ---- former.c: looks for a store of the cluster that still answers, before a restore */
+
+/* What was found. Zeroed is nothing. */
+typedef struct Former {
+        StorePlace place;   /* open if the store of another machine answers */
+        char directory[32]; /* with a certificate for that, if this machine has none; or "" */
+        bool answers;
+        uint64_t epoch; /* the highest that anybody knows of */
+} Former;
+
+/* Look, and refuse unless forced. The members of a store that answers are added to `contents`. `pin` is
+ * that of the cluster's authority, or ""; `own_pin` of the one that this machine trusts. */
+int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
+                const char *own_pin, Diag *diag);
+
+/* Does this machine's fleetd use a store that has records? */
+bool former_answers_here(const Setup *setup);
+
+/* Close the store of another machine that has answered, in favour of this machine. */
+int former_close(Former *former, Setup *setup, Diag *diag);
+
+/* Free the members. */
+void former_done(Former *former);
+
+/* Read the epoch of a store, and whether it is closed. `*ret_epoch` is 0 if it has none. */
+int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag);
+
+/* Close a store that was read, for good, because the one at `host` has taken its place. */
+int former_replace(BlockingStore *store, const char *host, Diag *diag);
