@@ -53,18 +53,6 @@ enum {
 
 /* The end */
 
-static void on_store_closed(Store *store, void *userdata) {
-        Daemon *daemon = userdata;
-
-        (void)store;
-        daemon->is_closed = true;
-        loop_exit(daemon->loop, daemon->exit_code);
-}
-
-static void on_membership_left(void *userdata) {
-        daemon_close_store(userdata, on_store_closed);
-}
-
 static void on_part_closed(void *userdata) {
         Daemon *daemon = userdata;
 
@@ -76,12 +64,12 @@ static void on_part_closed(void *userdata) {
         if (daemon->reboot)
                 reboot_stop(daemon->reboot);
         if (daemon->membership && daemon->leave.stage == LEAVE_DONE) {
-                membership_leave(daemon->membership, on_membership_left, daemon);
+                membership_leave(daemon->membership, daemon_close_store, daemon);
                 return;
         }
         if (daemon->membership)
                 membership_stop(daemon->membership);
-        daemon_close_store(daemon, on_store_closed);
+        daemon_close_store(daemon);
 }
 
 static void on_agent_closed(Agent *agent, void *userdata) {

@@ -12,10 +12,10 @@
 
 enum { ANSWER_MS = 100 };
 
-const char *const store_local_servers[] = { "http://127.0.0.1:2379", "http://127.0.0.1:4001" };
-const size_t store_n_local_servers = ELEMENTSOF(store_local_servers);
-
+static const char *const local_urls[] = { "http://127.0.0.1:2379", "http://127.0.0.1:4001" };
 static const uint16_t local_ports[] = { 2379, 4001 };
+
+const StrList store_local_servers = { (char **)local_urls, ELEMENTSOF(local_urls) };
 
 /* ---- the decision */
 
@@ -40,7 +40,7 @@ static StoreChoice choose_by_configuration(const StoreFacts *facts) {
         if (facts->serves)
                 return (StoreChoice){ .is_builtin = true, .why = "store_listen is configured" };
         return (StoreChoice){
-                .server = facts->names_etcd ? NULL : store_local_servers[0],
+                .server = facts->names_etcd ? NULL : local_urls[0],
                 .why = facts->mode == STORE_MODE_ETCD ? "store=etcd is configured"
                                                       : "etcd is configured",
                 .warning =
@@ -110,7 +110,7 @@ static bool answers(uint16_t port) {
 const char *store_find_local_etcd(void) {
         for (size_t i = 0; i < ELEMENTSOF(local_ports); i++)
                 if (answers(local_ports[i]))
-                        return store_local_servers[i];
+                        return local_urls[i];
         return NULL;
 }
 

@@ -12,8 +12,7 @@
 
 /* The URLs at which fleet looks for etcd if none is configured (section 8 of
  * tests/compatibility.md). */
-extern const char *const store_local_servers[];
-extern const size_t store_n_local_servers;
+extern const StrList store_local_servers;
 
 /* The input of the decision. Strings are borrowed. */
 typedef struct StoreFacts {

@@ -233,15 +233,6 @@ static void note_trouble(Daemon *daemon, const char *why) {
                 daemon_start_search(daemon);
 }
 
-static void log_connection(const Daemon *daemon, bool is_connected, const char *detail) {
-        if (is_connected)
-                log_line(LOG_NOTICE, "Connected to %s: %s", daemon->backend.name, detail);
-        else if (daemon->connection.was_connected)
-                log_line(LOG_WARNING,
-                         "Lost %s (%s); units keep running, the API answers 503 until it is back",
-                         daemon->backend.name, detail);
-}
-
 static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
         Daemon *daemon = container_of(listener, Daemon, connection.listener);
 
@@ -249,7 +240,12 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
                 return;
 
         detail = detail ?: "";
-        log_connection(daemon, is_connected, detail);
+        if (is_connected)
+                log_line(LOG_NOTICE, "Connected to %s: %s", daemon->backend.name, detail);
+        else if (daemon->connection.was_connected)
+                log_line(LOG_WARNING,
+                         "Lost %s (%s); units keep running, the API answers 503 until it is back",
+                         daemon->backend.name, detail);
         if (is_connected && daemon->membership) {
                 membership_renew_early(daemon->membership);
                 daemon_renew_address(daemon);

@@ -147,13 +147,9 @@ const StrList *daemon_servers(const Daemon *daemon, const Config *config) {
 
 /* Sets the URLs to use if none is configured: the one that was found, or the usual ones. */
 static int find_servers(Daemon *daemon, const StoreChoice *choice) {
-        int r = 0;
-
         if (choice->server && choice->is_remembered)
                 return strlist_add(&daemon->backend.found_servers, choice->server);
-        for (size_t i = 0; r == 0 && i < store_n_local_servers; i++)
-                r = strlist_add(&daemon->backend.found_servers, store_local_servers[i]);
-        return r;
+        return strlist_copy(&store_local_servers, &daemon->backend.found_servers);
 }
 
 static int make_etcd(Daemon *daemon, const StoreChoice *choice) {
@@ -312,20 +308,29 @@ StateDisk daemon_store_disk(const Daemon *daemon) {
         };
 }
 
+static void on_store_closed(Store *store, void *userdata) {
+        Daemon *daemon = userdata;
+
+        (void)store;
+        daemon->is_closed = true;
+        loop_exit(daemon->loop, daemon->exit_code);
+}
+
 /* Clients have had all the answers that they will get; they repeat unanswered requests later. */
 static void on_serve_closed(Serve *serve, void *userdata) {
         Daemon *daemon = userdata;
 
         (void)serve;
-        store_close(daemon->store, daemon->backend.closed, daemon);
+        store_close(daemon->store, on_store_closed, daemon);
 }
 
-void daemon_close_store(Daemon *daemon, void (*closed)(Store *store, void *userdata)) {
-        daemon->backend.closed = closed;
+void daemon_close_store(void *userdata) {
+        Daemon *daemon = userdata;
+
         if (daemon->serve)
                 serve_close(daemon->serve, on_serve_closed, daemon);
         else
-                store_close(daemon->store, closed, daemon);
+                store_close(daemon->store, on_store_closed, daemon);
 }
 
 void daemon_free_store(Daemon *daemon) {

@@ -14,7 +14,6 @@ typedef struct DaemonBackend {
         StrList member_servers;  /* URLs that are used instead, if the store is replicated */
         ClusterRecord cluster;   /* as last known; zeroed unless this machine has joined by token */
         bool is_cluster_current; /* it has been read from the store since the start */
-        void (*closed)(Store *store, void *userdata); /* see daemon_close_store() */
 } DaemonBackend;
 
 /* A file system, counted as df does: without the blocks that are reserved for root. */
@@ -37,8 +36,8 @@ const StrList *daemon_servers(const Daemon *daemon, const Config *config);
 /* The disk under the built-in store; all 0 if this machine does not have it. */
 StateDisk daemon_store_disk(const Daemon *daemon);
 
-/* Stop serving the store, and close it; `closed` as in store_close(). */
-void daemon_close_store(Daemon *daemon, void (*closed)(Store *store, void *userdata));
+/* Stop serving the store, close it, and then end the loop. `userdata` is the daemon. */
+void daemon_close_store(void *userdata);
 
 /* Free the store, once it is closed. */
 void daemon_free_store(Daemon *daemon);

@@ -11,8 +11,7 @@
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
-enum { HOST_MAX_BYTES = 253, HOSTS_MAX_BYTES = 16 * 1024, DAY_S = 86400 };
-enum { SERIAL_DIGITS = 32, CRL_LIFETIME_DAYS = 100 * 365 };
+enum { HOST_MAX_BYTES = 253, HOSTS_MAX_BYTES = 16 * 1024, SERIAL_DIGITS = 32, DAY_S = 86400 };
 
 DEFINE_CLEANUP(ASN1_INTEGER, ASN1_INTEGER_free)
 DEFINE_CLEANUP(ASN1_TIME, ASN1_TIME_free)
@@ -37,8 +36,8 @@ bool pki_host_is_valid(const char *host) {
                                     !host[n] && strspn(host, "0123456789.") < n);
 }
 
-/* Counts in days, since 100 years of seconds may not fit into a long. */
-static bool set_time(ASN1_TIME *field, uint64_t at_s) {
+/* Makes a new time if `field` is NULL. Counts in days, since 100 years of seconds may not fit into a long. */
+static ASN1_TIME *set_time(ASN1_TIME *field, uint64_t at_s) {
         return ASN1_TIME_adj(field, 0, (int)(at_s / DAY_S), (long)(at_s % DAY_S));
 }
 
@@ -223,13 +222,10 @@ static int add_entry(X509_CRL *crl, const char *fingerprint, ASN1_TIME *at) {
         return 0;
 }
 
-static ASN1_TIME *time_new(uint64_t at_s, int later_days) {
-        return ASN1_TIME_adj(NULL, 0, (int)(at_s / DAY_S) + later_days, (long)(at_s % DAY_S));
-}
-
 int pki_crl_sign(const char *authority, const StrList *fingerprints, uint64_t now_s, Buf *out) {
-        _cleanup_(ASN1_TIME_freep) ASN1_TIME *now = time_new(now_s, 0),
-                                             *next = time_new(now_s, CRL_LIFETIME_DAYS);
+        _cleanup_(ASN1_TIME_freep)
+                ASN1_TIME *now = set_time(NULL, now_s),
+                          *next = set_time(NULL, now_s + PKI_AUTHORITY_LIFETIME_S);
         _cleanup_(EVP_PKEY_freep) EVP_PKEY *key = pki_parse_key(authority);
         _cleanup_(X509_freep) X509 *issuer = pki_parse_certificate(authority);
         _cleanup_(X509_CRL_freep) X509_CRL *crl = X509_CRL_new();

@@ -54,9 +54,9 @@ static int probe_store(const Config *config, const char *urls, Diag *diag) {
 
 static int probe_etcd(const Setup *setup, Diag *diag) {
         const Retry retry = retry_for(setup->options.timeout_us, 1000);
-        const StrList local = { (char **)store_local_servers, store_n_local_servers };
-        const StrList *servers = &setup->config.etcd_servers;
-        _cleanup_(freep) char *urls = strlist_join(servers->n_items > 0 ? servers : &local, ",");
+        const StrList *named = &setup->config.etcd_servers;
+        _cleanup_(freep) char *urls = strlist_join(
+                named->n_items > 0 ? named : &store_local_servers, ",");
         int r;
 
         if (!urls)
