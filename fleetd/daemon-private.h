@@ -50,7 +50,7 @@ struct Daemon {
         HttpServer *monitor; /* serves metrics_listen, or NULL */
         Api *api;
         Agent *agent;
-        struct AgentDisk *disk; /* for the copy of its schedule; NULL unless keep_schedule is set */
+        struct AgentDisk *disk; /* for the schedule on disk; NULL unless keep_schedule is set */
         Engine *engine;
         Membership *membership;
         Doctor *doctor;
@@ -116,7 +116,7 @@ void daemon_apply_boot_rules(Daemon *daemon);
 /* Handler of SIGURG: serve the resolver, if there is one. */
 void daemon_on_resolver(void *userdata);
 
-/* Have the resolver's answers kept with the copy of the schedule. The userdata must be the daemon. */
+/* Have the resolver's answers kept with the schedule on disk. The userdata must be the daemon. */
 void daemon_keep_answers(AgentOptions *options);
 
 /* Tell the answers for the resolver, if there are any, about the store and agent_ttl. */

@@ -248,9 +248,9 @@ static int daemon_make(Daemon *daemon) {
         daemon->heartbeat_us = env_now_us(env_system());
         r = loop_new(&daemon->loop, env_system());
         r = r ?: daemon_make_store(daemon);
-        r = r
-                    ?: registry_new(&daemon->registry, daemon->store, daemon->loop,
-                                    config->etcd_key_prefix);
+        if (r == 0)
+                r = registry_new(&daemon->registry, daemon->store, daemon->loop,
+                                 config->etcd_key_prefix);
         if (r < 0)
                 return r;
         registry_set_bad_record_fn(daemon->registry, on_bad_record, daemon);

@@ -127,7 +127,7 @@ static int run(const Arguments *arguments) {
         return daemon_run(&config, arguments->config_path, &identity, &runtime);
 }
 
-/* They need OpenSSL, which fleetd does not link. */
+/* These commands need OpenSSL, which fleetd does not link. */
 static int run_setup(char **argv) {
         (void)execv(FLEET_ADMIN, argv);
         (void)fprintf(stderr, "fleetd %s: cannot run " FLEET_ADMIN ": %s\n", argv[1],

@@ -6,13 +6,10 @@
  * --help` and the sample configuration.
  */
 
-#include <stdbool.h>
-#include <stdint.h>
 #include <stdio.h>
 
 #include "engine/failure/eviction-rule.h"
 #include "lib/base/collections/strlist.h"
-#include "lib/base/diag.h"
 #include "lib/model/metadata.h"
 
 /* The file to read if none is named; it may be missing. */
@@ -53,9 +50,9 @@ typedef struct Config {
         uint64_t agent_ttl_us; /* >= 2 s, or 0 for auto; daemon_ttl_us() is the time in force */
         uint64_t etcd_compact_after_us;   /* the leader compacts older history; 0 = never */
         uint64_t leave_timeout_us;        /* how long a leaving machine waits for successors */
-        uint64_t schedule_max_age_us;     /* an older copy of the schedule is ignored; 0 = never */
+        uint64_t schedule_max_age_us;     /* an older schedule on disk is ignored; 0 = never */
         uint16_t backup_generations;      /* automatic backups that are kept; 0 = none are made */
-        bool keep_schedule;               /* keep that copy on disk, and boot from it */
+        bool keep_schedule;               /* keep the schedule on disk, and boot from it */
         char *units_directory;            /* absolute path */
         bool host_names;                  /* the whole machine resolves fleet.internal */
         bool systemd_user;                /* use the user's service manager, not the system's */

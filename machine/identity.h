@@ -3,7 +3,6 @@
 
 /* This machine's identity in the cluster. */
 
-#include "lib/base/diag.h"
 #include "lib/model/metadata.h"
 
 enum { IDENTITY_MACHINE_BYTES = 33 /* 32 hexadecimal digits, NUL (machine-id(5)) */ };

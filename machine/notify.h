@@ -5,9 +5,6 @@
  * none. Never blocks: while the service manager's queue is full, the latest message of each kind is
  * kept, and sent when there is room. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "lib/loop/loop.h"
 
 /* The kinds of messages, in the order in which waiting ones are sent. */

@@ -55,7 +55,7 @@ void daemon_stop_keys(Daemon *daemon);
 void daemon_save_keys(Daemon *daemon);
 void daemon_free_keys(Daemon *daemon);
 
-/* What is wrong with them, for a doctor run; or NULL. Static. */
+/* What is wrong with the roles and revoked keys, for a doctor run; or NULL. Static. */
 const char *daemon_keys_fault(const Daemon *daemon);
 
 /* ServeOptions.refusal, with the Daemon as its userdata. */

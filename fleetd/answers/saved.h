@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The answers that outlive a boot, as part of the copy of the schedule (docs/boot.md).
+/* The answers that outlive a boot, as part of the schedule on disk (docs/boot.md).
  *
  * Beside the answer KEY lies KEY.saved, the last one that had endpoints. Machines that lose power or
  * shut down one after the other empty the answers of the rest, and after a boot without the store their
- * units run where they did before. The copy has these files as one text: for each a line "=KEY", and
+ * units run where they did before. That schedule has these files as one text: for each a line "=KEY", and
  * then its lines. */
 
 #include "lib/base/buf.h"

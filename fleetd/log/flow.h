@@ -11,8 +11,6 @@
  * the queue of the journal, pipe or terminal is the only one.
  */
 
-#include <stdint.h>
-
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 

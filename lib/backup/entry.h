@@ -7,8 +7,6 @@
  *
  * Pure, and without OpenSSL, so that fleetd can link it. */
 
-#include <stddef.h>
-
 #include "lib/base/buf.h"
 
 /* The limits of an entry. */
@@ -25,7 +23,7 @@ typedef enum BackupType {
         BACKUP_HEAD,      /* a fact about the backup */
         BACKUP_RECORD,    /* a record without a lease; the name is its key, without the prefix */
         BACKUP_MEMBER,    /* likewise the record machine/ID of a member. It is not to be restored */
-        BACKUP_ENCRYPTED, /* a file of the state directory (programs/admin/backup/authority.h) */
+        BACKUP_ENCRYPTED, /* a file of the state directory (programs/admin/backup/authority.c) */
         BACKUP_END,       /* the checksum */
         _BACKUP_TYPE_MAX,
 } BackupType;

@@ -4,7 +4,6 @@
 /* Keys (P-256) and certificates. Both are passed as PEM text, so no caller needs OpenSSL's types. Returned
  * strings belong to the caller. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

@@ -168,9 +168,9 @@ static int restore_file(const char *path, const char *from, bool waits,
                 r = r ?: prepare_copy(copy, &cluster, witness.base, diag);
                 from = copy;
         }
-        r = r
-                    ?: builtin_file_restore(NULL, path, from, witness.file ? witness.revision : 0,
-                                            waits, ret_restored, diag);
+        if (r == 0)
+                r = builtin_file_restore(NULL, path, from, witness.file ? witness.revision : 0,
+                                         waits, ret_restored, diag);
         (void)unlink(copy);
         return r < 0 || !is_own ? r : adopt_file(diag);
 }
@@ -240,6 +240,7 @@ static void print_copied(const StoreArguments *arguments, const StorePlace *from
 static int run_copy(const StoreArguments *arguments, Diag *diag) {
         _cleanup_(config_done) Config config = { 0 }, to_config = { 0 };
         _cleanup_(store_place_close) StorePlace from = { 0 }, to = { 0 };
+        const char *to_path = arguments->to_config ?: arguments->config;
         char copier[512];
         const RegistryMigrateOptions options = { copier, arguments->moves, arguments->replaces };
         RegistryMigrateReport report;
@@ -250,9 +251,7 @@ static int run_copy(const StoreArguments *arguments, Diag *diag) {
                 return diag_set(diag, -EINVAL, "%s is missing",
                                 arguments->from ? "--to" : "--from");
         r = config_load(&config, arguments->config, environ, NULL, diag);
-        r = r
-                    ?: config_load(&to_config, arguments->to_config ?: arguments->config, environ,
-                                   NULL, diag);
+        r = r ?: config_load(&to_config, to_path, environ, NULL, diag);
         how = (StorePlaceOptions){ arguments->from, config.etcd_key_prefix, &config };
         r = r ?: store_place_open(&from, &how, diag);
         how = (StorePlaceOptions){ arguments->to, config.etcd_key_prefix, &to_config,

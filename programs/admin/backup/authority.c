@@ -3,10 +3,9 @@
 /* The value of an entry is the ID of the key, a blank, and the ciphertext. That is bound to the file's
  * name, which no secret can have, so no unit can be given one of these. */
 
-#include "programs/admin/backup/authority.h"
-
 #include "lib/base/text.h"
 #include "lib/loop/cipher.h"
+#include "programs/admin/backup/folder.h"
 #include "programs/admin/pki/machine.h"
 
 #define FOLDER "authority/"

@@ -18,7 +18,6 @@
 #include "lib/base/retry.h"
 #include "lib/model/entity/access.h"
 #include "machine/config.h"
-#include "programs/admin/backup/authority.h"
 #include "programs/admin/backup/copies.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/backup/plan.h"

@@ -38,3 +38,15 @@ int backup_folder_check_room(size_t n_bytes, Diag *diag);
 
 /* Remove all generations but the newest `n_kept` sound ones. With 0, as when a machine leaves, all. */
 int backup_folder_prune(size_t n_kept, Diag *diag);
+
+/* The files of the folder "authority" in a generation (authority.c): the authorities' keys, and the
+ * cluster's settings. Each is encrypted like a secret, with this machine's secrets key. */
+
+/* Write an entry for each file. -ENOKEY without a usable secrets key; then nothing was written. */
+int backup_authority_write(BackupWriter *writer, Diag *diag);
+
+/* Decrypt an entry of the type BACKUP_ENCRYPTED, with the keys in that file; NULL = this machine's. The
+ * name is checked to be "authority/FILE". The caller frees both strings, the text with pki_secret_freep().
+ * -ENOKEY if the secrets key is missing; -EKEYREJECTED if it is wrong or the entry was changed. */
+int backup_authority_decrypt(const BackupEntry *entry, const char *keyring, char **ret_name,
+                             char **ret_text, Diag *diag);

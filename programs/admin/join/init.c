@@ -269,7 +269,7 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
 
         if (is_new || init->store == INIT_STORE_OPEN || init->store == INIT_STORE_OPEN_TLS)
                 r = secure_begin(diag);
-        /* Another cluster has certified that one, and may have revoked it. */
+        /* Another cluster has certified this machine's key, and may have revoked it. */
         if (r == 0 && is_new)
                 r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r == 0 && is_new)
@@ -483,8 +483,9 @@ static int start_replicated(Setup *setup, Init *init, Diag *diag) {
         return r ?: write_settings(setup, init, diag);
 }
 
-/* A store file and backups that it has are from before it joined, or copies. The secrets key would open the former cluster's backups
- * to every machine of the new one. */
+/* A machine that leaves its cluster for a new one sets its store file and backups aside: they are from
+ * before it joined, or belong to that cluster. So does the secrets key, with which every machine of the new
+ * cluster could read the former cluster's backups. */
 static int leave_cluster(Setup *setup, Diag *diag) {
         if (authority_is_here() || configure_uses_builtin(setup) ||
             !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))

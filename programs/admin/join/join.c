@@ -83,7 +83,7 @@ static Listed find_token(const PkiToken *token) {
         return LISTED_NO;
 }
 
-/* If that cannot be found out, assume so. */
+/* Does this machine's present store have units? If that cannot be found out, assume so. */
 static bool has_own_units(void) {
         const StatePath path = state_path(STATE_STORE);
         _cleanup_(page_done) Page page = { 0 };
@@ -326,7 +326,7 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
         return configure_check(setup, diag);
 }
 
-/* They may still be needed for the members that stay behind. */
+/* The keys are only set aside: the machines that stay behind may still need them. */
 int join_retire_authorities(Setup *setup, Diag *diag) {
         return service_stop_authority(diag)
                        ?: setup_set_aside(setup, STATE_AUTHORITY, "authorities", diag);
@@ -344,7 +344,7 @@ static bool keeps_member(const Setup *setup, const Join *join) {
 static int install(Setup *setup, Join *join, Diag *diag) {
         int r = join->settings.error;
 
-        /* They are of another cluster. */
+        /* The backups here are of another cluster. */
         if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
                 r = setup_set_aside(setup, STATE_BACKUPS, "backups", diag);
         if (r == 0 && !keeps_member(setup, join))
@@ -357,7 +357,7 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         /* With a token, the admin has chosen the store as it is now. */
         if (r == 0 && join->key)
                 r = state_remove(STATE_WITNESS, diag);
-        /* A run that was interrupted has done that, and has left a key that nothing uses. */
+        /* Unless an interrupted run has set the former key aside already, and left an unused one. */
         if (r == 0 && join->key &&
             (join->credentials > CREDENTIALS_UNUSABLE || !state_has(STATE_JOIN_NEW_SETTINGS)) &&
             !streq(join->grant.issued.fingerprint, join->certificate.fingerprint))
@@ -397,7 +397,7 @@ static int check_key(const Setup *setup, const Join *join, Diag *diag) {
                 ". After a restore of the store, give --force");
 }
 
-/* Unless they are of another cluster than the token. */
+/* Reads the settings in a file. False if they are missing, or of another cluster than the token. */
 static bool read_settings(Join *join, StateFile name) {
         _cleanup_(freep) char *text = NULL, *pin = NULL;
 
@@ -502,7 +502,8 @@ static int prepare_store(Join *join, Diag *diag) {
         return r;
 }
 
-/* Otherwise its store may have been restored at that address; or it is a clone, whose certificate names the original. */
+/* Is the given address that of this machine's own authority? If not, its store may have been restored at
+ * that address; or it is a clone, whose certificate names the original. */
 static bool is_own_authority(const Join *join) {
         const bool is_elsewhere = address_is_reachable(join->host) && !address_is_here(join->host);
 

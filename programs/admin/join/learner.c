@@ -249,7 +249,7 @@ static int become_voter(Learner *learner, Diag *diag) {
                         (void)fprintf(stderr, "Waiting: %s\n", diag->message);
                         has_explained = true;
                 }
-                service_pause(POLL_MS);
+                (void)poll(NULL, 0, POLL_MS);
         }
 }
 

@@ -3,8 +3,6 @@
 
 /* The command lines of `fleetd init`, `join`, `restore` and `follow`. */
 
-#include <stdint.h>
-
 #include "lib/base/address.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"

@@ -47,7 +47,7 @@ static int move_listener(Setup *setup, const char *key, char *const *items, size
         return r;
 }
 
-/* The first is shown with tokens. A name that the admin gave stays first. */
+/* Tokens are shown with the certificate's first host. A name that the admin gave stays first. */
 static bool shows_address(const char *address) {
         _cleanup_(authority_done) Authority authority = { 0 };
         _cleanup_(strlist_done) StrList hosts = { 0 };
@@ -107,7 +107,7 @@ static int update_peer_url(const Setup *setup, const char *former, const char *a
         return r < 0 ? diag_wrap(diag, r, "cannot move this member to %s", address) : 0;
 }
 
-/* Not one that is being removed, which that would undo. */
+/* A member that is being removed does not count: replacing its URL would undo the removal. */
 static bool lists_other_url(const ClusterRecord *record, const ClusterMember *own) {
         const ClusterMember *listed = cluster_record_member(record, own->machine);
 

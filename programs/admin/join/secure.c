@@ -288,7 +288,7 @@ int command_secure(int argc, char **argv, Diag *diag) {
                 if (*news.message && !streq(news.message, former.message))
                         (void)puts(news.message);
                 former = news;
-                service_pause(LOOK_MS);
+                (void)poll(NULL, 0, LOOK_MS);
         }
         return 0;
 }

@@ -2,7 +2,6 @@
 
 /* Starts the services, by systemctl, and asks fleetd. */
 
-#include <poll.h>
 #include <unistd.h>
 
 #include "lib/base/env.h"
@@ -23,11 +22,7 @@ static const char fleet[] = "fleet.service";
 /* A boot restarts fleetd, too, so this need not outlive one. */
 static const char restart_path[] = "/run/fleet-setup.restart";
 
-void service_pause(unsigned ms) {
-        (void)poll(NULL, 0, (int)ms);
-}
-
-/* Its errors go to ours. */
+/* Returns whether it succeeded. It writes its errors to our standard error. */
 static bool systemctl(const char *option, const char *verb, const char *unit, Buf *out) {
         const char *argv[] = { "systemctl", "--no-ask-password", option, verb, unit, NULL };
 
@@ -173,12 +168,12 @@ int service_await_member(const Setup *setup, Diag *diag) {
                                 diag, -ETIMEDOUT,
                                 "this machine is not a member yet; fleetd keeps trying. Check that the store runs, that no firewall blocks its port, and the clocks; see: journalctl -u fleet. Its status: %s",
                                 *status ? status : "none");
-                service_pause(POLL_MS);
+                (void)poll(NULL, 0, POLL_MS);
         }
         return 0;
 }
 
-/* A request would start it, and with it units. */
+/* A request to the socket would start fleetd, and with it units. */
 static int check_active(Diag *diag) {
         return service_is_active(fleet) ? 0 : diag_set(diag, -EAGAIN, "fleetd does not run");
 }

@@ -167,9 +167,6 @@ bool service_has_lost_store(void);
 int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);
 MachineWalk service_walk_machines(Diag *diag);
 
-/* Wait this long. */
-void service_pause(unsigned ms);
-
 /* ---- securing an open store (secure.c) */
 
 /* Is an open store being secured? */

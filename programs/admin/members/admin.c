@@ -153,7 +153,8 @@ static int change(const char *url, const char *path, const ProtobufCMessage *req
         _cleanup_(exchange_done) Exchange exchange = { .url = url, .diag = diag };
         int r = exchange_run(&exchange, path, request, CHANGE_US);
 
-        return already && says(&exchange, already) ? 0 : r;
+        /* The refusal of a learner that is behind begins like that of a voter. */
+        return already && says(&exchange, already) && !says(&exchange, "in sync") ? 0 : r;
 }
 
 static int change_member(const char *url, const char *path, uint64_t id, const char *already,
@@ -265,15 +266,7 @@ int admin_add_learner(const char *url, const char *peer_url, AdminMembers *ret_m
 }
 
 int admin_promote(const char *url, uint64_t id, Diag *diag) {
-        _cleanup_(exchange_done) Exchange exchange = { .url = url, .diag = diag };
-        Admin__MemberRequest request = ADMIN__MEMBER_REQUEST__INIT;
-        int r;
-
-        request.id = id;
-        r = exchange_run(&exchange, CLUSTER "MemberPromote", &request.base, CHANGE_US);
-        if (says(&exchange, "can only promote a learner") && !says(&exchange, "in sync"))
-                return 0;
-        return r;
+        return change_member(url, CLUSTER "MemberPromote", id, "can only promote a learner", diag);
 }
 
 int admin_update(const char *url, uint64_t id, const char *peer_url, Diag *diag) {

@@ -175,7 +175,7 @@ static int await_return(const Keeper *keeper, Diag *diag) {
                 if (own && own->health == QUORUM_HEALTHY) {
                         if (quorum_decide(&quorum, keeper->machine, QUORUM_RESTART, NULL) ==
                             QUORUM_TOO_FEW)
-                                service_pause(SETTLE_MS);
+                                (void)poll(NULL, 0, SETTLE_MS);
                         return 0;
                 }
         } while (retry_pause(&retry));

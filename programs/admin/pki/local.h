@@ -4,10 +4,6 @@
 /* Requests to the fleetd of this machine, on /run/fleet.sock or $FLEET_PKI_SOCKET. They block. A `path` is
  * below /fleet/v1/. */
 
-#include <stdint.h>
-
-#include "lib/base/buf.h"
-#include "lib/base/diag.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/record/cluster.h"
 

@@ -34,11 +34,6 @@ typedef enum Stage {
 
 /* ---- fleetd */
 
-/* etcd reads the authorities only when it starts. */
-static int restart_member(Diag *diag) {
-        return peer_is_here() ? service_do("restart", "fleet-etcd.service", diag) : 0;
-}
-
 /* Other members would keep signing with the former keys, and trusting them. */
 static int check_alone(Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
@@ -156,8 +151,12 @@ static int write_successors(const Authority *former, Diag *diag) {
 /* Gives this machine a new key, and records it. */
 static int change_own_key(const Setup *setup, Diag *diag) {
         PkiCertificate own;
+        int r = authority_change_own_key(&own, diag);
 
-        return authority_change_own_key(&own, diag) ?: restart_member(diag) ?: init_record_key(setup, &own, diag);
+        /* etcd reads the authorities only when it starts. */
+        if (r == 0 && peer_is_here())
+                r = service_do("restart", "fleet-etcd.service", diag);
+        return r ?: init_record_key(setup, &own, diag);
 }
 
 /* ---- the steps */

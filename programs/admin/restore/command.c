@@ -181,14 +181,14 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
                                              : "this machine lacks",
                         contents->key, state_path(STATE_SECRETS_KEY).text);
 
-        /* They were replaced because somebody else may have them. */
+        /* Authorities that were replaced since are not restored: somebody else may have their keys. */
         if (r == 0 && predates_replacement(restore)) {
                 for (AuthorityFile file = 0; file < _AUTHORITY_FILE_MAX; file++)
                         pki_secret_freep(&contents->files[file]);
                 memset(contents->files, 0, sizeof(contents->files));
                 contents->has_own_key = true;
         }
-        /* One of `fleetctl backup` has no keys. */
+        /* A backup made by `fleetctl backup` has no keys. */
         if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
             backup_folder_newest(newest, NULL, NULL) == 0)
                 r = contents_read_files(contents, newest, diag);
@@ -227,9 +227,9 @@ static int check_machine(const Setup *setup, Diag *diag) {
                                             "the other machines must run 'fleetd join --force'",
                                             diag);
 
-        r = r
-                    ?: configure_check_certificate(setup, "api_certfile", config->api_certfile,
-                                                   "people need an invitation", diag);
+        if (r == 0)
+                r = configure_check_certificate(setup, "api_certfile", config->api_certfile,
+                                                "people need an invitation", diag);
         if (r < 0 || setup->options.wants_store)
                 return r ?: etcd_check_machine(version, diag);
 
@@ -316,7 +316,7 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
              state_check_authority(setup->identity.machine, NULL) == 0))
                 return r;
 
-        /* They are those of the machine that made the backup. */
+        /* These host names are those of the machine that made the backup. */
         edit_delete(&settings, "host");
         r = settings.error ?: (authority_is_here() ? join_retire_authorities(setup, diag) : 0);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
@@ -329,7 +329,7 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         return r;
 }
 
-/* One that does not follow may restore the store once more. */
+/* Saves the other machines' addresses: one that does not follow may restore the store once more. */
 static int note_peers(const Contents *contents, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(PEERS_MAX * ADDRESS_BYTES + 1);
         int r = 0;
@@ -362,9 +362,9 @@ static int begin(Setup *setup, Restore *restore, Diag *diag) {
         read_own(restore);
         r = r ?: read_backup(setup, restore, diag);
         r = r ?: choose_authority(setup, restore, diag);
-        r = r
-                    ?: former_find(&restore->former, setup, &restore->contents, restore->pin,
-                                   restore->own_pin, diag);
+        if (r == 0)
+                r = former_find(&restore->former, setup, &restore->contents, restore->pin,
+                                restore->own_pin, diag);
         if (r < 0)
                 return r;
 

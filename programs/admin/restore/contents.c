@@ -2,7 +2,7 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
-#include "programs/admin/backup/authority.h"
+#include "programs/admin/backup/folder.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/restore/private.h"
 

@@ -88,9 +88,9 @@ static int make_certificate(Former *former, const Setup *setup, const char *auth
         subject.holder = key;
         r = r ?: pki_sign(authority, &subject, machine_now_s(), &certificate);
         r = r ?: pki_authority_certificate(authority, &ca);
-        r = r
-                    ?: pki_file_write(folder, state_name(STATE_MACHINE_CERTIFICATE), certificate,
-                                      0600, diag);
+        if (r == 0)
+                r = pki_file_write(folder, state_name(STATE_MACHINE_CERTIFICATE), certificate, 0600,
+                                   diag);
         return r ?: pki_file_write(folder, state_name(STATE_MACHINES_CA), ca, 0600, diag);
 }
 

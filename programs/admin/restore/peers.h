@@ -3,8 +3,6 @@
 
 /* Asks other machines, all at once, whether they have an authority, and of which epoch. */
 
-#include <stdint.h>
-
 #include "lib/base/address.h"
 #include "lib/base/macro.h"
 

@@ -2,7 +2,6 @@
 
 /* What `fleetd init` does about damage, before its usual steps, which write most files again. */
 
-#include "programs/admin/backup/authority.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/state/facts.h"

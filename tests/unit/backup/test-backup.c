@@ -12,7 +12,6 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/pki/files.h"
-#include "programs/admin/backup/authority.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/backup/plan.h"
 #include "tests/unit/fault.h"
