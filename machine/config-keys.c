@@ -337,7 +337,7 @@ static int config_value_metadata(const char *text, void *target, Diag *diag) {
 
 /* The first fields of a row. */
 #define KEY(name, member, parse) \
-        name, parse, offsetof(Config, member), sizeof(MEMBER(member)), KIND_OF(MEMBER(member))
+        name, parse, KIND_OF(MEMBER(member)), offsetof(Config, member), sizeof(MEMBER(member))
 
 const ConfigKey config_keys[] = {
         { KEY("store", store, config_value_store), .needs_restart = true, .initial = "auto",

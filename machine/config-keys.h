@@ -23,9 +23,9 @@ typedef enum ConfigKind {
 typedef struct ConfigKey {
         const char *name;
         ConfigValueFn parse;
-        size_t offset;       /* offset of the member of Config that `parse` sets */
-        size_t n_bytes;      /* its size */
-        ConfigKind kind;     /* its type */
+        ConfigKind kind;     /* of the member of Config that `parse` sets */
+        uint16_t offset;     /* of that member */
+        uint8_t n_bytes;     /* its size */
         bool needs_restart;  /* a change takes effect only after a restart of the daemon */
         const char *initial; /* the default, as written in a file */
         const char *help;    /* one or more lines */
