@@ -75,8 +75,7 @@ sim_ctl = declare_dependency(
   dependencies: check)
 
 test('sim update-table',
-  executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root,
-    c_args: '-DROW_STEP=@0@'.format(slowness == 1 ? 1 : 5)),
+  executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: 'sim', env: ['CK_FORK=no'], timeout: 240)
 
 test('sim wait-for commands',
@@ -90,7 +89,7 @@ test('sim large plans',
 # Plays stories of updates; see `simulate-updates --help`.
 simulate_updates = executable('simulate-updates', 'simulate-updates.c', 'update-story.c', 'update-check.c',
   dependencies: sim_ctl, include_directories: root)
-test('sim update stories', simulate_updates, args: ['--seeds', (200 / slowness).to_string()], suite: 'sim', timeout: 240)
+test('sim update stories', simulate_updates, args: ['--seeds', '200'], suite: 'sim', timeout: 240)
 foreach fault, seed : {
   'an instance fails beside the canaries': '459697201',
   'two commands begin the update of a global unit': '459696702',

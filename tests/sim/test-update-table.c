@@ -4,7 +4,7 @@
  * The real fleetctl runs against the real API; replicas are counted on the machines.
  *
  * `test-update-table apply/pod/exits-1/all-up` prints what happens in the rows whose names contain
- * that text. Otherwise it plays every ROW_STEP-th row: all, or a fifth with sanitizers. */
+ * that text. Otherwise it plays all. */
 
 #include <check.h>
 
@@ -350,7 +350,7 @@ static void play(Row row, Buf *faults) {
 
 START_TEST(test_table) {
         const unsigned n_kinds = ELEMENTSOF(kinds);
-        unsigned n_meant = 0, n_rows = 0, n_failed = 0;
+        unsigned n_rows = 0, n_failed = 0;
 
         for (unsigned i = 0; i < N_VERBS * n_kinds * N_FLAWS * N_DOWNS; i++) {
                 const Row row = { i / N_DOWNS / N_FLAWS / n_kinds, i / N_DOWNS / N_FLAWS % n_kinds,
@@ -360,8 +360,7 @@ START_TEST(test_table) {
 
                 (void)snprintf(name, sizeof(name), "%s/%s/%s/%s", verbs[row.verb], kinds[row.kind],
                                versions[row.flaw].name, downs[row.down]);
-                if (!has_meaning(row) ||
-                    (wanted ? !strstr(name, wanted) : n_meant++ % ROW_STEP > 0))
+                if (!has_meaning(row) || (wanted && !strstr(name, wanted)))
                         continue;
                 site_init(&site, i, wanted);
                 site_trace(&site, "row %s", name);
