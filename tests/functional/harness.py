@@ -60,7 +60,8 @@ def _is_sanitized(root):
 
 def wait_for(condition, timeout_s=10, what=None):
     """Call `condition` until its result is true, and return that. After the time-out, raise AssertionError with the last exception.
-    `timeout_s` is for an idle host. A condition that runs programs pauses for as long as it took, to leave the processor to what it waits for."""
+    `timeout_s` is for an idle host. A condition that runs programs pauses for twice as long as it took, to leave the processor to what it
+    waits for."""
     timeout_s *= BUSY
     deadline = time.monotonic() + timeout_s
     error = None
@@ -77,7 +78,7 @@ def wait_for(condition, timeout_s=10, what=None):
         if now > deadline:
             name = what or getattr(condition, "__name__", "the condition")
             raise AssertionError(f"not within {timeout_s} s: {name}" + (f" ({error})" if error else "")) from error
-        time.sleep(min(max(0.02, now - began), 0.2))
+        time.sleep(min(max(0.02, 2 * (now - began)), 0.4))
 
 
 def let_pass(seconds):

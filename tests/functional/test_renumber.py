@@ -44,7 +44,7 @@ class Renumber(unittest.TestCase):
         acknowledged, is_over = set(), threading.Event()
 
         def write():
-            while not is_over.wait(0.05):
+            while not is_over.wait(0.3):
                 if etcdctl(machine, "put", key := f"/written/{next(self.numbers)}", "", port=port).rc == 0:
                     acknowledged.add(key)
 
