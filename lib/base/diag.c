@@ -33,11 +33,8 @@ int diag_wrap(Diag *diag, int code, const char *format, ...) {
         va_end(args);
 
         n = strlen(diag->message);
-        if (n + sizeof(": ") < sizeof(diag->message)) {
-                memcpy(diag->message + n, ": ", sizeof(": "));
-                n += strlen(": ");
-                (void)snprintf(diag->message + n, sizeof(diag->message) - n, "%.*s",
-                               (int)(sizeof(diag->message) - n - 1), inner.message);
-        }
+        if (n + sizeof(": ") < sizeof(diag->message))
+                (void)snprintf(diag->message + n, sizeof(diag->message) - n, ": %.*s",
+                               (int)(sizeof(diag->message) - n - sizeof(": ")), inner.message);
         return code;
 }

@@ -55,15 +55,14 @@ __attribute__((format(printf, 3, 0))) static void log_va(int priority, const Log
         static const LogSubject nothing;
         char text[LOG_TEXT_BYTES];
 
+        if (!log_is_shown(priority))
+                return;
         (void)vsnprintf(text, sizeof(text), format, args);
         log_sink(priority, subject ? subject : &nothing, text);
 }
 
 void log_about(int priority, const LogSubject *subject, const char *format, ...) {
         va_list args;
-
-        if (!log_is_shown(priority))
-                return;
 
         va_start(args, format);
         log_va(priority, subject, format, args);
@@ -73,9 +72,6 @@ void log_about(int priority, const LogSubject *subject, const char *format, ...)
 void log_line(int priority, const char *format, ...) {
         va_list args;
 
-        if (!log_is_shown(priority))
-                return;
-
         va_start(args, format);
         log_va(priority, NULL, format, args);
         va_end(args);
@@ -84,9 +80,6 @@ void log_line(int priority, const char *format, ...) {
 void log_unit(int priority, const char *unit, const char *format, ...) {
         LogSubject subject = { .unit = unit };
         va_list args;
-
-        if (!log_is_shown(priority))
-                return;
 
         va_start(args, format);
         log_va(priority, &subject, format, args);

@@ -41,6 +41,19 @@ static inline bool streq_optional(const char *a, const char *b) {
         return a && b ? streq(a, b) : a == b;
 }
 
+/* Is the string, which may be NULL, one of those in the array? */
+static inline bool streq_any(const char *string, const char *const *others, size_t n_others) {
+        for (size_t i = 0; string && i < n_others; i++)
+                if (streq(string, others[i]))
+                        return true;
+        return false;
+}
+
+/* The same for the strings that follow it. */
+#define STREQ_ANY(string, ...)                             \
+        streq_any(string, (const char *[]){ __VA_ARGS__ }, \
+                  ELEMENTSOF(((const char *[]){ __VA_ARGS__ })))
+
 /* Does the string begin with `prefix`? Every string begins with NULL. */
 static inline bool begins_with(const char *string, const char *prefix) {
         return !prefix || strncmp(string, prefix, strlen(prefix)) == 0;

@@ -10,10 +10,8 @@
 
 #include "lib/base/buf.h"
 
-enum {
-        METRICS_BUCKETS =
-                8, /* per histogram: seven with a bound, from 1 ms to 10 s, and one for the rest */
-};
+/* Per histogram: seven with a bound, from 1 ms to 10 s, and one for the rest. */
+enum { METRICS_BUCKETS = 8 };
 
 /* A histogram of durations; zeroed is empty. 72 bytes. */
 typedef struct MetricsHistogram {

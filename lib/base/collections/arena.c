@@ -7,7 +7,6 @@
 
 #include <stdalign.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum {
         ARENA_BLOCK_MIN_BYTES = 4 << 10,

@@ -114,6 +114,16 @@ int hash_map_put(HashMap *map, HashNode *node, const char *key) {
         return 0;
 }
 
+void *hash_map_put_new(HashMap *map, const char *key, size_t object_bytes) {
+        const size_t key_bytes = strlen(key) + 1;
+        HashNode *node = calloc(1, object_bytes + key_bytes);
+
+        if (node &&
+            hash_map_put(map, node, memcpy((char *)node + object_bytes, key, key_bytes)) < 0)
+                free(TAKE(node));
+        return node;
+}
+
 HashNode *hash_map_get(const HashMap *map, const char *key) {
         return hash_map_find(map, hash_string(map->seed, key), key);
 }

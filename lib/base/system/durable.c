@@ -18,15 +18,10 @@
 #include "lib/base/text.h"
 
 static int sync_path(const char *path) {
-        const int fd = open(path, O_RDONLY | O_CLOEXEC);
-        int r;
+        _cleanup_(fd_closep) const int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-        if (fd < 0)
-                return -errno;
         /* Some file systems cannot sync a directory. */
-        r = fsync(fd) < 0 && errno != EINVAL ? -errno : 0;
-        (void)close(fd);
-        return r;
+        return fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
 }
 
 int durable_sync_parent(const char *path) {
@@ -69,12 +64,12 @@ static int make_parents(char *path) {
         return r;
 }
 
-/* `temporary` is the path of this process's own. */
+/* Removes the temporary files that dead processes have left beside `temporary`, which is ours. */
 static void remove_abandoned(const char *temporary) {
         _cleanup_(freep) char *copy = strdup(temporary);
         const char *slash = strrchr(temporary, '/'), *name = slash ? slash + 1 : temporary;
         const size_t n = (size_t)(strrchr(name, '-') - name) + 1;
-        DIR *folder = copy ? opendir(dirname(copy)) : NULL;
+        _cleanup_(directory_closep) DIR *folder = copy ? opendir(dirname(copy)) : NULL;
 
         for (const struct dirent *entry; folder && (entry = readdir(folder));) {
                 const pid_t pid = strncmp(entry->d_name, name, n) == 0
@@ -84,8 +79,6 @@ static void remove_abandoned(const char *temporary) {
                 if (pid > 0 && (pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH)))
                         (void)unlinkat(dirfd(folder), entry->d_name, 0);
         }
-        if (folder)
-                (void)closedir(folder);
 }
 
 int durable_write(const char *path, const void *bytes, size_t n_bytes, mode_t mode) {

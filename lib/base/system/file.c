@@ -14,24 +14,49 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/base/buf.h"
 
-int file_read(const char *path, size_t max_bytes, char **ret_text, size_t *ret_n_bytes) {
+void fd_closep(const int *fd) {
+        if (*fd >= 0)
+                (void)close(*fd);
+}
+
+void directory_closep(DIR **stream) {
+        if (*stream)
+                (void)closedir(*stream);
+}
+
+int path_format(char ret_path[PATH_MAX], const char *format, ...) {
+        va_list args;
+        int n;
+
+        va_start(args, format);
+        n = vsnprintf(ret_path, PATH_MAX, format, args);
+        va_end(args);
+        if (n >= 0 && n < PATH_MAX)
+                return 0;
+        *ret_path = '\0';
+        return -ENAMETOOLONG;
+}
+
+bool file_read_link(int folder, const char *path, char ret_target[PATH_MAX]) {
+        const ssize_t n_bytes = readlinkat(folder, path, ret_target, PATH_MAX - 1);
+
+        ret_target[n_bytes < 0 ? 0 : n_bytes] = '\0';
+        return n_bytes > 0;
+}
+
+int file_read_fd(int fd, size_t max_bytes, char **ret_text, size_t *ret_n_bytes) {
         _cleanup_(buf_done) Buf buf = buf_make(max_bytes);
         size_t n_bytes;
         char *text;
-        int fd, r;
+        int r = buf_append_fd(&buf, fd);
 
-        fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-        if (fd < 0)
-                return -errno;
-
-        r = buf_append_fd(&buf, fd);
-        (void)close(fd);
         if (r < 0)
                 return r == -ENOBUFS ? -EFBIG : r;
 
@@ -44,6 +69,12 @@ int file_read(const char *path, size_t max_bytes, char **ret_text, size_t *ret_n
         if (ret_n_bytes)
                 *ret_n_bytes = n_bytes;
         return 0;
+}
+
+int file_read(const char *path, size_t max_bytes, char **ret_text, size_t *ret_n_bytes) {
+        _cleanup_(fd_closep) const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+
+        return fd < 0 ? -errno : file_read_fd(fd, max_bytes, ret_text, ret_n_bytes);
 }
 
 bool file_has_text(const char *path, const char *text) {
@@ -73,10 +104,10 @@ int file_write_all(int fd, const void *bytes, size_t n_bytes) {
 
 int file_write(const char *path, const char *text, size_t n_bytes, mode_t mode) {
         char fresh[PATH_MAX];
-        int n = snprintf(fresh, sizeof(fresh), "%s.new", path), fd, r;
+        int fd, r = path_format(fresh, "%s.new", path);
 
-        if (n < 0 || (size_t)n >= sizeof(fresh))
-                return -ENAMETOOLONG;
+        if (r < 0)
+                return r;
         fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
         if (fd < 0)
                 return -errno;

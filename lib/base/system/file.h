@@ -3,6 +3,8 @@
 
 /* Small files, read and written whole. */
 
+#include <dirent.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
@@ -11,6 +13,9 @@
  * `ret_n_bytes` may be NULL. Returns 0, -ENOMEM, -EFBIG if the file is longer, or an error of
  * open(2) or read(2). */
 int file_read(const char *path, size_t max_bytes, char **ret_text, size_t *ret_n_bytes);
+
+/* The same for the rest of an open file. */
+int file_read_fd(int fd, size_t max_bytes, char **ret_text, size_t *ret_n_bytes);
 
 /* Replace a file, or create it with this mode, so that readers find either the old content or all of
  * the new. The temporary file has ".new" appended to the name. For files that need not
@@ -23,6 +28,17 @@ bool file_has_text(const char *path, const char *text);
 
 /* Write all bytes to a descriptor that blocks. Returns 0 or a negative errno. */
 int file_write_all(int fd, const void *bytes, size_t n_bytes);
+
+/* Format a path. Returns 0, or -ENAMETOOLONG with an empty path, which names no file. */
+int path_format(char ret_path[PATH_MAX], const char *format, ...)
+        __attribute__((format(printf, 2, 3)));
+
+/* Read the target of a symbolic link, as readlinkat(2) does. Returns false, with errno, if that fails. */
+bool file_read_link(int folder, const char *path, char ret_target[PATH_MAX]);
+
+/* For _cleanup_(), on a descriptor that may be negative, and on a stream that may be NULL. */
+void fd_closep(const int *fd);
+void directory_closep(DIR **stream);
 
 /* Trim white space at both ends, in place, and return the start of the text. */
 char *text_trim(char *text);

@@ -159,7 +159,7 @@ int state_remove(StateFile file, Diag *diag) {
 /* A mount point cannot be renamed, so its files go into a folder of that name inside it. */
 static int move_files(const char *path, StatePath *aside) {
         const StatePath name = *aside;
-        DIR *folder = opendir(path);
+        _cleanup_(directory_closep) DIR *folder = opendir(path);
         int r = folder ? 0 : -errno;
 
         *aside->text = '\0';
@@ -176,8 +176,6 @@ static int move_files(const char *path, StatePath *aside) {
                             ? -errno
                             : durable_sync_parent(to);
         }
-        if (folder)
-                (void)closedir(folder);
         return r;
 }
 

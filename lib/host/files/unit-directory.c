@@ -39,16 +39,6 @@ static const char stale_mark[] = ".reload";
 static const char trial_name[] = ".trial";
 static const char temporary_suffix[] = ".new";
 
-static void fd_closep(int *fd) {
-        if (*fd >= 0)
-                (void)close(*fd);
-}
-
-static void directory_closep(DIR **stream) {
-        if (*stream)
-                (void)closedir(*stream);
-}
-
 int unit_directory_init(UnitDirectory *directory, const char *path) {
         size_t n_bytes = strlen(path);
 
