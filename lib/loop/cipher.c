@@ -7,6 +7,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "lib/base/system/file.h"
 #include "lib/loop/child.h"
 
 enum { CIPHER_TIMEOUT_S = 60 /* a disk that hangs must not hold up the queue forever */ };
@@ -67,9 +68,7 @@ static void run_engine(const CipherEngine *engine, CipherCall *call) {
 static void run(int fd, void *userdata) {
         CipherCall *call = userdata;
         CipherResult *result = call->result;
-        const char *bytes = (const char *)result, *end;
         const ModuleHead *head;
-        ssize_t n;
 
         /* A core dump would put the keys on the disk. */
         (void)prctl(PR_SET_DUMPABLE, 0);
@@ -79,9 +78,7 @@ static void run(int fd, void *userdata) {
         if (result->status == 0)
                 run_engine((const CipherEngine *)head, call);
 
-        end = bytes + offsetof(CipherResult, data) + strlen(result->data);
-        while (bytes < end && (n = write(fd, bytes, (size_t)(end - bytes))) > 0)
-                bytes += n;
+        (void)file_write_all(fd, result, offsetof(CipherResult, data) + strlen(result->data));
 }
 
 static void on_child_end(size_t n_bytes, void *userdata) {

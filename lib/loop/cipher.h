@@ -69,10 +69,9 @@ typedef struct CipherEngine {
 /* A queue of jobs. Embed it, set the first members, and zero the rest; idle, it holds nothing. */
 typedef struct Cipher {
         Loop *loop;
-        const char *directory; /* borrowed: the state directory, as for keyring_path() */
-        const char *module;    /* borrowed: its path; NULL = the installed one */
-        const CipherEngine
-                *engine; /* if set, this does the jobs, without a child: for simulations */
+        const char *directory;      /* borrowed: the state directory, as for keyring_path() */
+        const char *module;         /* borrowed: its path; NULL = the installed one */
+        const CipherEngine *engine; /* for simulations: does the jobs without a child; or NULL */
         List calls;
 } Cipher;
 

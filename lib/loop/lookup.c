@@ -29,6 +29,12 @@ struct Lookup {
         char host[];
 };
 
+static void fail(Lookup *lookup, int error, const char *words) {
+        lookup->result = (LookupResult){ .error = error };
+        (void)snprintf(lookup->result.words, sizeof(lookup->result.words), "the name %s %s",
+                       lookup->host, words);
+}
+
 /* In the child */
 
 static bool has_name_server(void) {
@@ -45,36 +51,21 @@ static bool has_name_server(void) {
         return is_found;
 }
 
-/* Turns an error of getaddrinfo(3) into an errno and a predicate for the name. */
-static int explain(int code, const char **ret_words) {
-        *ret_words = "cannot be looked up";
-
-        switch (code) {
-        case EAI_NONAME:
-                *ret_words = "does not exist";
-                return -ENXIO;
-        case EAI_NODATA:
-        case EAI_ADDRFAMILY:
-                *ret_words = "has no address";
-                return -ENXIO;
-        case EAI_AGAIN:
-                *ret_words = has_name_server()
-                                     ? "cannot be looked up: no name server gives an answer"
-                                     : "cannot be looked up: " RESOLV_CONF " has no name server";
-                return -EAGAIN;
-        case EAI_MEMORY:
-                return -ENOMEM;
-        default:
-                return -EIO;
-        }
+/* `code` is an error of getaddrinfo(3). */
+static void fail_by_code(Lookup *lookup, int code) {
+        if (code == EAI_NONAME)
+                fail(lookup, -ENXIO, "does not exist");
+        else if (code == EAI_NODATA || code == EAI_ADDRFAMILY)
+                fail(lookup, -ENXIO, "has no address");
+        else if (code == EAI_AGAIN && has_name_server())
+                fail(lookup, -EAGAIN, "cannot be looked up: no name server gives an answer");
+        else if (code == EAI_AGAIN)
+                fail(lookup, -EAGAIN, "cannot be looked up: " RESOLV_CONF " has no name server");
+        else
+                fail(lookup, code == EAI_MEMORY ? -ENOMEM : -EIO, "cannot be looked up");
 }
 
-static void result_set_error(LookupResult *result, const char *host, int error, const char *words) {
-        result->error = error;
-        (void)snprintf(result->words, sizeof(result->words), "the name %s %s", host, words);
-}
-
-static void look_up(LookupResult *result, const char *host, uint16_t port) {
+static void look_up(Lookup *lookup) {
         const struct addrinfo hints = {
                 .ai_flags = AI_NUMERICSERV,
                 .ai_socktype = SOCK_STREAM,
@@ -82,40 +73,32 @@ static void look_up(LookupResult *result, const char *host, uint16_t port) {
         };
         struct addrinfo *found = NULL;
         char service[sizeof("65535")];
-        const char *words;
-        int code, error;
+        AddressList *addresses = &lookup->result.addresses;
+        int code;
 
-        (void)snprintf(service, sizeof(service), "%u", port);
-        code = getaddrinfo(host, service, &hints, &found);
+        (void)snprintf(service, sizeof(service), "%u", lookup->port);
+        code = getaddrinfo(lookup->host, service, &hints, &found);
         if (code != 0) {
-                error = explain(code, &words);
-                result_set_error(result, host, error, words);
+                fail_by_code(lookup, code);
                 return;
         }
 
-        for (const struct addrinfo *i = found; i && result->addresses.n_items < ADDRESSES_MAX;
+        for (const struct addrinfo *i = found; i && addresses->n_items < ADDRESSES_MAX;
              i = i->ai_next)
                 if (i->ai_addrlen <= sizeof(Address))
-                        memcpy(&result->addresses.items[result->addresses.n_items++], i->ai_addr,
-                               i->ai_addrlen);
+                        memcpy(&addresses->items[addresses->n_items++], i->ai_addr, i->ai_addrlen);
         freeaddrinfo(found);
 }
 
 /* If the write fails, the parent reports an error. */
 static void run(int fd, void *userdata) {
-        const Lookup *lookup = userdata;
-        LookupResult result = { 0 };
+        Lookup *lookup = userdata;
 
-        look_up(&result, lookup->host, lookup->port);
-        (void)!write(fd, &result, sizeof(result));
+        look_up(lookup);
+        (void)!write(fd, &lookup->result, sizeof(lookup->result));
 }
 
 /* In the daemon */
-
-static void lookup_fail(Lookup *lookup, int error, const char *words) {
-        lookup->result = (LookupResult){ 0 };
-        result_set_error(&lookup->result, lookup->host, error, words);
-}
 
 static void lookup_end(Lookup *lookup) {
         timer_clear(&lookup->timer);
@@ -127,7 +110,7 @@ static void lookup_on_answer(size_t n_bytes, void *userdata) {
 
         lookup_end(lookup);
         if (n_bytes != sizeof(lookup->result))
-                lookup_fail(lookup, -EIO, "cannot be looked up");
+                fail(lookup, -EIO, "cannot be looked up");
         lookup->fn(&lookup->result, lookup->userdata);
 }
 
@@ -135,7 +118,7 @@ static void lookup_on_timer(LoopTimer *timer) {
         Lookup *lookup = container_of(timer, Lookup, timer);
 
         lookup_end(lookup);
-        lookup_fail(lookup, -EAGAIN, "cannot be looked up: no name server gives an answer");
+        fail(lookup, -EAGAIN, "cannot be looked up: no name server gives an answer");
         lookup->fn(&lookup->result, lookup->userdata);
 }
 

@@ -64,15 +64,13 @@ int loop_new(Loop **ret_loop, Env *env) {
         event_set_log_callback(on_libevent_log);
 
         loop = calloc(1, sizeof(*loop));
-        config = event_config_new();
-        if (!loop || !config || event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK) < 0) {
-                if (config)
-                        event_config_free(config);
+        config = loop ? event_config_new() : NULL;
+        if (!config)
                 return -ENOMEM;
-        }
 
         loop->env = env;
-        loop->base = event_base_new_with_config(config);
+        if (event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK) == 0)
+                loop->base = event_base_new_with_config(config);
         event_config_free(config);
         if (!loop->base)
                 return -ENOMEM;

@@ -1,4 +1,4 @@
-loop = static_library('loop', 'loop.c', 'child.c', 'cipher.c', 'dial.c', 'lookup.c', 'periodic.c', 'program.c', 'stream.c', 'stream-socket.c', 'stream-tls.c',
+loop = static_library('loop', 'loop.c', 'child.c', 'cipher.c', 'lookup.c', 'periodic.c', 'program.c', 'stream.c', 'stream-socket.c', 'stream-tls.c',
   dependencies: [libevent],
   c_args: ['-DFLEET_TLS_MODULE="@0@"'.format(module_dir / 'fleet-tls.so'), '-DFLEET_CIPHER_MODULE="@0@"'.format(module_dir / 'fleet-cipher.so')],
   link_with: base,

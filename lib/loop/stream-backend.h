@@ -7,16 +7,12 @@
 
 #include <event2/buffer.h>
 
+#include "lib/base/diag.h"
 #include "lib/loop/stream.h"
 
 /* The operations. */
 typedef struct StreamVtable {
         void (*free)(Stream *stream); /* its own members, and the object */
-        void (*pause)(Stream *stream, bool is_paused);
-        void (*push)(Stream *stream); /* NULL = not provided */
-        size_t (*queued_bytes)(const Stream *stream);
-        bool (*peer)(const Stream *stream, Address *ret_address);
-        const char *(*explanation)(const Stream *stream); /* NULL = it never has one */
 
         /* The callbacks of the members of Stream with these names. */
         void (*timer)(LoopTimer *timer);
@@ -28,6 +24,9 @@ typedef struct StreamVtable {
 struct Stream {
         const StreamVtable *vtable;
         Loop *loop; /* borrowed */
+        /* Has the descriptor: this stream itself, or the one that TLS owns; NULL if TLS has none. */
+        Stream *socket;
+        const Diag *explanation; /* borrowed from the implementation; NULL = it never has one */
         StreamFn fn;
         void *userdata;
         LoopTimer timer; /* bounds connecting, and the handshake */

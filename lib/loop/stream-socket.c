@@ -7,6 +7,9 @@
  * deferred call, never inside the function that caused them. If a connection breaks while input is
  * left, STREAM_READABLE comes before STREAM_CLOSED.
  *
+ * Some addresses of a TCP port may be dead. They are tried in order, the next one as soon as one has
+ * failed or stayed silent for a moment, and the first that answers is taken (RFC 8305).
+ *
  * What is written during a turn is sent together at its end, without first asking the kernel
  * whether there is room: the stream watches for room only if the kernel does not take all of it.
  *
@@ -18,17 +21,20 @@
 
 #include <errno.h>
 #include <event2/util.h>
+#include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/loop/dial.h"
 #include "lib/loop/stream-backend.h"
 
 enum {
         STREAM_READ_MIN_BYTES = 512, /* fits into a gap of the heap, even with libevent's header */
         STREAM_READ_MAX_BYTES = 256 * 1024, /* per turn: a busy peer must not starve the others */
+        SILENCE_MAX_US = 250 * US_PER_MS,   /* then the next address is tried, too (RFC 8305) */
 };
+
+typedef struct Dial Dial;
 
 /* A socket's stream. */
 typedef struct SocketStream {
@@ -41,6 +47,42 @@ typedef struct SocketStream {
         bool is_paused;    /* nothing is read */
 } SocketStream;
 
+/* The socket for one address. */
+typedef struct DialAttempt {
+        Dial *dial; /* borrowed; the dial that it is part of */
+        LoopIo io;
+        int fd; /* owned, or -1 */
+} DialAttempt;
+
+/* What a stream needs while it connects. */
+struct Dial {
+        SocketStream *stream; /* borrowed */
+        AddressList addresses;
+        uint64_t silence_us; /* how long an address is tried alone */
+        LoopTimer next;      /* tries the next address */
+        int error;           /* of the last address that failed */
+        size_t n_open;
+        size_t n_tried;
+        DialAttempt attempts[]; /* one per address; the first n_tried are in use */
+};
+
+static void attempt_close(DialAttempt *attempt) {
+        loop_io_stop(&attempt->io);
+        if (attempt->fd >= 0)
+                (void)close(attempt->fd);
+        attempt->fd = -1;
+}
+
+static void socket_stop_dialling(SocketStream *stream) {
+        _cleanup_(freep) Dial *dial = TAKE(stream->dial);
+
+        if (!dial)
+                return;
+        timer_clear(&dial->next);
+        for (size_t i = 0; i < dial->n_tried; i++)
+                attempt_close(&dial->attempts[i]);
+}
+
 static SocketStream *socket_of(const Stream *stream) {
         return container_of(stream, SocketStream, head);
 }
@@ -49,7 +91,7 @@ static void socket_free(Stream *head) {
         SocketStream *stream = socket_of(head);
 
         loop_io_stop(&stream->io);
-        (void)dial_free(stream->dial);
+        socket_stop_dialling(stream);
         if (stream->fd >= 0)
                 (void)close(stream->fd);
         free(stream);
@@ -62,7 +104,7 @@ static bool socket_announce(SocketStream *stream) {
 }
 
 static void socket_end(SocketStream *stream, int error) {
-        stream->dial = dial_free(stream->dial);
+        socket_stop_dialling(stream);
         loop_io_stop(&stream->io);
         stream_end(&stream->head, error);
 }
@@ -88,26 +130,6 @@ static int socket_watch(SocketStream *stream) {
         return loop_io_watch(stream->head.loop, &stream->io, stream->fd,
                              (stream->is_paused ? 0U : LOOP_READ) |
                                      (stream->head.waits_for_room ? LOOP_WRITE : 0U));
-}
-
-/* Returns whether the stream still exists and is open. */
-static bool socket_on_connected(SocketStream *stream) {
-        socklen_t size = sizeof(int);
-        int error = 0;
-
-        if (getsockopt(stream->fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
-                error = errno;
-        if (error == 0) {
-                timer_clear(&stream->head.timer);
-                stream->head.state = STREAM_OPEN;
-                error = -socket_watch(stream);
-        }
-        if (error != 0) {
-                socket_end(stream, -error);
-                return false;
-        }
-
-        return socket_announce(stream);
 }
 
 static bool socket_on_writable(SocketStream *stream) {
@@ -184,40 +206,132 @@ static void socket_on_flush(LoopHook *hook) {
                 (void)socket_on_writable(stream);
 }
 
-/* The operations of the seam. */
+/* Connecting. */
 
-static void socket_pause(Stream *head, bool is_paused) {
-        SocketStream *stream = socket_of(head);
+static void socket_on_connected(SocketStream *stream) {
+        int r;
 
-        stream->is_paused = is_paused;
-        if (stream->head.state == STREAM_OPEN && socket_watch(stream) < 0)
-                stream_fail_later(head, -ENOMEM);
+        socket_stop_dialling(stream);
+        timer_clear(&stream->head.timer);
+        stream->head.state = STREAM_OPEN;
+        r = socket_watch(stream);
+        if (r < 0)
+                socket_end(stream, r);
+        else if (socket_announce(stream))
+                (void)socket_on_writable(stream);
 }
 
-static void socket_push(Stream *head) {
-        SocketStream *stream = socket_of(head);
+static int attempt_begin(DialAttempt *attempt, const Address *address) {
+        int one = 1;
 
-        if (stream->head.state == STREAM_OPEN && !stream->head.is_write_broken)
-                (void)evbuffer_write(stream->head.output, stream->fd);
+        attempt->fd = socket(address->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (attempt->fd < 0)
+                return -errno;
+
+        /* Small requests must not wait until earlier ones are acknowledged (tcp(7)). */
+        (void)setsockopt(attempt->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+
+        if (connect(attempt->fd, &address->any, address_size(address)) < 0 && errno != EINPROGRESS)
+                return -errno;
+        return loop_io_watch(attempt->dial->stream->head.loop, &attempt->io, attempt->fd,
+                             LOOP_WRITE);
 }
 
-static size_t socket_queued_bytes(const Stream *head) {
-        return evbuffer_get_length(head->output);
+/* Tries the next address, or ends the stream if no attempt is left. */
+static void dial_continue(Dial *dial) {
+        timer_clear(&dial->next);
+        while (dial->n_tried < dial->addresses.n_items) {
+                DialAttempt *attempt = &dial->attempts[dial->n_tried];
+                int r = attempt_begin(attempt, &dial->addresses.items[dial->n_tried++]);
+
+                if (r == 0) {
+                        dial->n_open++;
+                        timer_set_in(dial->stream->head.loop, &dial->next, dial->silence_us);
+                        return;
+                }
+                attempt_close(attempt);
+                dial->error = r;
+        }
+
+        if (dial->n_open == 0)
+                socket_end(dial->stream, dial->error);
 }
 
-static bool socket_peer(const Stream *head, Address *ret_address) {
+static void dial_on_next(LoopTimer *timer) {
+        dial_continue(container_of(timer, Dial, next));
+}
+
+static void attempt_on_io(LoopIo *io, unsigned events) {
+        DialAttempt *attempt = container_of(io, DialAttempt, io);
+        Dial *dial = attempt->dial;
+        socklen_t size = sizeof(int);
+        int error = 0;
+
+        (void)events;
+
+        if (getsockopt(attempt->fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
+                error = errno;
+        if (error != 0) {
+                attempt_close(attempt);
+                dial->n_open--;
+                dial->error = -error;
+                dial_continue(dial);
+                return;
+        }
+
+        dial->stream->fd = attempt->fd;
+        attempt->fd = -1;
+        socket_on_connected(dial->stream);
+}
+
+/* Within half of `timeout_us`, every address has been tried. */
+static int socket_dial(SocketStream *stream, const AddressList *addresses, uint64_t timeout_us) {
+        Dial *dial;
+
+        if (addresses->n_items == 0)
+                return -EINVAL;
+        dial = stream->dial = calloc(1,
+                                     sizeof(*dial) + addresses->n_items * sizeof(*dial->attempts));
+        if (!dial)
+                return -ENOMEM;
+
+        dial->stream = stream;
+        dial->addresses = *addresses;
+        for (size_t i = 0; i < addresses->n_items; i++)
+                dial->attempts[i] = (DialAttempt){ .dial = dial, .io.fn = attempt_on_io };
+        dial->silence_us = timeout_us / 2 / addresses->n_items;
+        if (dial->silence_us > SILENCE_MAX_US)
+                dial->silence_us = SILENCE_MAX_US;
+        dial->next.fn = dial_on_next;
+        timer_set_in(stream->head.loop, &dial->next, 0);
+        return 0;
+}
+
+/* The operations of all streams that need the descriptor. */
+
+void stream_pause(Stream *stream, bool is_paused) {
+        SocketStream *socket = socket_of(stream->socket);
+
+        socket->is_paused = is_paused;
+        if (socket->head.state == STREAM_OPEN && socket_watch(socket) < 0)
+                stream_fail_later(&socket->head, -ENOMEM);
+}
+
+void stream_push(Stream *stream) {
+        if (stream->socket == stream && stream->state == STREAM_OPEN && !stream->is_write_broken)
+                (void)evbuffer_write(stream->output, socket_of(stream)->fd);
+}
+
+bool stream_peer(const Stream *stream, Address *ret_address) {
         socklen_t size = sizeof(*ret_address);
 
-        return getpeername(socket_of(head)->fd, &ret_address->any, &size) == 0 &&
+        return stream->socket &&
+               getpeername(socket_of(stream->socket)->fd, &ret_address->any, &size) == 0 &&
                (ret_address->any.sa_family == AF_INET || ret_address->any.sa_family == AF_INET6);
 }
 
 static const StreamVtable socket_vtable = {
         .free = socket_free,
-        .pause = socket_pause,
-        .push = socket_push,
-        .queued_bytes = socket_queued_bytes,
-        .peer = socket_peer,
         .timer = socket_on_timer,
         .flush = socket_on_flush,
         .deferred = socket_on_deferred,
@@ -230,34 +344,17 @@ static Stream *socket_new(Loop *loop, int fd, StreamFn fn, void *userdata) {
 
         if (!stream)
                 return NULL;
+        stream->head.socket = &stream->head;
         stream->io.fn = socket_on_io;
         stream->fd = fd;
         return &stream->head;
 }
 
-static void socket_on_dialled(int fd_or_error, void *userdata) {
-        SocketStream *stream = userdata;
-
-        stream->dial = dial_free(stream->dial);
-        if (fd_or_error < 0) {
-                socket_end(stream, fd_or_error);
-                return;
-        }
-
-        stream->fd = fd_or_error;
-        if (socket_on_connected(stream))
-                (void)socket_on_writable(stream);
-}
-
 int stream_connect_tcp(Stream **ret_stream, Loop *loop, const AddressList *addresses,
                        uint64_t timeout_us, StreamFn fn, void *userdata) {
         _cleanup_(stream_freep) Stream *head = socket_new(loop, -1, fn, userdata);
-        int r;
+        int r = head ? socket_dial(socket_of(head), addresses, timeout_us) : -ENOMEM;
 
-        if (!head)
-                return -ENOMEM;
-        r = dial_new(&socket_of(head)->dial, loop, addresses, timeout_us, socket_on_dialled,
-                     socket_of(head));
         if (r < 0)
                 return r;
         timer_set_in(loop, &head->timer, timeout_us);

@@ -28,7 +28,6 @@ enum {
 
 typedef struct TlsStream {
         Stream head;           /* first */
-        Stream *socket;        /* owned; NULL if no session could be made */
         TlsSession *session;   /* owned; NULL if it could not be made */
         size_t n_answer_bytes; /* replies of TLS itself since the socket last sent everything */
         bool is_server;        /* we are the server */
@@ -79,10 +78,10 @@ static void tls_free(Stream *head) {
 
         if (tls->session) {
                 engine->close(tls->session);
-                if (tls->socket)
-                        stream_push(tls->socket);
+                if (tls->head.socket)
+                        stream_push(tls->head.socket);
         }
-        (void)stream_free(tls->socket);
+        (void)stream_free(tls->head.socket);
         free(tls);
 }
 
@@ -110,7 +109,7 @@ static void tls_on_timer(LoopTimer *timer) {
 
 static int tls_send(const void *bytes, size_t n_bytes, void *userdata) {
         TlsStream *tls = userdata;
-        int r = stream_write(tls->socket, bytes, n_bytes);
+        int r = stream_write(tls->head.socket, bytes, n_bytes);
 
         /* The peer may have sent a final message before it closed: the session continues for that,
          * and the socket reports the end. */
@@ -162,12 +161,12 @@ static int tls_count_answers(TlsStream *tls, size_t n_bytes) {
 }
 
 static void tls_on_received(TlsStream *tls) {
-        size_t n_bytes, n_queued = stream_queued_bytes(tls->socket);
+        size_t n_bytes, n_queued = stream_queued_bytes(tls->head.socket);
         TlsInput received;
         bool is_new = false;
         int r = 0;
 
-        received.n_bytes = n_bytes = stream_input(tls->socket, &received.bytes);
+        received.n_bytes = n_bytes = stream_input(tls->head.socket, &received.bytes);
         tls->has_heard = tls->has_heard || n_bytes > 0;
         if (tls->head.state == STREAM_HANDSHAKE) {
                 r = engine->handshake(tls->session, &received, &tls->explanation);
@@ -176,8 +175,8 @@ static void tls_on_received(TlsStream *tls) {
         if (is_new || tls->head.state == STREAM_OPEN)
                 r = tls_decrypt(tls, &received);
         if (r == 0 && tls->head.state == STREAM_OPEN)
-                r = tls_count_answers(tls, stream_queued_bytes(tls->socket) - n_queued);
-        stream_consume(tls->socket, n_bytes - received.n_bytes);
+                r = tls_count_answers(tls, stream_queued_bytes(tls->head.socket) - n_queued);
+        stream_consume(tls->head.socket, n_bytes - received.n_bytes);
 
         if (is_new) {
                 tls_open(tls);
@@ -201,7 +200,7 @@ static const char *explain_early_end(const TlsStream *tls) {
 
 /* The socket has closed. */
 static void tls_on_closed(TlsStream *tls) {
-        int error = stream_error(tls->socket);
+        int error = stream_error(tls->head.socket);
 
         if (tls->head.state == STREAM_HANDSHAKE) {
                 (void)diag_set(&tls->explanation, 0, "%s", explain_early_end(tls));
@@ -265,37 +264,8 @@ static void tls_on_flush(LoopHook *hook) {
         }
 }
 
-/* The operations of the seam */
-
-static void tls_pause(Stream *head, bool is_paused) {
-        stream_pause(tls_of(head)->socket, is_paused);
-}
-
-static size_t tls_queued_bytes(const Stream *head) {
-        const TlsStream *tls = tls_of(head);
-
-        return evbuffer_get_length(tls->head.output) +
-               (tls->socket ? stream_queued_bytes(tls->socket) : 0);
-}
-
-static const char *tls_explanation(const Stream *head) {
-        const TlsStream *tls = tls_of(head);
-
-        return tls->explanation.message[0] ? tls->explanation.message : NULL;
-}
-
-static bool tls_peer(const Stream *head, Address *ret_address) {
-        const TlsStream *tls = tls_of(head);
-
-        return tls->socket && stream_peer(tls->socket, ret_address);
-}
-
 static const StreamVtable tls_vtable = {
         .free = tls_free,
-        .pause = tls_pause,
-        .queued_bytes = tls_queued_bytes,
-        .peer = tls_peer,
-        .explanation = tls_explanation,
         .timer = tls_on_timer,
         .flush = tls_on_flush,
         .deferred = tls_on_deferred,
@@ -308,6 +278,7 @@ static int tls_prepare(TlsStream *tls, const char *module, const TlsIdentity *id
         const TlsSink sink = { .send = tls_send, .userdata = tls };
         int r;
 
+        tls->head.explanation = &tls->explanation;
         tls->is_server = !identity->name;
         r = engine_load(module, &tls->explanation);
         if (r == 0)
@@ -337,8 +308,8 @@ int stream_connect_tls(Stream **ret_stream, Loop *loop, const char *host,
         head = stream_new(sizeof(TlsStream), &tls_vtable, loop, fn, userdata);
         r = head ? tls_prepare(tls_of(head), options->module, &identity) : -ENOMEM;
         if (r == 0)
-                r = stream_connect_tcp(&tls_of(head)->socket, loop, addresses, timeout_us,
-                                       tls_on_socket, head);
+                r = stream_connect_tcp(&head->socket, loop, addresses, timeout_us, tls_on_socket,
+                                       head);
         else if (r != -ENOMEM)
                 r = 0; /* reported from the loop */
         if (r < 0)
@@ -366,7 +337,7 @@ int stream_accept_tls(Stream **ret_stream, Loop *loop, int fd, const StreamTlsSe
         int r = head ? tls_prepare(tls_of(head), options->module, &identity) : -ENOMEM;
 
         if (r == 0)
-                r = stream_from_fd(&tls_of(head)->socket, loop, fd, tls_on_socket, head);
+                r = stream_from_fd(&head->socket, loop, fd, tls_on_socket, head);
         else {
                 (void)close(fd);
                 r = r == -ENOMEM ? r : 0; /* any other error is reported from the loop */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* What all streams have in common: buffers, states and reporting events. Other calls go to the
- * implementation that made the stream. */
+/* What all streams have in common: buffers, states and reporting events. What needs the
+ * descriptor is in stream-socket.c. */
 
 #include "lib/loop/stream.h"
 
@@ -93,10 +93,6 @@ void stream_consume(Stream *stream, size_t n_bytes) {
         (void)evbuffer_drain(stream->input, n_bytes);
 }
 
-void stream_pause(Stream *stream, bool is_paused) {
-        stream->vtable->pause(stream, is_paused);
-}
-
 void stream_flush_later(Stream *stream) {
         if (stream->state == STREAM_OPEN && !stream->waits_for_room &&
             !list_node_is_linked(&stream->flush.node))
@@ -112,23 +108,18 @@ int stream_write(Stream *stream, const void *bytes, size_t n_bytes) {
         return 0;
 }
 
-void stream_push(Stream *stream) {
-        if (stream->vtable->push)
-                stream->vtable->push(stream);
-}
-
 size_t stream_queued_bytes(const Stream *stream) {
-        return stream->vtable->queued_bytes(stream);
+        const Stream *socket = stream->socket;
+
+        return evbuffer_get_length(stream->output) +
+               (socket && socket != stream ? evbuffer_get_length(socket->output) : 0);
 }
 
 int stream_error(const Stream *stream) {
         return stream->error;
 }
 
-bool stream_peer(const Stream *stream, Address *ret_address) {
-        return stream->vtable->peer(stream, ret_address);
-}
-
 const char *stream_explanation(const Stream *stream) {
-        return stream->vtable->explanation ? stream->vtable->explanation(stream) : NULL;
+        return stream->explanation && *stream->explanation->message ? stream->explanation->message
+                                                                    : NULL;
 }

@@ -28,7 +28,7 @@ typedef enum StreamEvent {
 /* Reports an event to the owner. */
 typedef void (*StreamFn)(Stream *stream, StreamEvent event, void *userdata);
 
-/* Connect to a TCP port at the first of these addresses that answers (dial.h). `timeout_us` bounds
+/* Connect to a TCP port at the first of these addresses that answers. `timeout_us` bounds
  * the whole attempt. To connect to a name, look it up first (lookup.h). Returns 0, -ENOMEM, or
  * -EINVAL (no address); failing to connect is a STREAM_CLOSED. */
 int stream_connect_tcp(Stream **ret_stream, Loop *loop, const AddressList *addresses,
