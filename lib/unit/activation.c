@@ -2,7 +2,6 @@
 
 #include "lib/unit/activation.h"
 
-#include "lib/base/boolean.h"
 #include "lib/unit/specifier.h"
 
 /* The types that start others, and the option that names the other. */
@@ -16,23 +15,19 @@ static const struct {
         { ".socket", "Socket", "Service" },
 };
 
-/* Without the option, it is the service of the same name. */
-static const char *other_of(const UnitFile *file, const char *section, const char *option) {
-        const char *other = unit_file_get_last(file, section, option);
-        const char *accept = unit_file_get_last(file, "Socket", "Accept");
-
-        if (other)
-                return other;
-        return accept && boolean_parse(accept) > 0 ? "%p@.service" : "%N.service";
-}
-
 int unit_activates(const UnitFile *file, const char *name, char **ret_other) {
-        const char *suffix = strrchr(name, '.');
+        const char *suffix = strrchr(name, '.'), *other;
 
-        for (size_t i = 0; suffix && i < ELEMENTSOF(types); i++)
-                if (streq(suffix, types[i].suffix))
-                        return specifier_expand(other_of(file, types[i].section, types[i].option),
-                                                name, ret_other);
+        for (size_t i = 0; suffix && i < ELEMENTSOF(types); i++) {
+                if (!streq(suffix, types[i].suffix))
+                        continue;
+                other = unit_file_get_last(file, types[i].section, types[i].option);
+                /* Without the option, it is the service of the same name. */
+                if (!other)
+                        other = unit_file_is_true(file, "Socket", "Accept") ? "%p@.service"
+                                                                            : "%N.service";
+                return specifier_expand(other, name, ret_other);
+        }
         *ret_other = NULL;
         return 0;
 }

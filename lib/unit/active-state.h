@@ -9,6 +9,5 @@
 
 /* Has the unit started, and does it still run? "refreshing" is new in systemd 257. Takes NULL. */
 static inline bool active_state_is_up(const char *state) {
-        return state &&
-               (streq(state, "active") || streq(state, "reloading") || streq(state, "refreshing"));
+        return STREQ_ANY(state, "active", "reloading", "refreshing");
 }

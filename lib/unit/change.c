@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The tables below name the options whose change needs no restart. All others do. */
+/* option_change() knows the options whose change needs no restart. All others do. */
 
 #include "lib/unit/change.h"
 
@@ -13,11 +13,6 @@
 #include "lib/unit/options/reload.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
-
-/* Sections of which a running unit knows nothing: fleet's own, and what enables the unit. */
-static const char *const unseen_sections[] = { "X-Fleet", "Install" };
-
-static const char *const unseen_options[] = { "Description", "Documentation" };
 
 /* The limits of a unit's control group (systemd.resource-control(5)). systemd writes them to the
  * kernel again whenever it has read its unit files. */
@@ -60,19 +55,12 @@ static const char *const device_limits[] = {
         "IOWriteBandwidthMax",      "IOWriteIOPSMax",
 };
 
-static bool has(const char *const *names, size_t n_names, const char *name) {
-        for (size_t i = 0; i < n_names; i++)
-                if (streq(names[i], name))
-                        return true;
-        return false;
-}
-
 static bool is_device_limit(const UnitOption *option) {
-        return has(device_limits, ELEMENTSOF(device_limits), option->name);
+        return streq_any(option->name, device_limits, ELEMENTSOF(device_limits));
 }
 
 static bool outlasts_reload(const UnitOption *option) {
-        return has(cpuset_limits, ELEMENTSOF(cpuset_limits), option->name) ||
+        return streq_any(option->name, cpuset_limits, ELEMENTSOF(cpuset_limits)) ||
                is_device_limit(option);
 }
 
@@ -83,12 +71,13 @@ static UnitChange option_change(const UnitOption *option, const StrList *reload_
                                                            : UNIT_CHANGE_RESTART;
         if (secret_is_option(option))
                 return UNIT_CHANGE_RESTART;
-        if (has(unseen_sections, ELEMENTSOF(unseen_sections), option->section))
+        /* A running unit knows nothing of fleet's own section, nor of what enables it. */
+        if (STREQ_ANY(option->section, "X-Fleet", "Install"))
                 return UNIT_CHANGE_NOTHING;
         if (streq(option->section, "Unit") &&
-            has(unseen_options, ELEMENTSOF(unseen_options), option->name))
+            STREQ_ANY(option->name, "Description", "Documentation"))
                 return UNIT_CHANGE_NOTHING;
-        if (has(limits, ELEMENTSOF(limits), option->name) || outlasts_reload(option))
+        if (streq_any(option->name, limits, ELEMENTSOF(limits)) || outlasts_reload(option))
                 return UNIT_CHANGE_RELOAD;
         return UNIT_CHANGE_RESTART;
 }
@@ -129,8 +118,7 @@ static bool differs(const UnitFile *a, const UnitFile *b, const Filter *filter) 
 
                 if (!x || !y)
                         return x || y;
-                if (!streq(x->section, y->section) || !streq(x->name, y->name) ||
-                    !streq(x->value, y->value))
+                if (!unit_option_is(x, y->section, y->name) || !streq(x->value, y->value))
                         return true;
         }
 }
@@ -152,7 +140,7 @@ static bool sets_limit(const UnitFile *file, const UnitOption *limit) {
         for (size_t i = file->n_options; i > 0; i--) {
                 const UnitOption *option = &file->options[i - 1];
 
-                if (!streq(option->name, limit->name) || !streq(option->section, limit->section))
+                if (!unit_option_is(option, limit->section, limit->name))
                         continue;
                 if (!*option->value)
                         return false;

@@ -16,8 +16,6 @@
 
 #include "lib/unit/unit-name.h"
 
-#include <string.h>
-
 /* Steps over one character of a class, which may be escaped. Returns NULL if it is malformed or the
  * pattern ends. */
 static const char *class_take_character(const char *pattern, unsigned char *ret_character) {

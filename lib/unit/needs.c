@@ -18,7 +18,7 @@ int unit_read_words(const UnitFile *file, const char *section, const char *key, 
                 _cleanup_(freep) char *value = NULL;
                 char *word;
 
-                if (!streq(file->options[i].section, section) || !streq(file->options[i].name, key))
+                if (!unit_option_is(&file->options[i], section, key))
                         continue;
                 r = specifier_expand(file->options[i].value, name, &value);
                 for (char *rest = value; r == 0 && (word = strsep(&rest, " \t\""));)
@@ -32,8 +32,7 @@ int unit_read_list(const UnitFile *file, const char *section, const char *key, c
         UnitFile rest = { .options = file->options, .n_options = file->n_options };
 
         for (size_t i = 0; i < file->n_options; i++)
-                if (!*file->options[i].value && streq(file->options[i].name, key) &&
-                    streq(file->options[i].section, section))
+                if (!*file->options[i].value && unit_option_is(&file->options[i], section, key))
                         rest = (UnitFile){ .options = file->options + i,
                                            .n_options = file->n_options - i };
         return unit_read_words(&rest, section, key, name, ret_words);
@@ -42,9 +41,8 @@ int unit_read_list(const UnitFile *file, const char *section, const char *key, c
 /* A socket with Accept=yes starts an instance for each connection, and needs no service at first. */
 static int add_activated(const UnitFile *file, const char *name, StrList *ret_names) {
         _cleanup_(freep) char *other = NULL;
-        int r;
+        int r = unit_activates(file, name, &other);
 
-        r = unit_activates(file, name, &other);
         if (r < 0 || !other || unit_name_is_template(other))
                 return r;
         return strlist_add(ret_names, other);
@@ -123,9 +121,7 @@ static int add_template(const char *name, StrList *ret_names) {
                 return 0;
         (void)snprintf(template, sizeof(template), "%.*s@.service", (int)parts.prefix_bytes,
                        parts.prefix);
-        if (unit_name_check(template, NULL) < 0 || strlist_has(ret_names, template))
-                return 0;
-        return strlist_add(ret_names, template);
+        return unit_name_check(template, NULL) < 0 ? 0 : strlist_add_once(ret_names, template);
 }
 
 int unit_needs_templates(const UnitFile *file, const char *name, StrList *ret_names) {

@@ -59,9 +59,8 @@ PodmanNeed podman_need(const UnitFile *file) {
         const char *word;
 
         for (size_t k = 0; k < ELEMENTSOF(features); k++)
-                for (size_t i = 0; i < file->n_options; i++)
-                        if (streq(file->options[i].section, features[k].section) &&
-                            (word = find_option(features[k].options, &file->options[i])))
+                FOREACH_OPTION (option, file, features[k].section, NULL)
+                        if ((word = find_option(features[k].options, option)))
                                 return (PodmanNeed){ features[k].version, word };
         if (unit_file_has_section(file, "Pod"))
                 return (PodmanNeed){ "5.0", "[Pod]" };

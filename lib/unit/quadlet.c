@@ -296,14 +296,9 @@ bool quadlet_has_service_name(const UnitFile *file) {
 
 /* What a file names */
 
-static bool is_option(const Naming *naming, const UnitOption *option) {
-        return streq(option->section, kinds[naming->owner].section) &&
-               streq(option->name, naming->option);
-}
-
 bool quadlet_option_can_name(const UnitOption *option) {
         for (size_t i = 0; i < ELEMENTSOF(namings); i++)
-                if (is_option(&namings[i], option))
+                if (unit_option_is(option, kinds[namings[i].owner].section, namings[i].option))
                         return true;
         return false;
 }
@@ -336,19 +331,17 @@ static int add_value(const Naming *naming, const char *value, const char *name, 
         return names->n_items < QUADLET_NAMED_MAX ? strlist_add(names, other) : -E2BIG;
 }
 
-/* An empty value resets a list. */
 static int add_values(const Naming *naming, const UnitFile *file, const char *name,
                       StrList *names) {
-        size_t first = 0;
+        const char *section = kinds[naming->owner].section;
         int r = 0;
 
-        for (size_t i = 0; i < file->n_options; i++)
-                if (is_option(naming, &file->options[i]) &&
-                    (naming->is_single || !*file->options[i].value))
-                        first = i;
-        for (size_t i = first; r == 0 && i < file->n_options; i++)
-                if (is_option(naming, &file->options[i]))
-                        r = add_value(naming, file->options[i].value, name, names);
+        if (naming->is_single)
+                return add_value(naming, unit_file_get_last(file, section, naming->option) ?: "",
+                                 name, names);
+        FOREACH_OPTION_IN_FORCE (option, file, section, naming->option)
+                if (r == 0)
+                        r = add_value(naming, option->value, name, names);
         return r;
 }
 

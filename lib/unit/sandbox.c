@@ -2,7 +2,6 @@
 
 #include "lib/unit/sandbox.h"
 
-#include "lib/base/boolean.h"
 #include "lib/unit/needs.h"
 
 const SandboxDirectory sandbox_directories[SANDBOX_DIRECTORIES] = {
@@ -74,9 +73,7 @@ const SandboxRule *sandbox_forbids(const UnitFile *file, const char *path, bool 
 const char *sandbox_own_network(const UnitFile *file) {
         if (unit_file_get_last(file, "Service", "NetworkNamespacePath"))
                 return "NetworkNamespacePath";
-        return boolean_parse(unit_file_get_last(file, "Service", "PrivateNetwork") ?: "") > 0
-                       ? "PrivateNetwork"
-                       : NULL;
+        return unit_file_is_true(file, "Service", "PrivateNetwork") ? "PrivateNetwork" : NULL;
 }
 
 bool sandbox_denies_network(const UnitFile *file) {
@@ -91,10 +88,14 @@ static const char *service_value(const UnitFile *file, const char *name) {
         return unit_file_get_last(file, "Service", name) ?: "";
 }
 
+bool sandbox_truncates_output(const UnitFile *file) {
+        return begins_with(service_value(file, "StandardOutput"), "truncate:") ||
+               begins_with(service_value(file, "StandardError"), "truncate:");
+}
+
 bool sandbox_resets_files(const UnitFile *file) {
         for (size_t i = 0; i < SANDBOX_DIRECTORIES - 1; i++)
                 if (*service_value(file, sandbox_directories[i].setting))
                         return true;
-        return begins_with(service_value(file, "StandardOutput"), "truncate:") ||
-               begins_with(service_value(file, "StandardError"), "truncate:");
+        return sandbox_truncates_output(file);
 }

@@ -21,6 +21,9 @@ const char *sandbox_own_network(const UnitFile *file);
 /* Does IPAddressDeny= drop all packets but, at most, those of the loopback? */
 bool sandbox_denies_network(const UnitFile *file);
 
+/* Does systemd empty a file of standard output or error before each command ("truncate:")? */
+bool sandbox_truncates_output(const UnitFile *file);
+
 /* Could one more command after ExecStart= undo what the program has done? Before each command, systemd
  * resets the owners and modes of the service's directories, and empties a file of "truncate:". */
 bool sandbox_resets_files(const UnitFile *file);

@@ -41,14 +41,13 @@ typedef struct Visit {
 } Visit;
 
 struct Node {
-        HashNode node; /* StartOrder.nodes, by service */
+        HashNode node; /* first; in StartOrder.nodes, by service */
         char *name;    /* owned; NULL until the unit is added */
         Edge *edges;   /* owned array */
         size_t n_edges;
         Visit visits[2]; /* without WaitFor=, and with it */
         bool is_new;
         bool is_named;
-        char service[];
 };
 
 void start_order_done(StartOrder *order) {
@@ -71,19 +70,10 @@ static Node *node_find(const StartOrder *order, const char *name) {
 
 static Node *node_get(StartOrder *order, const char *name) {
         QuadletName room;
-        const char *service = quadlet_service(name, &room);
-        Node *node = node_find(order, service);
 
-        if (node)
-                return node;
-        node = calloc(1, sizeof(*node) + strlen(service) + 1);
-        if (!node)
-                return NULL;
-        memcpy(node->service, service, strlen(service) + 1);
-        if (hash_map_put(&order->nodes, &node->node, node->service) == 0)
-                return node;
-        free(node);
-        return NULL;
+        return node_find(order, name)
+                       ?: hash_map_put_new(&order->nodes, quadlet_service(name, &room),
+                                           sizeof(Node));
 }
 
 static int add_edge(Node *from, Node *to, Link link) {
@@ -159,8 +149,7 @@ static Visit *search(Node *origin) {
         for (Visit *visit = last; visit; visit = visit->next_queued) {
                 const Node *node = visit->node;
 
-                for (size_t i = 0; i < node->n_edges; i++) {
-                        const Edge *edge = &node->edges[i];
+                FOREACH_IN_ARRAY (const Edge, edge, node->edges, node->n_edges) {
                         Visit *next = &edge->to->visits[visit == &node->visits[1] ||
                                                         edge->link == LINK_WAIT_FOR];
 
@@ -191,7 +180,7 @@ static int explain(Visit *end, Diag *diag) {
                 if (n < STEPS_SHOWN_MAX)
                         r = buf_printf(&text, "%s %s %s", n > 0 ? ", which" : "",
                                        words[visit->link],
-                                       visit->node->name ?: visit->node->service);
+                                       visit->node->name ?: visit->node->node.key);
                 else if (n == STEPS_SHOWN_MAX)
                         r = buf_append_string(&text, ", and so on");
         return r < 0 ? -ENOMEM

@@ -130,19 +130,15 @@ static char *trim(char *text) {
 }
 
 static int cursor_read_section(Cursor *cursor, char *header) {
-        char *last = header + strlen(header) - 1, *section;
+        char *last = header + strlen(header) - 1;
 
         if (*last != ']')
                 return cursor_fail(cursor, strchr(header, ']') ? "found garbage after section name"
                                                                : "unable to find end of section");
         *last = '\0';
-        section = strdup(header + 1);
-        if (!section)
-                return -ENOMEM;
-
         free(cursor->section);
-        cursor->section = section;
-        return 0;
+        cursor->section = strdup(header + 1);
+        return cursor->section ? 0 : -ENOMEM;
 }
 
 static int cursor_read_option(Cursor *cursor, char *name, char *value) {
@@ -191,17 +187,6 @@ static int cursor_read_joined(Cursor *cursor) {
         return 0;
 }
 
-static int cursor_read(Cursor *cursor) {
-        int r = 0;
-
-        while (r == 0 && cursor->next < cursor->end) {
-                r = cursor_join_lines(cursor);
-                if (r == 0)
-                        r = cursor_read_joined(cursor);
-        }
-        return r;
-}
-
 int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         Cursor cursor = { .diag = diag, .joined = buf_make(2 * UNIT_FILE_MAX_BYTES) };
@@ -222,7 +207,11 @@ int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag 
         cursor.file = file;
         cursor.next = n_bytes > 0 ? text : "";
         cursor.end = cursor.next + n_bytes;
-        r = cursor_read(&cursor);
+        while (r == 0 && cursor.next < cursor.end) {
+                r = cursor_join_lines(&cursor);
+                if (r == 0)
+                        r = cursor_read_joined(&cursor);
+        }
         buf_done(&cursor.joined);
         free(cursor.section);
         if (r < 0)

@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <stdint.h>
 
+#include "lib/base/boolean.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/sha1.h"
 
@@ -30,13 +31,8 @@ typedef struct CanonicalEntry {
 } CanonicalEntry;
 
 int unit_file_new(UnitFile **ret_file) {
-        UnitFile *file = calloc(1, sizeof(*file));
-
-        if (!file)
-                return -ENOMEM;
-
-        *ret_file = file;
-        return 0;
+        *ret_file = calloc(1, sizeof(**ret_file));
+        return *ret_file ? 0 : -ENOMEM;
 }
 
 static void unit_option_done(UnitOption *option) {
@@ -123,15 +119,11 @@ size_t unit_file_bytes(const UnitFile *file) {
         return n_bytes;
 }
 
-static bool option_is(const UnitOption *option, const char *section, const char *name) {
-        return streq(option->section, section) && (!name || streq(option->name, name));
-}
-
 void unit_file_remove(UnitFile *file, const char *section, const char *name) {
         size_t n_kept = 0;
 
         for (size_t i = 0; i < file->n_options; i++)
-                if (option_is(&file->options[i], section, name))
+                if (unit_option_is(&file->options[i], section, name))
                         unit_option_done(&file->options[i]);
                 else
                         file->options[n_kept++] = file->options[i];
@@ -243,25 +235,43 @@ bool unit_hash_is_valid(const char *hash) {
                strspn(hash, "0123456789abcdef") == UNIT_HASH_BYTES - 1;
 }
 
-const char *unit_file_get(const UnitFile *file, const char *section, const char *name) {
-        for (size_t i = 0; i < file->n_options; i++)
-                if (option_is(&file->options[i], section, name))
-                        return file->options[i].value;
+const UnitOption *unit_file_next(const UnitFile *file, const UnitOption *option,
+                                 const char *section, const char *name) {
+        for (size_t i = option ? (size_t)(option - file->options) + 1 : 0; i < file->n_options; i++)
+                if (unit_option_is(&file->options[i], section, name))
+                        return &file->options[i];
         return NULL;
+}
+
+const UnitOption *unit_file_last_reset(const UnitFile *file, const char *section,
+                                       const char *name) {
+        const UnitOption *reset = NULL;
+
+        FOREACH_OPTION (option, file, section, name)
+                if (!*option->value)
+                        reset = option;
+        return reset;
+}
+
+const char *unit_file_get(const UnitFile *file, const char *section, const char *name) {
+        const UnitOption *option = unit_file_next(file, NULL, section, name);
+
+        return option ? option->value : NULL;
 }
 
 const char *unit_file_get_last(const UnitFile *file, const char *section, const char *name) {
         for (size_t i = file->n_options; i > 0; i--)
-                if (option_is(&file->options[i - 1], section, name))
+                if (unit_option_is(&file->options[i - 1], section, name))
                         return file->options[i - 1].value[0] ? file->options[i - 1].value : NULL;
         return NULL;
 }
 
+bool unit_file_is_true(const UnitFile *file, const char *section, const char *name) {
+        return boolean_parse(unit_file_get_last(file, section, name) ?: "") > 0;
+}
+
 bool unit_file_has_section(const UnitFile *file, const char *section) {
-        for (size_t i = 0; i < file->n_options; i++)
-                if (streq(file->options[i].section, section))
-                        return true;
-        return false;
+        return unit_file_next(file, NULL, section, NULL);
 }
 
 static bool options_equal(const UnitOption *a, const UnitOption *b) {

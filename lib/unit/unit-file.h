@@ -13,10 +13,9 @@
 #include "lib/base/macro.h"
 
 enum {
-        UNIT_HASH_BYTES = 41, /* a hash as hex text, with its NUL */
-        UNIT_HASH_SHORT = 7,  /* characters of the short form that tables show */
-        UNIT_FILE_MAX_BYTES =
-                1024 * 1024, /* largest file accepted: it must fit one store request of 1.5 MiB */
+        UNIT_HASH_BYTES = 41,              /* a hash as hex text, with its NUL */
+        UNIT_HASH_SHORT = 7,               /* characters of the short form that tables show */
+        UNIT_FILE_MAX_BYTES = 1024 * 1024, /* a file must fit one store request of 1.5 MiB */
 };
 
 /* One option, in file order. The strings are owned by the UnitFile. */
@@ -81,12 +80,36 @@ void unit_text_hash(const void *bytes, size_t n_bytes, char ret_hash[UNIT_HASH_B
 /* Is this 40 lower-case hex digits? */
 bool unit_hash_is_valid(const char *hash);
 
+/* Does the option have this section and this name? NULL matches any. */
+static inline bool unit_option_is(const UnitOption *option, const char *section, const char *name) {
+        return (!name || streq(option->name, name)) &&
+               (!section || streq(option->section, section));
+}
+
+/* The next such option after `option`, or the first if that is NULL. Returns NULL after the last. */
+const UnitOption *unit_file_next(const UnitFile *file, const UnitOption *option,
+                                 const char *section, const char *name);
+
+/* The last such option with an empty value, which resets a list; or NULL. */
+const UnitOption *unit_file_last_reset(const UnitFile *file, const char *section, const char *name);
+
+/* Loop over all such options, or over those after the last reset. */
+#define FOREACH_OPTION(option, file, section, name) \
+        for (const UnitOption *option = NULL;       \
+             (option = unit_file_next(file, option, section, name));)
+#define FOREACH_OPTION_IN_FORCE(option, file, section, name)                       \
+        for (const UnitOption *option = unit_file_last_reset(file, section, name); \
+             (option = unit_file_next(file, option, section, name));)
+
 /* The value of the first option of this name in this section, or NULL. Borrowed. */
 const char *unit_file_get(const UnitFile *file, const char *section, const char *name);
 
 /* The value that counts for systemd where an option has only one: the last, borrowed. NULL if there
  * is none, or if the last one is empty, which restores the default. */
 const char *unit_file_get_last(const UnitFile *file, const char *section, const char *name);
+
+/* Is that value a boolean, and true? */
+bool unit_file_is_true(const UnitFile *file, const char *section, const char *name);
 
 /* Does the file have an option in this section? systemd enables a unit that has [Install]. */
 bool unit_file_has_section(const UnitFile *file, const char *section);

@@ -26,15 +26,8 @@ static const char *const suffixes[] = {
 /* The types that can have templates and instances (section 4.6 of tests/compatibility.md). */
 static const char *const template_suffixes[] = { "path", "service", "socket", "target", "timer" };
 
-static bool is_one_of(const char *string, const char *const *strings, size_t n_strings) {
-        for (size_t i = 0; i < n_strings; i++)
-                if (streq(string, strings[i]))
-                        return true;
-        return false;
-}
-
 bool unit_suffix_is_valid(const char *suffix) {
-        return is_one_of(suffix, suffixes, ELEMENTSOF(suffixes)) ||
+        return streq_any(suffix, suffixes, ELEMENTSOF(suffixes)) ||
                quadlet_kind_of_suffix(suffix) != QUADLET_NONE;
 }
 
@@ -77,7 +70,7 @@ int unit_name_check(const char *name, Diag *diag) {
         if (!unit_suffix_is_valid(suffix))
                 return diag_set(diag, -EINVAL, "invalid unit type: \"%s\"", suffix);
         if (strchr(name, '@') && quadlet_kind(name) == QUADLET_NONE &&
-            !is_one_of(suffix, template_suffixes, ELEMENTSOF(template_suffixes)))
+            !streq_any(suffix, template_suffixes, ELEMENTSOF(template_suffixes)))
                 return diag_set(diag, -EINVAL, "invalid unit type for template: \"%s\"", suffix);
 
         for (const char *c = name; c < dot; c++)

@@ -21,11 +21,10 @@ int unit_name_check(const char *name, Diag *diag);
 /* The parts of a name, borrowed from it as pointer and length (rule 5.3 of
  * tests/compatibility.md). */
 typedef struct UnitNameParts {
-        const char *prefix; /* before the first '@', or before the last dot when there is none */
-        const char
-                *instance;   /* between the first '@' and the last dot; NULL when there is no '@' */
-        const char *suffix;  /* after the last dot, NUL-terminated */
-        size_t prefix_bytes; /* length of prefix */
+        const char *prefix;    /* before the first '@', or before the last dot when there is none */
+        const char *instance;  /* between the first '@' and the last dot; NULL without '@' */
+        const char *suffix;    /* after the last dot, NUL-terminated */
+        size_t prefix_bytes;   /* length of prefix */
         size_t instance_bytes; /* length of instance; 0 for a template */
 } UnitNameParts;
 

@@ -9,7 +9,7 @@
 #include "lib/base/macro.h"
 
 bool attached_is_option(const UnitOption *option) {
-        return streq(option->section, "X-Fleet") && streq(option->name, "File");
+        return unit_option_is(option, "X-Fleet", "File");
 }
 
 static bool part_is_valid(const char *part, size_t n_bytes) {
@@ -42,10 +42,10 @@ int attached_read(const UnitOption *option, AttachedFile *ret_file, Diag *diag) 
                         "File=%.200s: the content of the file was not sent; let fleetctl submit the unit",
                         value);
         if (!attached_name_is_valid(value, n_bytes))
-                return diag_set(diag, -EINVAL,
-                                "File=%.200s: a file's name must have at most %d letters, digits "
-                                "and \"-_.+@/\", and stay in the unit's folder",
-                                value, ATTACHED_NAME_MAX_BYTES);
+                return diag_set(
+                        diag, -EINVAL,
+                        "File=%.200s: a file's name must have at most %d letters, digits and \"-_.+@/\", and stay in the unit's folder",
+                        value, ATTACHED_NAME_MAX_BYTES);
 
         *ret_file = (AttachedFile){ .name = value, .n_name_bytes = n_bytes };
         memcpy(ret_file->hash, blank + 1, sizeof(ret_file->hash));
@@ -70,13 +70,10 @@ int attached_check(const UnitFile *file, Diag *diag) {
         AttachedFile files[ATTACHED_MAX];
         size_t n_files = 0;
 
-        for (size_t i = 0; i < file->n_options; i++) {
+        FOREACH_OPTION (option, file, "X-Fleet", "File") {
                 AttachedFile next;
-                int r;
+                int r = attached_read(option, &next, diag);
 
-                if (!attached_is_option(&file->options[i]))
-                        continue;
-                r = attached_read(&file->options[i], &next, diag);
                 if (r < 0)
                         return r;
                 if (n_files == ATTACHED_MAX)
@@ -92,9 +89,8 @@ int attached_check(const UnitFile *file, Diag *diag) {
 }
 
 bool attached_has_paths(const UnitFile *file) {
-        for (size_t i = 0; i < file->n_options; i++)
-                if (attached_is_option(&file->options[i]) &&
-                    (*file->options[i].value == '.' || strchr(file->options[i].value, '/')))
+        FOREACH_OPTION (option, file, "X-Fleet", "File")
+                if (*option->value == '.' || strchr(option->value, '/'))
                         return true;
         return false;
 }
@@ -126,11 +122,10 @@ const UnitOption *attached_find(const UnitFile *file, const char **io_name) {
         const char *slash = strrchr(*io_name, '/');
         const UnitOption *namesake = NULL;
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
+        FOREACH_OPTION (option, file, "X-Fleet", "File") {
                 AttachedFile attached;
 
-                if (!attached_is_option(option) || attached_read(option, &attached, NULL) < 0)
+                if (attached_read(option, &attached, NULL) < 0)
                         continue;
                 if (attached_is_within(&attached, *io_name))
                         return option;

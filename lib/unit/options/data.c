@@ -90,24 +90,16 @@ static bool any_holds_data(const UnitFile *file, const char *name,
                            bool (*holds_data)(const char *value)) {
         bool is_found = false;
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
-                if (streq(option->name, name) &&
-                    (streq(option->section, "Container") || streq(option->section, "Pod")))
+        FOREACH_OPTION (option, file, NULL, name)
+                if (STREQ_ANY(option->section, "Container", "Pod"))
                         is_found = *option->value && (is_found || holds_data(option->value));
-        }
         return is_found;
-}
-
-static bool says_movable(const char *data) {
-        return streq_optional(data, "shared") || streq_optional(data, "disposable");
 }
 
 bool unit_data_is_local(const UnitFile *file) {
         const char *data = unit_file_get_last(file, "X-Fleet", "Data");
 
-        if (says_movable(data))
+        if (STREQ_ANY(data, "shared", "disposable"))
                 return false;
         return streq_optional(data, "local") || any_holds_data(file, "Volume", volume_holds_data) ||
                any_holds_data(file, "Mount", mount_holds_data) ||
@@ -118,7 +110,7 @@ bool unit_data_is_local(const UnitFile *file) {
 int unit_data_check(const UnitFile *file, Diag *diag) {
         const char *data = unit_file_get_last(file, "X-Fleet", "Data");
 
-        if (!data || !*data || streq(data, "local") || says_movable(data))
+        if (!data || STREQ_ANY(data, "local", "shared", "disposable"))
                 return 0;
         return diag_set(diag, -EINVAL, "Data= must be local, shared or disposable");
 }

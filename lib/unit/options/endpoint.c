@@ -39,10 +39,6 @@ bool endpoint_labels(const char *unit, EndpointLabels *ret_labels) {
                !streq(ret_labels->name, ENDPOINT_MACHINES);
 }
 
-static bool is_port(const UnitOption *option) {
-        return streq(option->name, "Port") && streq(option->section, "X-Fleet");
-}
-
 bool endpoint_has_ports(const UnitFile *file) {
         return unit_file_get_last(file, "X-Fleet", "Port");
 }
@@ -158,18 +154,13 @@ static int read_ports(const UnitFile *file, const char *name, EndpointPorts *por
         const char *section = unit_file_has_section(file, "Pod") ? "Pod" : "Container";
         const bool is_podmans = name ? quadlet_kind(name) != QUADLET_NONE
                                      : unit_file_has_section(file, section);
-        size_t first = file->n_options;
         int r = 0;
 
         if (name && unit_name_is_template(name))
                 name = NULL;
-        /* An empty value resets the list. */
-        while (first > 0 &&
-               (!is_port(&file->options[first - 1]) || *file->options[first - 1].value))
-                first--;
-        for (size_t i = first; r == 0 && i < file->n_options; i++)
-                if (is_port(&file->options[i]))
-                        r = add_ports(ports, file->options[i].value, name, diag);
+        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "Port")
+                if (r == 0)
+                        r = add_ports(ports, option->value, name, diag);
         if (r < 0 || !is_podmans || quadlet_says(file, section, "Network", "host"))
                 return r;
         /* PublishPort= may have specifiers, too. */
@@ -195,8 +186,8 @@ static int check_name(const char *name, Diag *diag) {
 
         if (unit_name_split(name, &parts) < 0)
                 return 0;
-        if (kind != QUADLET_CONTAINER && kind != QUADLET_POD && !streq(parts.suffix, "service") &&
-            !streq(parts.suffix, "socket"))
+        if (kind != QUADLET_CONTAINER && kind != QUADLET_POD &&
+            !STREQ_ANY(parts.suffix, "service", "socket"))
                 return diag_set(diag, -EINVAL,
                                 "Port= is only for services, sockets, containers and pods");
         if (endpoint_labels(name, &labels))

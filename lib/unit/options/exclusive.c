@@ -27,49 +27,30 @@ static const uint64_t second_us = 1000000;
 
 /* Time spans */
 
+/* Seconds come first, since the empty name, their default, also fills up the other rows. */
 static const struct {
-        char name[8];
         uint64_t us;
+        char names[5][8];
 } units[] = {
-        { "", 1000000 },
-        { "us", 1 },
-        { "usec", 1 },
-        { "µs", 1 },
-        { "ms", 1000 },
-        { "msec", 1000 },
-        { "s", 1000000 },
-        { "sec", 1000000 },
-        { "second", 1000000 },
-        { "seconds", 1000000 },
-        { "m", 60000000 },
-        { "min", 60000000 },
-        { "minute", 60000000 },
-        { "minutes", 60000000 },
-        { "h", 3600000000 },
-        { "hr", 3600000000 },
-        { "hour", 3600000000 },
-        { "hours", 3600000000 },
-        { "d", 86400000000 },
-        { "day", 86400000000 },
-        { "days", 86400000000 },
-        { "w", 604800000000 },
-        { "week", 604800000000 },
-        { "weeks", 604800000000 },
-        { "M", 2629800000000 },
-        { "month", 2629800000000 },
-        { "months", 2629800000000 },
-        { "y", 31557600000000 },
-        { "year", 31557600000000 },
-        { "years", 31557600000000 },
+        { 1000000, { "", "s", "sec", "second", "seconds" } },
+        { 1, { "us", "usec", "µs" } },
+        { 1000, { "ms", "msec" } },
+        { 60000000, { "m", "min", "minute", "minutes" } },
+        { 3600000000, { "h", "hr", "hour", "hours" } },
+        { 86400000000, { "d", "day", "days" } },
+        { 604800000000, { "w", "week", "weeks" } },
+        { 2629800000000, { "M", "month", "months" } },
+        { 31557600000000, { "y", "year", "years" } },
 };
 
-static bool unit_find(const char *name, size_t n_bytes, uint64_t *ret_us) {
+/* Returns the microseconds of a unit, or 0 if there is none of this name. */
+static uint64_t unit_us(const char *name, size_t n_bytes) {
         for (size_t i = 0; i < ELEMENTSOF(units); i++)
-                if (strlen(units[i].name) == n_bytes && memcmp(units[i].name, name, n_bytes) == 0) {
-                        *ret_us = units[i].us;
-                        return true;
-                }
-        return false;
+                for (size_t k = 0; k < ELEMENTSOF(units[i].names); k++)
+                        if (strlen(units[i].names[k]) == n_bytes &&
+                            memcmp(units[i].names[k], name, n_bytes) == 0)
+                                return units[i].us;
+        return 0;
 }
 
 /* Reads one number with its unit, and moves `text` past it. */
@@ -89,7 +70,8 @@ static int read_term(const char **text, double *ret_us) {
 
         name += strspn(name, blanks);
         n_name = strcspn(name, " \t.0123456789");
-        if (!unit_find(name, n_name, &us))
+        us = unit_us(name, n_name);
+        if (us == 0)
                 return -EINVAL;
         *ret_us *= (double)us;
         *text = name + n_name + strspn(name + n_name, blanks);
@@ -141,7 +123,7 @@ static const char *const sections_without[] = { "Mount", "Automount", "Swap", "S
 typedef struct Stop {
         uint64_t timeout_us;
         uint64_t abort_us; /* 0 = as timeout_us */
-        size_t n_commands;
+        size_t n_stop_commands, n_post_commands;
         bool has_timeout;
         bool aborts;
 } Stop;
@@ -176,23 +158,22 @@ static int read_time(const UnitOption *option, uint64_t *ret_us, Diag *diag) {
 /* Refuses options that may leave processes running after the unit has stopped. */
 static int check_kill(const UnitOption *option, Diag *diag) {
         bool leaves = (streq(option->name, "KillMode") &&
-                       (streq(option->value, "none") || streq(option->value, "process"))) ||
+                       STREQ_ANY(option->value, "none", "process")) ||
                       (streq(option->name, "SendSIGKILL") && boolean_parse(option->value) == 0);
 
-        return leaves ? diag_set(
-                                diag, -EINVAL,
-                                "Exclusive cannot be used with this %s=, which may leave processes of the unit running",
-                                option->name)
-                      : 0;
+        if (!leaves)
+                return 0;
+        return diag_set(
+                diag, -EINVAL,
+                "Exclusive cannot be used with this %s=, which may leave processes of the unit running",
+                option->name);
 }
 
-static int read_option(const StopType *type, const UnitOption *option, Stop *stop, size_t *n_stop,
-                       size_t *n_post, Diag *diag) {
-        size_t *n = streq(option->name, type->stop)       ? n_stop
-                    : streq(option->name, "ExecStopPost") ? n_post
-                                                          : NULL;
+static int read_option(const StopType *type, const UnitOption *option, Stop *stop, Diag *diag) {
+        if (STREQ_ANY(option->name, type->stop, "ExecStopPost")) {
+                size_t *n = streq(option->name, type->stop) ? &stop->n_stop_commands
+                                                            : &stop->n_post_commands;
 
-        if (n) {
                 *n = *option->value ? *n + count_commands(option->value) : 0;
                 return 0;
         }
@@ -217,22 +198,21 @@ static bool is_generated(const StopType *type, const UnitFile *file) {
 }
 
 static int read_stop(const StopType *type, const UnitFile *file, Stop *ret_stop, Diag *diag) {
-        Stop stop = { .timeout_us = EXCLUSIVE_STOP_DEFAULT_S * second_us };
-        size_t n_stop = 0, n_post = 0;
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                if (streq(file->options[i].section, type->section))
-                        r = read_option(type, &file->options[i], &stop, &n_stop, &n_post, diag);
-        stop.n_commands = n_stop + n_post + (is_generated(type, file) ? GENERATED_COMMANDS : 0);
-        *ret_stop = stop;
+        *ret_stop = (Stop){ .timeout_us = EXCLUSIVE_STOP_DEFAULT_S * second_us };
+        FOREACH_OPTION (option, file, type->section, NULL)
+                if (r == 0)
+                        r = read_option(type, option, ret_stop, diag);
+        ret_stop->n_stop_commands += is_generated(type, file) ? GENERATED_COMMANDS : 0;
         return r;
 }
 
 /* A double holds any sum of the times that can be read. */
 static double stop_seconds(const Stop *stop) {
         uint64_t abort_us = stop->abort_us ? stop->abort_us : stop->timeout_us;
-        double us = (double)(stop->n_commands + SIGNAL_STAGES) * (double)stop->timeout_us;
+        size_t n_stages = stop->n_stop_commands + stop->n_post_commands + SIGNAL_STAGES;
+        double us = (double)n_stages * (double)stop->timeout_us;
 
         return (us + (stop->aborts ? ABORT_STAGES * (double)abort_us : 0)) / (double)second_us;
 }
@@ -259,12 +239,12 @@ int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag) {
                                 sections_without[i]);
         for (size_t i = 0; i < ELEMENTSOF(types); i++) {
                 Stop stop;
-                int r = 0;
+                int r;
 
-                if (unit_file_has_section(file, types[i].section) || is_generated(&types[i], file))
-                        r = read_stop(&types[i], file, &stop, diag);
-                else
+                if (!unit_file_has_section(file, types[i].section) &&
+                    !is_generated(&types[i], file))
                         continue;
+                r = read_stop(&types[i], file, &stop, diag);
                 if (r < 0)
                         return r;
                 seconds += stop_seconds(&stop);

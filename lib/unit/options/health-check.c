@@ -195,8 +195,8 @@ static int place_unannounced(const UnitFile *file, const char *name, HealthCheck
 }
 
 static bool has_ports_with_specifiers(const UnitFile *file) {
-        for (size_t i = 0; i < file->n_options; i++)
-                if (streq(file->options[i].name, "Port") && strchr(file->options[i].value, '%'))
+        FOREACH_OPTION (option, file, NULL, "Port")
+                if (strchr(option->value, '%'))
                         return true;
         return false;
 }
@@ -238,9 +238,9 @@ static int read_path(const char *path, HealthCheck *check, Diag *diag) {
         for (const char *c = path; *c; c++)
                 is_valid &= *c > ' ' && *c < 0x7f && *c != '\\';
         if (!is_valid)
-                return diag_set(diag, -EINVAL,
-                                "HealthCheck=http: a path begins with \"/\", and has only the "
-                                "characters of a URL");
+                return diag_set(
+                        diag, -EINVAL,
+                        "HealthCheck=http: a path begins with \"/\", and has only the characters of a URL");
         check->argument = strdup(path);
         return check->argument ? 0 : -ENOMEM;
 }
@@ -345,23 +345,14 @@ void health_check_done(HealthCheck *check) {
         *check = (HealthCheck){ 0 };
 }
 
-static const char *next_port(const UnitFile *file, size_t *i) {
-        while (*i < file->n_options) {
-                const UnitOption *option = &file->options[(*i)++];
-
-                if (streq(option->name, "Port") && streq(option->section, "X-Fleet"))
-                        return option->value;
-        }
-        return NULL;
-}
-
 static bool ports_differ(const UnitFile *a, const UnitFile *b) {
-        for (size_t i = 0, j = 0;;) {
-                const char *x = next_port(a, &i), *y = next_port(b, &j);
+        const UnitOption *x = NULL, *y = NULL;
 
-                if (!x || !y || !streq(x, y))
-                        return x || y;
-        }
+        do {
+                x = unit_file_next(a, x, "X-Fleet", "Port");
+                y = unit_file_next(b, y, "X-Fleet", "Port");
+        } while (x && y && streq(x->value, y->value));
+        return x || y;
 }
 
 bool health_check_differs(const UnitFile *a, const UnitFile *b) {

@@ -13,9 +13,8 @@
 #define HEALTH_CHECK_REASON "its health check fails: "
 
 enum {
-        HEALTH_CHECK_MAX_BYTES = 1000, /* of the value of HealthCheck= */
-        HEALTH_CHECK_NAME_MAX_BYTES =
-                200, /* of a unit; leaves room for the names derived from it */
+        HEALTH_CHECK_MAX_BYTES = 1000,     /* of the value of HealthCheck= */
+        HEALTH_CHECK_NAME_MAX_BYTES = 200, /* of a unit; leaves room for derived names */
 };
 
 /* What is checked. The numbers of this enum and the next are in files that outlive an upgrade. */

@@ -61,7 +61,7 @@ const char *memory_format(uint64_t mib, char text[MEMORY_TEXT_BYTES]) {
 
 bool memory_is_hint(const UnitOption *option) {
         return streq(option->section, "Service") &&
-               (streq(option->name, "MemoryMin") || streq(option->name, "MemoryLow"));
+               STREQ_ANY(option->name, "MemoryMin", "MemoryLow");
 }
 
 static uint32_t service_mib(const UnitFile *file, const char *name) {

@@ -8,6 +8,7 @@
 #include "lib/unit/once.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/sandbox.h"
 
 static const char fleet_section[] = "X-Fleet";
 
@@ -29,15 +30,10 @@ static const char *podman_section(const UnitFile *file) {
 /* Does a value of this list contain the text? An empty value resets the list. */
 static bool mentions(const UnitFile *file, const char *section, const char *name,
                      const char *text) {
-        bool is_found = false;
-
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
-                if (streq(option->section, section) && streq(option->name, name))
-                        is_found = *option->value && (is_found || strstr(option->value, text));
-        }
-        return is_found;
+        FOREACH_OPTION_IN_FORCE (option, file, section, name)
+                if (strstr(option->value, text))
+                        return true;
+        return false;
 }
 
 static const char *find_podman_obstacle(const UnitFile *file, const char *section) {
@@ -62,14 +58,12 @@ static const char *find_podman_obstacle(const UnitFile *file, const char *sectio
 /* Why the unit cannot have the names; NULL if it can. */
 static const char *find_obstacle(const UnitFile *file) {
         const char *section = podman_section(file);
-        const char *is_private = unit_file_get_last(file, "Service", "PrivateNetwork");
 
         if (section)
                 return find_podman_obstacle(file, section);
         if (!unit_file_has_section(file, "Service"))
                 return "only services, containers and pods can";
-        if ((is_private && boolean_parse(is_private) > 0) ||
-            unit_file_get_last(file, "Service", "NetworkNamespacePath"))
+        if (sandbox_own_network(file))
                 return "it has a network of its own (PrivateNetwork=, NetworkNamespacePath=)";
         if (mentions(file, "Service", "BindPaths", "/etc/resolv.conf") ||
             mentions(file, "Service", "BindReadOnlyPaths", "/etc/resolv.conf"))

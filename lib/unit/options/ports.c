@@ -4,7 +4,6 @@
  * but a false one keeps a unit from running at all. */
 
 #include "lib/unit/options/ports.h"
-#include "lib/base/collections/foreach.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -12,6 +11,7 @@
 
 #include "lib/base/boolean.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/specifier.h"
@@ -93,15 +93,14 @@ static bool parse_listened(const UnitFile *file, const char *key, char *value, P
 
 /* May others use the ports of this socket, too? */
 static bool socket_shares(const UnitFile *file) {
-        return boolean_parse(socket_value(file, "ReusePort")) > 0 ||
-               boolean_parse(socket_value(file, "PrivateNetwork")) > 0 ||
+        return unit_file_is_true(file, "Socket", "ReusePort") ||
+               unit_file_is_true(file, "Socket", "PrivateNetwork") ||
                *socket_value(file, "NetworkNamespacePath") || *socket_value(file, "BindToDevice") ||
                *socket_value(file, "SocketProtocol");
 }
 
-static bool is_podmans(const UnitOption *option, const char *name) {
-        return streq(option->name, name) &&
-               (streq(option->section, "Container") || streq(option->section, "Pod"));
+static bool is_published(const UnitOption *option) {
+        return streq(option->name, "PublishPort") && STREQ_ANY(option->section, "Container", "Pod");
 }
 
 /* podman discards the ports of a container without a network of its own. */
@@ -112,6 +111,13 @@ static bool has_own_network(const UnitFile *file) {
         return !quadlet_says(file, section, "Network", "host") &&
                !quadlet_says(file, section, "Network", "none") &&
                !begins_with(network, "container:") && quadlet_kind(network) != QUADLET_CONTAINER;
+}
+
+static int add_range(Ports *ports, const PortRange *range) {
+        if (ARRAY_RESERVE(ports->ranges, ports->n_ranges + 1) < 0)
+                return -ENOMEM;
+        ports->ranges[ports->n_ranges++] = *range;
+        return 0;
 }
 
 static int add_option(Ports *ports, const UnitFile *file, const UnitOption *option,
@@ -125,11 +131,7 @@ static int add_option(Ports *ports, const UnitFile *file, const UnitOption *opti
         if (streq(option->name, "PublishPort") ? !parse_published(value, &range)
                                                : !parse_listened(file, option->name, value, &range))
                 return 0;
-
-        if (ARRAY_RESERVE(ports->ranges, ports->n_ranges + 1) < 0)
-                return -ENOMEM;
-        ports->ranges[ports->n_ranges++] = range;
-        return 0;
+        return add_range(ports, &range);
 }
 
 /* Those that a container publishes are there already. */
@@ -140,14 +142,13 @@ static int add_declared(Ports *ports, const UnitFile *file, const char *name) {
                 return -ENOMEM;
         for (size_t i = 0; declared.place == ENDPOINT_ON_MACHINE && i < declared.n_items; i++) {
                 const EndpointPort *port = &declared.items[i];
+                const PortRange range = { .families = IPV4 | IPV6,
+                                          .protocols = port->is_udp ? UDP : TCP,
+                                          .first = port->number,
+                                          .last = port->number };
 
-                if (ARRAY_RESERVE(ports->ranges, ports->n_ranges + 1) < 0)
+                if (add_range(ports, &range) < 0)
                         return -ENOMEM;
-                ports->ranges[ports->n_ranges++] = (PortRange){ .families = IPV4 | IPV6,
-                                                                .protocols = port->is_udp ? UDP
-                                                                                          : TCP,
-                                                                .first = port->number,
-                                                                .last = port->number };
                 ports->is_declared = true;
         }
         return 0;
@@ -163,13 +164,12 @@ static int add_bound(Ports *ports, const UnitFile *file, const char *name) {
                 bool listens = streq(option->section, "Socket") &&
                                begins_with(option->name, "Listen");
 
-                if (!listens && !is_podmans(option, "PublishPort"))
+                if (!listens && !is_published(option))
                         continue;
                 if (!*option->value ||
                     (n_read++ == 0 && (listens ? socket_shares(file) : !has_own_network(file))))
                         break;
-                if (!listens || streq(option->name, "ListenStream") ||
-                    streq(option->name, "ListenDatagram"))
+                if (!listens || STREQ_ANY(option->name, "ListenStream", "ListenDatagram"))
                         r = add_option(ports, file, option, name);
         }
         return r;
@@ -248,7 +248,7 @@ static int find_mapping(const UnitFile *file, const char *name, bool by_inner, E
                 PortRange outer, inner;
                 const PortRange *side = by_inner ? &inner : &outer;
 
-                if (!is_podmans(option, "PublishPort"))
+                if (!is_published(option))
                         continue;
                 if (!*option->value)
                         break;
@@ -284,7 +284,7 @@ void ports_done(Ports *ports) {
 }
 
 bool ports_need_option(const UnitOption *option) {
-        return streq(option->section, "Socket") || is_podmans(option, "PublishPort");
+        return streq(option->section, "Socket") || is_published(option);
 }
 
 bool ports_come_from_socket(const Ports *ports, const char *name, const char *activated) {

@@ -27,6 +27,19 @@ typedef enum Use {
         USE_PRIVATE_MOUNT, /* of an overlay, or of a directory that podman gives to another user */
 } Use;
 
+/* Why a reload does not deliver a file that is used in that way. */
+static const char obstacles[][80] = {
+        [USE_CREDENTIAL] =
+                "copies it only when the unit starts; let the service read the file itself",
+        [USE_ENVIRONMENT] =
+                "reads it only when the unit starts; let the service read the file itself",
+        [USE_DESCRIPTOR] =
+                "opens it only when the unit starts; let the service open the file itself",
+        [USE_MOUNT] = "mounts the single file, which keeps its old content; mount its directory",
+        [USE_PRIVATE_MOUNT] =
+                "mounts it as an overlay or with another owner; mount its directory as it is",
+};
+
 static const struct {
         char key[24];
         Use use;
@@ -43,10 +56,6 @@ static const struct {
 };
 
 /* Reading */
-
-static bool is_reload_on(const UnitOption *option) {
-        return streq(option->section, "X-Fleet") && streq(option->name, "ReloadOn");
-}
 
 /* `word` is written as in File=. */
 static int add_name(const UnitFile *file, const char *word, int n_bytes, StrList *names,
@@ -66,22 +75,11 @@ static int add_name(const UnitFile *file, const char *word, int n_bytes, StrList
         return strlist_add(names, name);
 }
 
-/* The number of the first option after the last empty one of this name, which resets the list. */
-static size_t first_in_force(const UnitFile *file, const char *section, const char *name) {
-        size_t i = file->n_options;
-
-        while (i > 0 && (*file->options[i - 1].value || !streq(file->options[i - 1].name, name) ||
-                         !streq(file->options[i - 1].section, section)))
-                i--;
-        return i;
-}
-
 int reload_on_read(const UnitFile *file, StrList *ret_names, Diag *diag) {
         int r = 0;
 
-        for (size_t i = first_in_force(file, "X-Fleet", "ReloadOn"); r == 0 && i < file->n_options;
-             i++) {
-                const char *word = is_reload_on(&file->options[i]) ? file->options[i].value : "";
+        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "ReloadOn") {
+                const char *word = option->value;
 
                 while (r == 0 && *(word += strspn(word, blanks))) {
                         const size_t n_bytes = strcspn(word, blanks);
@@ -145,21 +143,6 @@ static Use use_of(const UnitOption *option) {
         return USE_PATH;
 }
 
-static const char *obstacle_of(Use use) {
-        switch (use) {
-        case USE_CREDENTIAL:
-                return "copies it only when the unit starts; let the service read the file itself";
-        case USE_ENVIRONMENT:
-                return "reads it only when the unit starts; let the service read the file itself";
-        case USE_DESCRIPTOR:
-                return "opens it only when the unit starts; let the service open the file itself";
-        case USE_MOUNT:
-                return "mounts the single file, which keeps its old content; mount its directory";
-        default:
-                return "mounts it as an overlay or with another owner; mount its directory as it is";
-        }
-}
-
 /* `used` is a file, a directory or a pattern in the unit's folder. */
 static int check_use(const Check *check, const UnitOption *option, Use use, const char *used) {
         for (size_t i = 0; use != USE_PATH && i < check->reloaded.n_items; i++) {
@@ -173,7 +156,7 @@ static int check_use(const Check *check, const UnitOption *option, Use use, cons
                         return diag_set(
                                 check->diag, -EINVAL,
                                 "ReloadOn=: a reload cannot deliver %s: %.100s= %s, or remove it from ReloadOn=",
-                                name, option->name, obstacle_of(use));
+                                name, option->name, obstacles[use]);
         }
         return 0;
 }
@@ -222,8 +205,7 @@ static int check_options(const Check *check) {
 
         for (size_t i = 0; r == 0 && i < check->file->n_options; i++) {
                 const UnitOption *option = &check->file->options[i];
-                const bool is_podmans = streq(option->section, "Container") ||
-                                        streq(option->section, "Pod");
+                const bool is_podmans = STREQ_ANY(option->section, "Container", "Pod");
 
                 if (is_podmans || streq(option->section, "Service"))
                         r = check_absolute(check, option);
@@ -238,11 +220,9 @@ static int check_delivery(const UnitFile *file, const StrList *names, Diag *diag
         Check check = { .file = file, .attached.options = options, .diag = diag };
         int r = options ? 0 : -ENOMEM;
 
-        for (size_t i = 0; r == 0 && i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
-                if (!attached_is_option(option) || check.attached.n_options == ATTACHED_MAX)
-                        continue;
+        FOREACH_OPTION (option, file, "X-Fleet", "File") {
+                if (r < 0 || check.attached.n_options == ATTACHED_MAX)
+                        break;
                 options[check.attached.n_options++] = *option;
                 if (reload_on_covers(names, option))
                         r = strlist_add_bytes(&check.reloaded, option->value,

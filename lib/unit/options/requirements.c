@@ -51,7 +51,7 @@ typedef struct Reader {
         Requirements *requirements; /* borrowed */
         const char *unit_name;      /* borrowed; NULL = leave the specifiers as they are */
         int machine_id_rank;        /* rank of the MachineID found so far; INT32_MAX for none */
-        unsigned n_options; /* how many options of the file were read, with the present one */
+        unsigned n_options;         /* number of the present option in the file, from 1 */
 } Reader;
 
 typedef struct Key Key;
@@ -83,24 +83,18 @@ static bool is_blank(char c) {
 }
 
 static int read_machine_id(Reader *reader, const Key *key, const char *value) {
-        char *copy;
-
         if (key->rank >= reader->machine_id_rank)
                 return 0;
 
-        copy = strdup(value);
-        if (!copy)
-                return -ENOMEM;
-
-        free(reader->requirements->machine_id);
-        reader->requirements->machine_id = copy;
         reader->machine_id_rank = key->rank;
-        return 0;
+        free(reader->requirements->machine_id);
+        reader->requirements->machine_id = strdup(value);
+        return reader->requirements->machine_id ? 0 : -ENOMEM;
 }
 
 static int read_metadata(Reader *reader, const Key *key, const char *value) {
         Requirements *requirements = reader->requirements;
-        int r = ARRAY_RESERVE(reader->requirements->metadata, reader->requirements->n_metadata + 1);
+        int r = ARRAY_RESERVE(requirements->metadata, requirements->n_metadata + 1);
 
         (void)key;
         if (r == 0)
@@ -287,12 +281,12 @@ static int read_option(Reader *reader, const UnitOption *option) {
         return key->read(reader, key, value);
 }
 
-static int imply_podman(Reader *reader) {
+static int imply_podman(Requirements *requirements) {
         MetadataComparison *wanted;
 
-        if (ARRAY_RESERVE(reader->requirements->metadata, reader->requirements->n_metadata + 1) < 0)
+        if (ARRAY_RESERVE(requirements->metadata, requirements->n_metadata + 1) < 0)
                 return -ENOMEM;
-        wanted = &reader->requirements->metadata[reader->requirements->n_metadata++];
+        wanted = &requirements->metadata[requirements->n_metadata++];
         *wanted = (MetadataComparison){ strdup("podman"), strdup(""), COMPARISON_PRESENT };
         return wanted->key && wanted->value ? 0 : -ENOMEM;
 }
@@ -302,37 +296,32 @@ static int imply_podman(Reader *reader) {
 static int imply_quadlet(Reader *reader, const UnitFile *file) {
         _cleanup_(strlist_done) StrList named = { 0 };
         Requirements *requirements = reader->requirements;
-        int r = imply_podman(reader);
+        int r = imply_podman(requirements);
 
         if (r < 0 || requirements->global || requirements->machine_id)
                 return r;
         if (quadlet_named(file, reader->unit_name, &named) == -ENOMEM)
                 return -ENOMEM;
         for (size_t i = 0; r == 0 && i < named.n_items; i++)
-                if (!quadlet_is_resource(quadlet_kind(named.items[i])) &&
-                    !strlist_has(&requirements->machine_of, named.items[i]))
-                        r = strlist_add(&requirements->machine_of, named.items[i]);
+                if (!quadlet_is_resource(quadlet_kind(named.items[i])))
+                        r = strlist_add_once(&requirements->machine_of, named.items[i]);
         return r;
 }
 
 int requirements_new(Requirements **ret_requirements, const UnitFile *file, const char *unit_name) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        Reader reader = { .unit_name = unit_name, .machine_id_rank = INT32_MAX };
+        _cleanup_(requirements_freep) Requirements *requirements = calloc(1, sizeof(*requirements));
+        Reader reader = { requirements, unit_name, .machine_id_rank = INT32_MAX };
 
         assert(file);
 
-        requirements = calloc(1, sizeof(*requirements));
         if (!requirements)
                 return -ENOMEM;
 
-        reader.requirements = requirements;
+        FOREACH_OPTION (option, file, fleet_section, NULL) {
+                int r;
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                int r = 0;
-
-                reader.n_options++;
-                if (streq(file->options[i].section, fleet_section))
-                        r = read_option(&reader, &file->options[i]);
+                reader.n_options = (unsigned)(option - file->options) + 1;
+                r = read_option(&reader, option);
                 if (r < 0)
                         return r;
         }
@@ -505,15 +494,9 @@ int requirements_spell_out(UnitFile *file) {
 }
 
 int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys) {
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-                int r = 0;
-
-                if (streq(option->section, fleet_section) && !key_find(option->name))
-                        r = strlist_add(ret_keys, option->name);
-                if (r < 0)
-                        return r;
-        }
+        FOREACH_OPTION (option, file, fleet_section, NULL)
+                if (!key_find(option->name) && strlist_add(ret_keys, option->name) < 0)
+                        return -ENOMEM;
         return 0;
 }
 

@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/quadlet.h"
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -23,10 +24,10 @@ static const char fleet_section[] = "X-Fleet", container_section[] = "Container"
 typedef struct Words {
         const UnitFile *file;
         const char *section;
-        size_t i_next;         /* the next option to look at */
-        const char *begin;     /* of the present word, as it is written */
-        const char *rest;      /* its end */
-        char word[WORD_BYTES]; /* without quotes; cut off if it is longer than any valid one */
+        const UnitOption *option; /* the present one; NULL before the first */
+        const char *begin;        /* of the present word, as it is written */
+        const char *rest;         /* its end */
+        char word[WORD_BYTES];    /* without quotes; cut off if it is longer than any valid one */
         char name[SECRET_NAME_MAX_BYTES + 1]; /* in it; empty if that is not valid */
 } Words;
 
@@ -53,16 +54,12 @@ const char *secret_version_format(uint64_t version, char room[SECRET_VERSION_BYT
         return room;
 }
 
-static bool is_secret_of(const UnitOption *option, const char *section) {
-        return streq(option->name, "Secret") && streq(option->section, section);
-}
-
 bool secret_is_pin(const UnitOption *option) {
-        return streq(option->name, "SecretVersion") && streq(option->section, fleet_section);
+        return unit_option_is(option, fleet_section, "SecretVersion");
 }
 
 bool secret_is_option(const UnitOption *option) {
-        return is_secret_of(option, fleet_section) || secret_is_pin(option);
+        return unit_option_is(option, fleet_section, "Secret") || secret_is_pin(option);
 }
 
 bool secret_is_used(const UnitFile *file) {
@@ -73,12 +70,7 @@ bool secret_is_used(const UnitFile *file) {
 /* Words */
 
 static Words words_of(const UnitFile *file, const char *section) {
-        Words words = { .file = file, .section = section, .rest = "" };
-
-        for (size_t i = 0; i < file->n_options; i++)
-                if (is_secret_of(&file->options[i], section) && !*file->options[i].value)
-                        words.i_next = i + 1;
-        return words;
+        return (Words){ file, section, unit_file_last_reset(file, section, "Secret"), .rest = "" };
 }
 
 static bool is_separator(const char *c) {
@@ -122,13 +114,11 @@ static bool next_in_value(Words *words) {
 
 static bool next_word(Words *words) {
         while (!next_in_value(words)) {
-                const UnitOption *option;
-
-                if (words->i_next == words->file->n_options)
+                words->option = unit_file_next(words->file, words->option, words->section,
+                                               "Secret");
+                if (!words->option)
                         return false;
-                option = &words->file->options[words->i_next++];
-                if (is_secret_of(option, words->section))
-                        words->rest = option->value;
+                words->rest = words->option->value;
         }
         return true;
 }
@@ -140,8 +130,8 @@ static int add_names(const UnitFile *file, const char *section, StrList *names) 
 
         for (Words words = words_of(file, section);
              r == 0 && names->n_items < n_max && next_word(&words);)
-                if (*words.name && !strlist_has(names, words.name))
-                        r = strlist_add(names, words.name);
+                if (*words.name)
+                        r = strlist_add_once(names, words.name);
         return r;
 }
 
@@ -217,8 +207,8 @@ int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret
                 (void)snprintf(value, sizeof(value), "%s %" PRIu64, name, version);
                 if (version > 0)
                         r = unit_file_add(file, fleet_section, "SecretVersion", value);
-                else if (i < n_needed && ret_missing && !strlist_has(ret_missing, name))
-                        r = strlist_add(ret_missing, name);
+                else if (i < n_needed && ret_missing)
+                        r = strlist_add_once(ret_missing, name);
         }
         if (file->n_options > n_options && unit_file_has_section(file, container_section))
                 quadlet_end_line(file, n_options - 1);
@@ -287,8 +277,7 @@ static const char *read_use(const Words *words, SecretUse *use) {
         if (strchr(words->word, '%'))
                 return "it takes no specifiers";
         if (!*words->name)
-                return "a secret's name must have at most 128 letters, digits and \"-_.\", and "
-                       "begin with a letter or digit";
+                return "a secret's name must have at most 128 letters, digits and \"-_.\", and begin with a letter or digit";
 
         *use = (SecretUse){ .form = is_container ? SECRET_CONTAINER_FILE : SECRET_CREDENTIAL,
                             .mode = CONTAINER_MODE };
@@ -308,8 +297,7 @@ static const char *read_use(const Words *words, SecretUse *use) {
 
 /* Returns 1 if it is there already. */
 static int find_use(const SecretUses *uses, const SecretUse *use, Diag *diag) {
-        for (const SecretUse *other = uses->items; other && other < uses->items + uses->n_items;
-             other++)
+        FOREACH_IN_ARRAY (const SecretUse, other, uses->items, uses->n_items)
                 if (other->form == use->form && streq(other->target, use->target))
                         return streq(other->name, use->name)
                                        ? 1
@@ -369,13 +357,11 @@ static int check(const UnitFile *file, bool needs_pins, Diag *diag) {
         size_t n_pins = 0;
         int r;
 
-        for (size_t i = 0; i < file->n_options; i++) {
+        FOREACH_OPTION (option, file, fleet_section, "SecretVersion") {
                 SecretPin pin;
 
-                if (secret_is_pin(&file->options[i]) &&
-                    (++n_pins > (size_t)2 * SECRET_USES_MAX ||
-                     !secret_pin_read(&file->options[i], &pin) ||
-                     secret_pinned(file, pin.name) != pin.version))
+                if (++n_pins > (size_t)2 * SECRET_USES_MAX || !secret_pin_read(option, &pin) ||
+                    secret_pinned(file, pin.name) != pin.version)
                         return diag_set(diag, -EINVAL,
                                         "SecretVersion= is not valid; remove it, fleet writes it");
         }

@@ -18,23 +18,14 @@ enum {
         MARGIN_MS = 60 * 1000, /* so that systemd's timeout comes first, and gives the reason */
 };
 
-static const char *option_value(const UnitFile *file, const char *name) {
-        const char *value = unit_file_get_last(file, "X-Fleet", name);
-
-        return value && *value ? value : NULL;
-}
-
 /* One of systemd's timeouts. Without a limit, it says nothing about how long the unit needs. */
 static uint64_t own_timeout_ms(const UnitFile *file, const char *name) {
         uint64_t ms = SYSTEMD_TIMEOUT_MS, us;
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
-                if ((streq(option->name, name) || streq(option->name, "TimeoutSec")) &&
+        FOREACH_OPTION (option, file, NULL, NULL)
+                if (STREQ_ANY(option->name, name, "TimeoutSec") &&
                     timespan_parse(option->value, &us) == 0 && us != UINT64_MAX)
                         ms = us / US_PER_MS;
-        }
         return ms;
 }
 
@@ -48,7 +39,7 @@ static uint64_t default_timeout_ms(const UnitFile *file) {
 }
 
 static int read_healthy(const UnitFile *file, UpdateOptions *options, Diag *diag) {
-        const char *value = option_value(file, "HealthyFor");
+        const char *value = unit_file_get_last(file, "X-Fleet", "HealthyFor");
         uint64_t us;
 
         if (!value)
@@ -62,7 +53,7 @@ static int read_healthy(const UnitFile *file, UpdateOptions *options, Diag *diag
 }
 
 static int read_timeout(const UnitFile *file, UpdateOptions *options, Diag *diag) {
-        const char *value = option_value(file, "UpdateTimeout");
+        const char *value = unit_file_get_last(file, "X-Fleet", "UpdateTimeout");
         uint64_t us;
 
         if (!value)
@@ -75,7 +66,7 @@ static int read_timeout(const UnitFile *file, UpdateOptions *options, Diag *diag
 }
 
 static int read_parallel(const UnitFile *file, UpdateOptions *options, Diag *diag) {
-        const char *value = option_value(file, "UpdateParallel");
+        const char *value = unit_file_get_last(file, "X-Fleet", "UpdateParallel");
         unsigned long n;
 
         if (!value)

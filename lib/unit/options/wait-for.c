@@ -8,34 +8,18 @@
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
-static bool is_option(const UnitOption *option) {
-        return streq(option->section, "X-Fleet") && streq(option->name, "WaitFor");
-}
-
-/* The number of the first option that no empty value resets. */
-static size_t find_first(const UnitFile *file) {
-        size_t i = file->n_options;
-
-        while (i > 0 && !(is_option(&file->options[i - 1]) && !*file->options[i - 1].value))
-                i--;
-        return i;
-}
-
 static int read_names(const UnitFile *file, const char *name, size_t n_max, StrList *ret_names) {
-        int r = 0;
-
-        for (size_t i = find_first(file); r == 0 && i < file->n_options; i++) {
+        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "WaitFor") {
                 _cleanup_(freep) char *value = NULL;
-                char *word;
+                int r = specifier_expand(option->value, name, &value);
 
-                if (!is_option(&file->options[i]))
-                        continue;
-                r = specifier_expand(file->options[i].value, name, &value);
-                for (char *rest = value; r == 0 && (word = strsep(&rest, " \t\""));)
+                for (char *rest = value, *word; r == 0 && (word = strsep(&rest, " \t\""));)
                         if (*word && ret_names->n_items < n_max)
                                 r = strlist_add_once(ret_names, word);
+                if (r < 0)
+                        return r;
         }
-        return r;
+        return 0;
 }
 
 int wait_for_read(const UnitFile *file, const char *name, StrList *ret_names) {
