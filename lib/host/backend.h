@@ -46,9 +46,8 @@ struct HostOp {
 
 /* The operations of one unit name; exists only while it has any. */
 struct HostQueue {
-        HashNode node; /* in the host's queues, by name */
+        HashNode node; /* first; in the host's queues, by the name of the unit */
         List ops;      /* the first has begun, or is about to */
-        char name[];   /* of the unit */
 };
 
 /* A unit in the host's map; the first member of a backend's own structure. */
@@ -223,3 +222,7 @@ void host_end_is(Host *host, HostEnd end);
 /* Set whether the service manager is connected and every state known; if not, `why` (static) says
  * why. Reported after the changes of units; while it is false, those changes wait. */
 void host_set_ready(Host *host, bool is_ready, const char *why);
+
+/* HostVtable.find_listener for this machine. It does not wait: the kernel has its answer when the
+ * request returns. */
+HostListening listener_find(int family, uint16_t port, bool is_udp);

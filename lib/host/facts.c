@@ -105,7 +105,7 @@ void host_facts_follow(Host *host, HostEntry *entry, HostPhase former) {
         const HostPhase phase = host_unit_phase(&entry->unit);
         UnitFacts facts = host_unit_facts(&entry->unit);
 
-        /* The change may be old. The former time makes the check look at the unit closely. */
+        /* The change may be old. Keeping the earlier time makes host_check_facts() read the facts. */
         entry->unit.awaits_facts |= !host->is_ready && host->vtable->check_facts;
         if (host->is_ready && !entry->unit.awaits_facts)
                 entry->unit.since_s = now_s(host);
@@ -136,7 +136,7 @@ void host_facts_set_end(Host *host, HostEntry *entry, const UnitFacts *end) {
         facts_store(host, entry, facts);
 }
 
-/* The checker tells of the restart after it has asked for it, so the unit may be down already. */
+/* fleet-health reports the restart after it has asked for it, so the unit may be down already. */
 void host_facts_add_check_restarts(Host *host, HostEntry *entry, uint32_t n) {
         HostUnit *unit = &entry->unit;
         UnitFacts facts = host_unit_facts(unit);

@@ -21,6 +21,7 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/collections/pool.h"
 #include "lib/base/text.h"
 #include "lib/host/backend.h"
@@ -32,7 +33,7 @@
 const char *host_op_name(const HostOp *op) {
         assert(op->queue);
 
-        return op->queue->name;
+        return op->queue->node.key;
 }
 
 static HostOp *queue_first(const HostQueue *queue) {
@@ -41,9 +42,13 @@ static HostOp *queue_first(const HostQueue *queue) {
         return node ? container_of(node, HostOp, node) : NULL;
 }
 
+static HostQueue *queue_find(const Host *host, const char *name) {
+        return foreach_item(hash_map_get(&host->queues, name), offsetof(HostQueue, node));
+}
+
 HostOp *host_op_find(const Host *host, const char *name) {
-        HashNode *node = hash_map_get(&host->queues, name);
-        HostOp *op = node ? queue_first(container_of(node, HostQueue, node)) : NULL;
+        const HostQueue *queue = queue_find(host, name);
+        HostOp *op = queue ? queue_first(queue) : NULL;
 
         return op && op->has_begun ? op : NULL;
 }
@@ -97,9 +102,7 @@ static bool state_assign(const char **slot, const char *state) {
 }
 
 bool host_unit_is_restarting(const HostUnit *unit) {
-        static const char restarts[] = "auto-restart"; /* systemd 254 adds "auto-restart-queued" */
-
-        return strncmp(unit->sub, restarts, sizeof(restarts) - 1) == 0;
+        return begins_with(unit->sub, "auto-restart"); /* systemd 254 adds "auto-restart-queued" */
 }
 
 void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const char *active,
@@ -113,11 +116,11 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
         if (state_assign(&entry->unit.active, active)) {
                 is_changed = true;
                 entry->unit.has_timed_out = false;
-                if (streq(active, "activating") || streq(active, "active"))
+                if (STREQ_ANY(active, "activating", "active"))
                         entry->unit.was_interrupted = false;
         }
         is_changed |= state_assign(&entry->unit.sub, sub);
-        if (streq(entry->unit.active, "activating") || streq(entry->unit.active, "active"))
+        if (STREQ_ANY(entry->unit.active, "activating", "active"))
                 entry->unit.was_active = streq(entry->unit.active, "active");
         if (!was_restarting && host_unit_is_restarting(&entry->unit)) {
                 entry->unit.n_auto_restarts++;
@@ -173,15 +176,6 @@ static void host_report_changes(Host *host) {
         }
 }
 
-/* Quadlet units that an earlier daemon only prepared have no entry. */
-static void host_report_origins(Host *host) {
-        for (HashNode *node = hash_map_first(&host->origins); node;
-             node = hash_map_next(&host->origins, node))
-                host->listener.on_unit(
-                        host_origin_show(host, container_of(node, HostOrigin, unit.node)),
-                        host->listener.userdata);
-}
-
 static void host_on_report(LoopDeferred *deferred) {
         Host *host = container_of(deferred, Host, report);
 
@@ -189,8 +183,11 @@ static void host_on_report(LoopDeferred *deferred) {
         if (host->is_closing || host->is_ready == host->is_ready_reported)
                 return;
 
+        /* Quadlet units that an earlier daemon only prepared have no entry. */
         if (host->is_ready)
-                host_report_origins(host);
+                FOREACH_IN_MAP (HostOrigin, origin, &host->origins, unit.node)
+                        host->listener.on_unit(host_origin_show(host, origin),
+                                               host->listener.userdata);
         host->is_ready_reported = host->is_ready;
         host->listener.on_ready(host->is_ready, host->is_ready ? NULL : host->lost_why,
                                 host->listener.userdata);
@@ -217,7 +214,7 @@ static void host_op_free(Host *host, HostOp *op) {
 
 static void host_on_completion(LoopDeferred *deferred) {
         HostRequest *request = container_of(deferred, HostRequest, completion);
-        HostOp *op = request->backend;
+        HostOp *op = request->op;
         Host *host = request->host;
         HostDone done = request->done;
         const char *why = NULL;
@@ -229,7 +226,7 @@ static void host_on_completion(LoopDeferred *deferred) {
         if (op->status != 0)
                 why = op->why ? op->why : strerror(op->status < 0 ? -op->status : ENOMEM);
         request->host = NULL;
-        request->backend = NULL;
+        request->op = NULL;
         host->n_pending--;
         done(request, op->status, why);
         host_op_free(host, op);
@@ -316,44 +313,9 @@ static void host_op_break(Host *host, HostOp *op, int status, const char *why) {
 void host_end_all(Host *host, int status, const char *why) {
         HashNode *node;
 
-        while ((node = hash_map_first(&host->queues))) {
-                HostQueue *queue = container_of(node, HostQueue, node);
-                size_t n_left = 1;
-
-                /* The queue is freed with its last operation, so check before ending it. */
-                while (n_left > 0) {
-                        HostOp *op = queue_first(queue);
-
-                        n_left = list_next(&queue->ops, &op->node) != NULL;
-                        host_op_break(host, op, status, why);
-                }
-        }
-}
-
-static int host_queue_find_or_add(Host *host, const char *name, HostQueue **ret_queue) {
-        HashNode *node = hash_map_get(&host->queues, name);
-        size_t name_bytes = strlen(name) + 1;
-        HostQueue *queue;
-        int r;
-
-        if (node) {
-                *ret_queue = container_of(node, HostQueue, node);
-                return 0;
-        }
-
-        queue = calloc(1, sizeof(HostQueue) + name_bytes);
-        if (!queue)
-                return -ENOMEM;
-
-        memcpy(queue->name, name, name_bytes);
-        r = hash_map_put(&host->queues, &queue->node, queue->name);
-        if (r < 0) {
-                free(queue);
-                return r;
-        }
-
-        *ret_queue = queue;
-        return 0;
+        /* A queue is freed with its last operation. */
+        while ((node = hash_map_first(&host->queues)))
+                host_op_break(host, queue_first(container_of(node, HostQueue, node)), status, why);
 }
 
 static int host_op_fill(HostOp *op, const char *name, const char *text, size_t n_bytes) {
@@ -375,9 +337,9 @@ static int host_op_fill(HostOp *op, const char *name, const char *text, size_t n
 static int host_submit(Host *host, HostRequest *request, HostVerb verb, const char *name,
                        const char *text, size_t n_bytes, HostDone done) {
         QuadletName room;
-        HostQueue *queue;
+        const char *service = quadlet_service(name, &room);
+        HostQueue *queue = NULL;
         HostOp *op;
-        int r;
 
         assert(host->is_started);
         assert(done);
@@ -391,18 +353,18 @@ static int host_submit(Host *host, HostRequest *request, HostVerb verb, const ch
                 return -ENOMEM;
 
         op->verb = verb;
-        r = host_op_fill(op, name, text, n_bytes);
-        if (r == 0)
-                r = host_queue_find_or_add(host, quadlet_service(name, &room), &queue);
-        if (r < 0) {
+        if (host_op_fill(op, name, text, n_bytes) == 0)
+                queue = queue_find(host, service)
+                                ?: hash_map_put_new(&host->queues, service, sizeof(HostQueue));
+        if (!queue) {
                 host_op_free(host, op);
-                return r;
+                return -ENOMEM;
         }
 
         op->request = request;
         op->queue = queue;
         *request = (HostRequest){
-                .done = done, .host = host, .backend = op, .completion.fn = host_on_completion
+                .done = done, .host = host, .op = op, .completion.fn = host_on_completion
         };
         list_append(&queue->ops, &op->node);
         host_queue_advance(host, queue);
@@ -451,14 +413,8 @@ int host_unload(Host *host, HostRequest *request, const char *name, HostDone don
 }
 
 void host_cancel(HostRequest *request) {
-        HostOp *op = request->host ? request->backend : NULL;
-
-        if (op && op->queue)
-                host_op_break(request->host, op, -ECANCELED, "the request was cancelled");
-}
-
-bool host_request_is_pending(const HostRequest *request) {
-        return request->host;
+        if (request->op && request->op->queue)
+                host_op_break(request->host, request->op, -ECANCELED, "the request was cancelled");
 }
 
 /* Start and close */
@@ -524,11 +480,8 @@ int host_start(Host *host, const HostListener *listener) {
 
         host->listener = *listener;
         r = host->vtable->start(host);
-        if (r < 0)
-                return r;
-
-        host->is_started = true;
-        return 0;
+        host->is_started = r >= 0;
+        return r;
 }
 
 bool host_is_ready(const Host *host) {
@@ -656,22 +609,6 @@ void host_close(Host *host, void (*closed)(Host *host, void *userdata), void *us
         loop_defer(host->loop, &host->finish);
 }
 
-static void host_free_entries(Host *host) {
-        HashNode *node = hash_map_first(&host->units);
-
-        while (node) {
-                HostEntry *entry = container_of(node, HostEntry, unit.node);
-
-                node = hash_map_next(&host->units, node);
-                host_facts_done(&entry->unit);
-                pool_release(entry);
-        }
-        hash_map_done(&host->units);
-        while ((node = hash_map_first(&host->origins)))
-                host_origin_remove(host, container_of(node, HostOrigin, unit.node));
-        hash_map_done(&host->origins);
-}
-
 Host *host_free(Host *host) {
         if (!host)
                 return NULL;
@@ -685,7 +622,14 @@ Host *host_free(Host *host) {
         loop_defer_cancel(&host->finish);
         loop_defer_cancel(&host->answer);
         host_report_changes(host);
-        host_free_entries(host);
+        FOREACH_IN_MAP_SAFE (HostEntry, entry, &host->units, unit.node) {
+                host_facts_done(&entry->unit);
+                pool_release(entry);
+        }
+        FOREACH_IN_MAP_SAFE (HostOrigin, origin, &host->origins, unit.node)
+                free(origin);
+        hash_map_done(&host->units);
+        hash_map_done(&host->origins);
         hash_map_done(&host->queues);
         host->vtable->free(host);
         return NULL;

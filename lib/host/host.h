@@ -51,9 +51,8 @@ typedef void (*HostDone)(HostRequest *request, int status, const char *why);
 struct HostRequest {
         HostDone done;
         Host *host;              /* borrowed; NULL while idle */
-        void *backend;           /* the backend's state of this request */
-        ListNode node;           /* for the backend */
-        LoopDeferred completion; /* for the backend */
+        struct HostOp *op;       /* owned; NULL while idle */
+        LoopDeferred completion; /* calls `done` */
 };
 
 /* What the health check of a unit (HealthCheck=) says. */
@@ -236,9 +235,6 @@ int host_set_stamp(Host *host, const char *name, uint64_t wall_us);
  * is not asked to undo anything. Does nothing if the request is idle or has already ended and its
  * callback is due. */
 void host_cancel(HostRequest *request);
-
-/* Is the request in flight? */
-bool host_request_is_pending(const HostRequest *request);
 
 /* Why this process is being terminated, according to the service manager. */
 typedef enum HostEnd {

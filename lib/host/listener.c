@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/host/listener.h"
+/* Finds the sockets that listen on a port, by sock_diag(7). Nothing connects to them. */
 
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
@@ -8,7 +8,9 @@
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <unistd.h>
+
+#include "lib/base/system/file.h"
+#include "lib/host/backend.h"
 
 enum { REPLY_BYTES = 8192 /* the least that a dump needs (netlink(7)) */ };
 
@@ -46,11 +48,8 @@ static HostListening read_replies(int fd, int family, uint16_t port, HostListeni
         ssize_t n;
 
         while ((n = recv(fd, bytes, sizeof(bytes), 0)) > 0)
-                for (const struct nlmsghdr *reply = (struct nlmsghdr *)bytes;
-                     NLMSG_OK(reply, (size_t)n); n -= (ssize_t)NLMSG_ALIGN(reply->nlmsg_len),
-                                           reply = (struct nlmsghdr *)((char *)reply +
-                                                                       NLMSG_ALIGN(
-                                                                               reply->nlmsg_len))) {
+                for (struct nlmsghdr *reply = (struct nlmsghdr *)bytes; NLMSG_OK(reply, (size_t)n);
+                     reply = NLMSG_NEXT(reply, n)) {
                         const struct inet_diag_msg *socket = NLMSG_DATA(reply);
 
                         /* A kernel without the module for the protocol ends with an error. */
@@ -69,15 +68,15 @@ static HostListening read_replies(int fd, int family, uint16_t port, HostListeni
 
 HostListening listener_find(int family, uint16_t port, bool is_udp) {
         static const uint8_t families[] = { AF_INET, AF_INET6 };
-        const int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
-                              NETLINK_SOCK_DIAG);
+        _cleanup_(fd_closep) const int fd = socket(
+                AF_NETLINK, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
         struct {
                 struct nlmsghdr header;
                 struct inet_diag_req_v2 body;
         } request = {
                 { sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | NLM_F_DUMP },
                 { .sdiag_protocol = is_udp ? IPPROTO_UDP : IPPROTO_TCP,
-                  /* So the kernel calls a UDP socket that is not connected. */
+                  /* An unconnected UDP socket has the state TCP_CLOSE. */
                   .idiag_states = 1U << (is_udp ? TCP_CLOSE : TCP_LISTEN),
                   .id.idiag_sport = htons(port) },
         };
@@ -93,6 +92,5 @@ HostListening listener_find(int family, uint16_t port, bool is_udp) {
                                 ? HOST_LISTENING_UNKNOWN
                                 : read_replies(fd, family, port, found);
         }
-        (void)close(fd);
         return found;
 }

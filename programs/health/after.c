@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* fleet-after@NAME.service: ends as the start of NAME would with fleet-await
- * (lib/host/systemd/after.h). It is a process of its own, so it may block. */
+ * (lib/host/systemd/after.c). It is a process of its own, so it may block. */
 
 #include <poll.h>
 #include <time.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* fleet-names: keeps the resolv.conf of the services that have fleet's names. systemd mounts it when
- * such a service starts (lib/host/files/names.c).
+ * such a service starts (lib/host/systemd/names.c).
  *
  *   prepare   write the files
  *   watch     write them again when the machine's change, and mount them again where they were lost

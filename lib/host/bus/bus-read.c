@@ -49,3 +49,38 @@ int systemd_find_property(sd_bus_message *reply, const char *name, const char *t
         }
         return r;
 }
+
+int systemd_reread_properties(sd_bus_message *message, const SystemdProperty *wanted,
+                              size_t n_wanted) {
+        int r = sd_bus_message_rewind(message, true);
+
+        if (r >= 0 && sd_bus_message_is_signal(message, NULL, NULL))
+                r = sd_bus_message_skip(message, "s");
+        return r < 0 ? r : systemd_read_properties(message, wanted, n_wanted);
+}
+
+bool systemd_read_value(sd_bus_message *reply, const char *type, void *ret_value) {
+        return !sd_bus_message_is_method_error(reply, NULL) &&
+               sd_bus_message_read(reply, "v", type, ret_value) > 0;
+}
+
+int systemd_read_failed_command(sd_bus_message *reply, SystemdCommand *ret_command) {
+        int r = sd_bus_message_enter_container(reply, 'a', "(sasbttttuii)");
+
+        while (r > 0 && (r = sd_bus_message_enter_container(reply, 'r', "sasbttttuii")) > 0) {
+                int may_fail = false;
+
+                r = sd_bus_message_read(reply, "s", &ret_command->path);
+                if (r >= 0)
+                        r = sd_bus_message_skip(reply, "as");
+                if (r >= 0)
+                        r = sd_bus_message_read(reply, "bttttuii", &may_fail, NULL, NULL, NULL,
+                                                NULL, NULL, &ret_command->code,
+                                                &ret_command->status);
+                if (r >= 0 && !may_fail && ret_command->status != 0)
+                        return 1;
+                if (r >= 0)
+                        r = sd_bus_message_exit_container(reply);
+        }
+        return r;
+}

@@ -3,6 +3,7 @@
 
 /* systemd's names on D-Bus, and reading the properties in its messages. */
 
+#include <stdbool.h>
 #include <systemd/sd-bus.h>
 
 /* org.freedesktop.systemd1(5) */
@@ -25,3 +26,24 @@ int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted
 /* Go to the value of a property of this type, from the beginning of an answer to GetAll. Returns 1, 0 if
  * it is missing, or a negative errno. */
 int systemd_find_property(sd_bus_message *reply, const char *name, const char *type);
+
+/* The same as systemd_read_properties(), from the beginning of such an answer or of PropertiesChanged. */
+int systemd_reread_properties(sd_bus_message *message, const SystemdProperty *wanted,
+                              size_t n_wanted);
+
+/* Read the answer to Get. Returns false, and keeps the value, if it is an error or of another type. */
+bool systemd_read_value(sd_bus_message *reply, const char *type, void *ret_value);
+
+/* The type of a property such as ExecStop. */
+static const char systemd_commands_type[] = "a(sasbttttuii)";
+
+/* How one of its commands has ended. */
+typedef struct SystemdCommand {
+        const char *path; /* belongs to the answer */
+        int32_t code;     /* a CLD_* of waitid(2) */
+        int32_t status;   /* exit status or signal */
+} SystemdCommand;
+
+/* At the value of such a property, find the first command that has failed and must not. Returns 1, 0 if
+ * there is none, or a negative errno. */
+int systemd_read_failed_command(sd_bus_message *reply, SystemdCommand *ret_command);

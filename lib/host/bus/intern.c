@@ -4,6 +4,7 @@
 
 #include "lib/host/bus/intern.h"
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/collections/pool.h"
 
 typedef struct InternWord {
@@ -39,13 +40,7 @@ const char *intern_word(Intern *intern, const char *word) {
 }
 
 void intern_done(Intern *intern) {
-        HashNode *node = hash_map_first(&intern->words);
-
-        while (node) {
-                InternWord *word = container_of(node, InternWord, node);
-
-                node = hash_map_next(&intern->words, node);
+        FOREACH_IN_MAP_SAFE (InternWord, word, &intern->words, node)
                 pool_release(word);
-        }
         hash_map_done(&intern->words);
 }

@@ -27,9 +27,9 @@ static const char temporary_name[] = ".new~"; /* not a valid name */
 /* Opens the unit's folder. Returns its descriptor or a negative errno. */
 static int folder_open(const char *directory, const char *unit, bool creates) {
         char path[PATH_MAX];
-        int n = snprintf(path, sizeof(path), "%s/%s", directory, unit), fd;
+        int fd;
 
-        if (n < 0 || (size_t)n >= sizeof(path))
+        if (path_format(path, "%s/%s", directory, unit) < 0)
                 return -ENAMETOOLONG;
         if (creates && mkdir(directory, 0700) < 0 && errno != EEXIST)
                 return -errno;
@@ -43,10 +43,14 @@ static void content_name(const char *hash, char ret_name[UNIT_HASH_BYTES + 1]) {
         (void)snprintf(ret_name, UNIT_HASH_BYTES + 1, ".%s", hash);
 }
 
-static int put_in(int folder, const char *hash, const void *data, size_t n_bytes) {
+int attached_files_put(const char *directory, const char *unit, const char *hash, const void *data,
+                       size_t n_bytes) {
+        _cleanup_(fd_closep) const int folder = folder_open(directory, unit, true);
         char name[UNIT_HASH_BYTES + 1];
         int fd, r;
 
+        if (folder < 0)
+                return folder;
         fd = openat(folder, temporary_name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
                     0600);
         if (fd < 0)
@@ -58,17 +62,6 @@ static int put_in(int folder, const char *hash, const void *data, size_t n_bytes
                 r = -errno;
         if (r < 0)
                 (void)unlinkat(folder, temporary_name, 0);
-        return r;
-}
-
-int attached_files_put(const char *directory, const char *unit, const char *hash, const void *data,
-                       size_t n_bytes) {
-        int folder = folder_open(directory, unit, true), r;
-
-        if (folder < 0)
-                return folder;
-        r = put_in(folder, hash, data, n_bytes);
-        (void)close(folder);
         return r;
 }
 
@@ -104,7 +97,8 @@ static int subfolder_open(int folder, const char *name) {
 /* Gives the temporary file of `top` the name `path`, which is modified, in `folder`. */
 static int rename_to(int top, int folder, char *path) {
         const char *name = strsep(&path, "/");
-        int inner, r;
+        _cleanup_(fd_closep) int inner = -1;
+        int r;
 
         if (!path) {
                 r = renameat(top, temporary_name, folder, name);
@@ -113,11 +107,7 @@ static int rename_to(int top, int folder, char *path) {
                 return r < 0 ? -errno : 0;
         }
         inner = subfolder_open(folder, name);
-        if (inner < 0)
-                return inner;
-        r = rename_to(top, inner, path);
-        (void)close(inner);
-        return r;
+        return inner < 0 ? inner : rename_to(top, inner, path);
 }
 
 /* Links the name to this content. */
@@ -152,7 +142,7 @@ static bool is_named(const UnitFile *file, const char *path) {
 /* Removes every name that the unit file does not have, or if `tidies` the contents without one; all
  * of it if `file` is NULL. `prefix` is the folder's path in the unit's, with its slash. */
 static void clean(int folder, const char *prefix, const UnitFile *file, bool tidies) {
-        DIR *entries = fdopendir(dup(folder));
+        _cleanup_(directory_closep) DIR *entries = fdopendir(dup(folder));
         const struct dirent *entry;
 
         if (!entries)
@@ -162,8 +152,8 @@ static void clean(int folder, const char *prefix, const UnitFile *file, bool tid
                 const char *name = entry->d_name;
                 bool is_content = !*prefix && *name == '.' && unit_hash_is_valid(name + 1);
                 char path[ATTACHED_NAME_MAX_BYTES + NAME_MAX + 2];
+                _cleanup_(fd_closep) int inner = -1;
                 bool stays;
-                int inner;
 
                 if (streq(name, ".") || streq(name, "..") || (tidies && !is_content))
                         continue;
@@ -175,25 +165,19 @@ static void clean(int folder, const char *prefix, const UnitFile *file, bool tid
                         memcpy(path + strlen(path), "/", 2);
                         clean(inner, path, file, false);
                 }
-                if (inner >= 0)
-                        (void)close(inner);
                 if (!stays)
                         (void)unlinkat(folder, name, inner >= 0 ? AT_REMOVEDIR : 0);
         }
-        (void)closedir(entries);
 }
 
 /* Files that a container's user has taken over keep their modes. */
 static void set_modes(int folder, const UnitFile *file) {
         mode_t own = 0700;
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
+        FOREACH_OPTION (option, file, attached_modes_section, NULL) {
                 char content[UNIT_HASH_BYTES + 1];
                 int fd;
 
-                if (!streq(option->section, attached_modes_section))
-                        continue;
                 if (!unit_hash_is_valid(option->value)) {
                         own = 0755;
                         continue;
@@ -212,31 +196,22 @@ static int name_all(int folder, const UnitFile *file) {
         int r = 0;
 
         set_modes(folder, file);
-        for (size_t i = 0; i < file->n_options && r == 0; i++) {
+        FOREACH_OPTION (option, file, "X-Fleet", "File") {
                 AttachedFile attached;
 
-                if (attached_is_option(&file->options[i]) &&
-                    attached_read(&file->options[i], &attached, NULL) == 0)
+                if (r == 0 && attached_read(option, &attached, NULL) == 0)
                         r = name_content(folder, &attached);
         }
         return r;
 }
 
-static bool has_attached(const UnitFile *file) {
-        for (size_t i = 0; file && i < file->n_options; i++)
-                if (attached_is_option(&file->options[i]))
-                        return true;
-        return false;
-}
-
 int attached_files_set(const char *directory, const char *unit, const UnitFile *file) {
-        int folder, r = 0;
+        _cleanup_(fd_closep) const int folder = directory ? folder_open(directory, unit, false)
+                                                          : -ENOTDIR;
+        int r = 0;
 
-        if (!directory)
-                return has_attached(file) ? -ENOTDIR : 0;
-        folder = folder_open(directory, unit, false);
-        if (folder == -ENOENT)
-                return has_attached(file) ? -ENOENT : 0;
+        if (!directory || folder == -ENOENT)
+                return file && unit_file_get(file, "X-Fleet", "File") ? folder : 0;
         if (folder < 0)
                 return folder;
 
@@ -244,7 +219,6 @@ int attached_files_set(const char *directory, const char *unit, const UnitFile *
                 r = name_all(folder, file);
         if (r == 0)
                 clean(folder, "", file, false);
-        (void)close(folder);
         if (!file) {
                 char path[PATH_MAX];
 
@@ -255,10 +229,9 @@ int attached_files_set(const char *directory, const char *unit, const UnitFile *
 }
 
 void attached_files_tidy(const char *directory, const char *unit) {
-        int folder = directory ? folder_open(directory, unit, false) : -ENOTDIR;
+        _cleanup_(fd_closep) const int folder = directory ? folder_open(directory, unit, false)
+                                                          : -ENOTDIR;
 
-        if (folder < 0)
-                return;
-        clean(folder, "", NULL, true);
-        (void)close(folder);
+        if (folder >= 0)
+                clean(folder, "", NULL, true);
 }

@@ -30,8 +30,7 @@ static const char spec_section[] = "X-Fleet-Check";
 
 const char *check_path(const char *directory, const char *prefix, const char *name,
                        char room[PATH_MAX]) {
-        if (snprintf(room, PATH_MAX, "%s/%s%s", directory, prefix, name) >= PATH_MAX)
-                room[0] = '\0';
+        (void)path_format(room, "%s/%s%s", directory, prefix, name);
         return room;
 }
 

@@ -32,9 +32,8 @@ static const char check_pause_folder[] = "pause/";
 static const char check_output_folder[] = "output/";
 
 enum {
-        CHECK_TEXT_BYTES = 400, /* of a result, with its NUL */
-        CHECK_PAUSE_MAX_US = 30 *
-                             US_PER_S, /* bounds how late a unit notices the end of an outage */
+        CHECK_TEXT_BYTES = 400,             /* of a result, with its NUL */
+        CHECK_PAUSE_MAX_US = 30 * US_PER_S, /* how late a unit may notice that an outage is over */
 };
 
 /* How long one command may pause under this TimeoutStartSec=, with room for a slow machine. */

@@ -6,9 +6,7 @@
 #include "lib/host/files/directory-watch.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stddef.h>
-#include <string.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 

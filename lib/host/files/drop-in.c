@@ -4,25 +4,22 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-static int path_of(const char *link_directory, const char *name, const char *file,
+int drop_in_locate(const char *link_directory, const char *name, const char *file,
                    char ret_path[PATH_MAX]) {
-        if (!link_directory)
-                return -ENOTDIR;
-        return snprintf(ret_path, PATH_MAX, "%s/%s.d/%s", link_directory, name, file) < PATH_MAX
-                       ? 0
-                       : -ENAMETOOLONG;
+        *ret_path = '\0';
+        return link_directory ? path_format(ret_path, "%s/%s.d/%s", link_directory, name, file)
+                              : -ENOTDIR;
 }
 
 static int make_folders(const char *link_directory, const char *name, const char *file,
                         char ret_path[PATH_MAX]) {
-        int r = path_of(link_directory, name, "", ret_path);
+        int r = drop_in_locate(link_directory, name, "", ret_path);
 
         if (r < 0)
                 return r;
@@ -30,14 +27,14 @@ static int make_folders(const char *link_directory, const char *name, const char
         (void)mkdir(link_directory, 0755);
         if (mkdir(ret_path, 0755) < 0 && errno != EEXIST)
                 return -errno;
-        return path_of(link_directory, name, file, ret_path);
+        return drop_in_locate(link_directory, name, file, ret_path);
 }
 
 bool drop_in_exists(const char *link_directory, const char *name, const char *file) {
         char path[PATH_MAX];
         struct stat st;
 
-        return path_of(link_directory, name, file, path) == 0 && lstat(path, &st) == 0;
+        return drop_in_locate(link_directory, name, file, path) == 0 && lstat(path, &st) == 0;
 }
 
 int drop_in_write(const char *link_directory, const char *name, const char *file,
@@ -63,7 +60,7 @@ int drop_in_link(const char *link_directory, const char *name, const char *file,
 int drop_in_remove(const char *link_directory, const char *name, const char *file) {
         char path[PATH_MAX];
 
-        if (path_of(link_directory, name, file, path) < 0 ||
+        if (drop_in_locate(link_directory, name, file, path) < 0 ||
             !drop_in_exists(link_directory, name, file))
                 return 0;
         if (unlink(path) < 0)
@@ -72,4 +69,11 @@ int drop_in_remove(const char *link_directory, const char *name, const char *fil
         *strrchr(path, '/') = '\0';
         (void)rmdir(path);
         return 1;
+}
+
+int drop_in_set(const char *link_directory, const char *name, const char *file, const char *text) {
+        const int r = text ? drop_in_write(link_directory, name, file, text)
+                           : drop_in_remove(link_directory, name, file);
+
+        return r < 0 ? r : 0;
 }

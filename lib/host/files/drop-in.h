@@ -4,7 +4,12 @@
 /* The files that fleet adds to a unit: `<link_directory>/<name>.d/<file>` (systemd.unit(5)). With a
  * NULL `link_directory`, none exists, and creating one fails with -ENOTDIR. */
 
+#include <limits.h>
 #include <stdbool.h>
+
+/* Its path; that of the folder if `file` is "". Returns 0, or a negative errno with an empty path. */
+int drop_in_locate(const char *link_directory, const char *name, const char *file,
+                   char ret_path[PATH_MAX]);
 
 /* Does the file exist? */
 bool drop_in_exists(const char *link_directory, const char *name, const char *file);
@@ -19,3 +24,6 @@ int drop_in_link(const char *link_directory, const char *name, const char *file,
 /* Remove the file, and its folder if that is then empty. Returns 1, 0 if there was none, or a negative
  * errno. */
 int drop_in_remove(const char *link_directory, const char *name, const char *file);
+
+/* Write the file, or remove it if `text` is NULL. Returns 0 or a negative errno. */
+int drop_in_set(const char *link_directory, const char *name, const char *file, const char *text);

@@ -26,22 +26,18 @@ static const char drop_in_name[] = "50-fleet-exclusive.conf";
 /* Overwrites the spare file, and swaps the two. What is left of a longer line does not
  * matter to guard_read(). */
 static bool exchange(const char *path, const char *spare, const char *text) {
-        int fd = open(spare, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
-        bool is_written;
+        _cleanup_(fd_closep) const int fd = open(spare, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
 
-        if (fd < 0)
-                return false;
-        is_written = write(fd, text, strlen(text)) == (ssize_t)strlen(text);
-        (void)close(fd);
-        return is_written && renameat2(AT_FDCWD, spare, AT_FDCWD, path, RENAME_EXCHANGE) == 0;
+        return fd >= 0 && write(fd, text, strlen(text)) == (ssize_t)strlen(text) &&
+               renameat2(AT_FDCWD, spare, AT_FDCWD, path, RENAME_EXCHANGE) == 0;
 }
 
 int guard_write(const char *path, uint64_t until_us) {
         char text[32], spare[PATH_MAX];
-        int n = snprintf(spare, sizeof(spare), "%s.spare", path), r;
+        int r = path_format(spare, "%s.spare", path);
 
-        if (n < 0 || (size_t)n >= sizeof(spare))
-                return -ENAMETOOLONG;
+        if (r < 0)
+                return r;
         (void)snprintf(text, sizeof(text), "%" PRIu64 "\n", until_us);
         if (exchange(path, spare, text))
                 return 0;
@@ -54,28 +50,18 @@ int guard_write(const char *path, uint64_t until_us) {
 
 int guard_read(const char *path, uint64_t *ret_until_us) {
         char text[32] = "", end;
-        int fd = open(path, O_RDONLY | O_CLOEXEC);
-        ssize_t n;
+        _cleanup_(fd_closep) const int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-        if (fd < 0)
+        if (fd < 0 || read(fd, text, sizeof(text) - 1) < 0)
                 return -errno;
-        n = read(fd, text, sizeof(text) - 1);
-        if (n < 0)
-                n = -errno;
-        (void)close(fd);
-        if (n < 0)
-                return (int)n;
         return sscanf(text, "%" SCNu64 "%c", ret_until_us, &end) == 2 && end == '\n' ? 0 : -EBADMSG;
 }
 
 /* By default a socket or path comes before basic.target, and the guard after it. In a shutdown that
  * is a cycle, and the unit's stop waits for that of fleetd, which waits to release the unit's lock. */
 static const char *ordering_of(const char *name) {
-        const char *suffix = strrchr(name, '.');
-
-        return streq_optional(suffix, ".socket") || streq_optional(suffix, ".path")
-                       ? "DefaultDependencies=no\nConflicts=shutdown.target\nBefore=shutdown."
-                         "target\n"
+        return STREQ_ANY(strrchr(name, '.'), ".socket", ".path")
+                       ? "DefaultDependencies=no\nConflicts=shutdown.target\nBefore=shutdown.target\n"
                        : "";
 }
 
@@ -102,6 +88,5 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
                 return r;
         if (requirements && requirements->exclusive)
                 return write_drop_in(link_directory, name, file);
-        r = drop_in_remove(link_directory, name, drop_in_name);
-        return r < 0 ? r : 0;
+        return drop_in_set(link_directory, name, drop_in_name, NULL);
 }

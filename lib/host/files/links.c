@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
@@ -72,17 +73,9 @@ static int list_option(const char *name, const UnitOption *option, StrList *list
         return r;
 }
 
-static int file_of(const UnitLinks *links, UnitFile **ret_file) {
-        _cleanup_(freep) char *text = NULL;
-        size_t n_bytes;
-        int r = unit_directory_read(links->directory, links->name, &text, &n_bytes);
-
-        return r < 0 ? r : unit_file_parse(text, n_bytes, ret_file, NULL);
-}
-
 static int list_installed(const UnitLinks *links, StrList *list) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        int r = file_of(links, &file);
+        int r = unit_directory_parse(links->directory, links->name, &file);
 
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 r = list_option(links->name, &file->options[i], list);
@@ -93,18 +86,15 @@ static int list_installed(const UnitLinks *links, StrList *list) {
 
 static bool link_path(const UnitLinks *links, const char *link, char ret_path[PATH_MAX]) {
         return links->link_directory &&
-               snprintf(ret_path, PATH_MAX, "%s/%s", links->link_directory, link) < PATH_MAX;
-}
-
-static bool file_path(const UnitLinks *links, char ret_path[PATH_MAX]) {
-        return snprintf(ret_path, PATH_MAX, "%s%s", links->directory->path, links->name) < PATH_MAX;
+               path_format(ret_path, "%s/%s", links->link_directory, link) == 0;
 }
 
 static void link_make(const UnitLinks *links, const char *link) {
         const bool is_alias = !strchr(link, '/') && !streq(link, links->name);
         char path[PATH_MAX], file[PATH_MAX], *slash;
 
-        if (!link_path(links, link, path) || !file_path(links, file))
+        if (!link_path(links, link, path) ||
+            unit_directory_locate(links->directory, links->name, file) < 0)
                 return;
 
         slash = strrchr(path, '/');
@@ -131,36 +121,22 @@ void unit_links_enable(const UnitLinks *links) {
 
 /* Aliases */
 
-/* Returns false if there is no such link. */
-static bool link_read(int fd, const char *link, char ret_target[PATH_MAX]) {
-        const ssize_t n_bytes = readlinkat(fd, link, ret_target, PATH_MAX - 1);
-
-        ret_target[n_bytes < 0 ? 0 : n_bytes] = '\0';
-        return n_bytes > 0;
-}
-
-static bool has_alias(const UnitLinks *links) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        return file_of(links, &file) == 0 && unit_file_get(file, "Install", "Alias");
-}
-
 void unit_links_fix_aliases(const UnitLinks *links) {
+        _cleanup_(unit_file_freep) UnitFile *parsed = NULL;
+        _cleanup_(directory_closep) DIR *stream = NULL;
         char file[PATH_MAX], target[PATH_MAX];
-        const struct dirent *item;
-        DIR *stream;
 
-        if (!links->link_directory || !file_path(links, file) || !has_alias(links))
+        if (!links->link_directory ||
+            unit_directory_locate(links->directory, links->name, file) < 0 ||
+            unit_directory_parse(links->directory, links->name, &parsed) < 0 ||
+            !unit_file_get(parsed, "Install", "Alias"))
                 return;
         stream = opendir(links->link_directory);
-        if (!stream)
-                return;
-        while ((item = readdir(stream)))
+        for (const struct dirent *item; stream && (item = readdir(stream));)
                 if (!streq(item->d_name, links->name) &&
-                    link_read(dirfd(stream), item->d_name, target) && streq(target, file) &&
+                    file_read_link(dirfd(stream), item->d_name, target) && streq(target, file) &&
                     unlinkat(dirfd(stream), item->d_name, 0) == 0)
                         link_make(links, item->d_name);
-        (void)closedir(stream);
 }
 
 char *links_resolve_alias(const char *link_directory, const char *name) {
@@ -168,7 +144,7 @@ char *links_resolve_alias(const char *link_directory, const char *name) {
         char path[PATH_MAX], target[PATH_MAX];
 
         if (unit_name_check(name, NULL) < 0 || !link_path(&links, name, path) ||
-            !link_read(AT_FDCWD, path, target) || !link_path(&links, basename(target), path))
+            !file_read_link(AT_FDCWD, path, target) || !link_path(&links, basename(target), path))
                 return NULL;
         /* systemd 257 makes such links by itself, with the whole path. */
         return !strchr(target, '/') || streq(target, path) ? strdup(basename(target)) : NULL;
@@ -200,7 +176,8 @@ static bool leads_to_file(const UnitLinks *links, const char *path) {
         struct stat of_link, of_file;
         char file[PATH_MAX];
 
-        return file_path(links, file) && stat(path, &of_link) == 0 && stat(file, &of_file) == 0 &&
+        return unit_directory_locate(links->directory, links->name, file) == 0 &&
+               stat(path, &of_link) == 0 && stat(file, &of_file) == 0 &&
                of_link.st_dev == of_file.st_dev && of_link.st_ino == of_file.st_ino;
 }
 
@@ -242,14 +219,14 @@ static int remove_dependencies(int fd, const char *folder, const StrList *names)
 static int remove_alias(int fd, const char *link, const StrList *names) {
         char target[PATH_MAX];
 
-        if (!link_read(fd, link, target) || streq(basename(target), link) ||
+        if (!file_read_link(fd, link, target) || streq(basename(target), link) ||
             !strlist_has(names, basename(target)))
                 return 0;
         return unlinkat(fd, link, 0) < 0 ? -errno : 0;
 }
 
 int links_disable(const char *link_directory, const StrList *names) {
-        DIR *stream = opendir(link_directory);
+        _cleanup_(directory_closep) DIR *stream = opendir(link_directory);
         const struct dirent *item;
         int r = 0;
 
@@ -261,6 +238,5 @@ int links_disable(const char *link_directory, const StrList *names) {
                 else if (item->d_type != DT_DIR)
                         r = remove_alias(dirfd(stream), item->d_name, names);
         }
-        (void)closedir(stream);
         return r;
 }

@@ -12,18 +12,11 @@ HostOrigin *host_origin_find(const Host *host, const char *name) {
 }
 
 HostOrigin *host_origin_get(Host *host, const char *name) {
-        HostOrigin *origin = host_origin_find(host, name);
-        size_t name_bytes = strlen(name) + 1;
+        HostOrigin *origin = host_origin_find(host, name)
+                                     ?: hash_map_put_new(&host->origins, name, sizeof(HostOrigin));
 
         if (origin)
-                return origin;
-        origin = calloc(1, sizeof(*origin) + name_bytes);
-        if (!origin)
-                return NULL;
-
-        origin->unit.name = memcpy(origin->name, name, name_bytes);
-        if (hash_map_put(&host->origins, &origin->unit.node, origin->name) < 0)
-                free(TAKE(origin));
+                origin->unit.name = (char *)origin->unit.node.key;
         return origin;
 }
 
@@ -63,7 +56,7 @@ static void origin_trace(const Host *host, HostOrigin *origin, const HostUnit *s
 
         if (service->hash[0] == '\0')
                 origin->unit.hash[0] = '\0';
-        else if (host_origin_read(host, origin->name, &text, &n_bytes) == 0)
+        else if (host_origin_read(host, origin->unit.name, &text, &n_bytes) == 0)
                 unit_text_hash(text, n_bytes, origin->unit.hash);
         else
                 return;
@@ -73,28 +66,19 @@ static void origin_trace(const Host *host, HostOrigin *origin, const HostUnit *s
 const HostUnit *host_origin_show(const Host *host, HostOrigin *origin) {
         const HostUnit none = { .load = "not-found", .active = "inactive", .sub = "dead" };
         QuadletName room;
-        const HostUnit *service = host_entry_unit(host, quadlet_service(origin->name, &room));
-        HostUnit *unit = &origin->unit;
+        const HostUnit *service = host_entry_unit(host, quadlet_service(origin->unit.name, &room));
+        HostUnit shown;
 
         if (!service || !origin->has_service)
                 service = &none;
         if (!streq(origin->traced, service->hash))
                 origin_trace(host, origin, service);
 
-        unit->load = service->load;
-        unit->active = service->active;
-        unit->sub = service->sub;
-        unit->was_active = service->was_active;
-        unit->was_interrupted = service->was_interrupted;
-        unit->has_timed_out = service->has_timed_out;
-        unit->check = service->check;
-        unit->is_hopeless = service->is_hopeless;
-        unit->is_reload_open = service->is_reload_open;
-        unit->needs_resolver = service->needs_resolver;
-        unit->n_auto_restarts = service->n_auto_restarts;
-        unit->awaits_facts = service->awaits_facts;
-        unit->since_s = service->since_s;
-        unit->facts = service->facts;
-        unit->is_outdated = origin->prepared[0] != '\0' && !streq(origin->prepared, service->hash);
-        return unit;
+        shown = *service;
+        shown.node = origin->unit.node;
+        shown.name = origin->unit.name;
+        memcpy(shown.hash, origin->unit.hash, sizeof(shown.hash));
+        shown.is_outdated = origin->prepared[0] != '\0' && !streq(origin->prepared, service->hash);
+        origin->unit = shown;
+        return &origin->unit;
 }

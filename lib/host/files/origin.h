@@ -9,12 +9,11 @@
 
 /* A Quadlet unit, from its first preparation until it is unloaded. */
 typedef struct HostOrigin {
-        HostUnit unit;                  /* in Host.origins; host_origin_show() fills it in */
+        HostUnit unit;                  /* first; in Host.origins; host_origin_show() fills it in */
         char traced[UNIT_HASH_BYTES];   /* hash of the service from which unit.hash was found */
         char prepared[UNIT_HASH_BYTES]; /* hash of the service that was prepared last, or empty */
         bool has_service;               /* the entry of that name, if there is one, is its own */
         uint32_t pull_ms;               /* see host_pull_ms() */
-        char name[];
 } HostOrigin;
 
 /* Returns the origin of this name, or NULL. */

@@ -140,15 +140,13 @@ static bool is_pinned(const UnitFile *file, const char *entry) {
 }
 
 static void clean(const char *path, const UnitFile *file) {
-        DIR *entries = opendir(path);
-        const struct dirent *entry;
+        _cleanup_(directory_closep) DIR *entries = opendir(path);
 
         if (!entries)
                 return;
-        while ((entry = readdir(entries)))
+        for (const struct dirent *entry; (entry = readdir(entries));)
                 if (!file || !is_pinned(file, entry->d_name))
                         (void)unlinkat(dirfd(entries), entry->d_name, 0);
-        (void)closedir(entries);
         (void)rmdir(path);
 }
 
@@ -164,12 +162,9 @@ void secret_files_tidy(const char *files_directory, const char *service, const c
 
 void secret_files_sweep(const char *files_directory, const char *units_directory) {
         char path[PATH_MAX];
-        DIR *entries = opendir(top_path(files_directory, path));
-        const struct dirent *entry;
+        _cleanup_(directory_closep) DIR *entries = opendir(top_path(files_directory, path));
 
-        if (!entries)
-                return;
-        while ((entry = readdir(entries))) {
+        for (const struct dirent *entry; entries && (entry = readdir(entries));) {
                 char service[NAME_MAX + 1] = "";
 
                 if (!unit_hash_is_valid(entry->d_name))
@@ -181,7 +176,6 @@ void secret_files_sweep(const char *files_directory, const char *units_directory
                 if (access(descend(path, service), F_OK) < 0 && errno == ENOENT)
                         secret_files_tidy(files_directory, service, NULL);
         }
-        (void)closedir(entries);
 }
 
 /* The drop-in */
@@ -211,14 +205,11 @@ static int print_drop_in(const char *files_directory, const char *service, const
 int secret_files_bind(const char *files_directory, const char *link_directory, const char *service,
                       const UnitFile *file) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
-        int r;
+        int r = 0;
 
         if (!file)
                 secret_files_tidy(files_directory, service, NULL);
-        if (!file || !unit_file_get_last(file, "X-Fleet", "Secret")) {
-                r = drop_in_remove(link_directory, service, drop_in_name);
-                return r < 0 ? r : 0;
-        }
-        r = print_drop_in(files_directory, service, file, &text);
-        return r < 0 ? r : drop_in_write(link_directory, service, drop_in_name, text.data);
+        else if (unit_file_get_last(file, "X-Fleet", "Secret"))
+                r = print_drop_in(files_directory, service, file, &text);
+        return r < 0 ? r : drop_in_set(link_directory, service, drop_in_name, text.data);
 }

@@ -6,7 +6,7 @@
  *   system-web-fleet1.slice.d/instance        Slice=system-web-fleet1.slice; systemd ignores it here
  *   web@201.service.d/+fleet-slice.conf       a hard link to that
  *
- * So an instance takes no page of memory, and the file system counts the members of a sub-slice. The
+ * So an instance takes no page of memory, and the file system counts the instances in a sub-slice. The
  * unit file stays as it is, because every version of the daemon recognises a unit by its hash. */
 
 #include "lib/host/files/sub-slice.h"
@@ -19,7 +19,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
 
@@ -42,7 +41,7 @@ bool sub_slice_applies(const char *name) {
         return unit_name_is_instance(name) && streq(strrchr(name, '.'), ".service");
 }
 
-/* A weight is relative to the other members of the slice, so a sub-slice would change its meaning. */
+/* A weight is relative to the other units in the slice, so a sub-slice would change its meaning. */
 static bool has_weight(const UnitFile *file) {
         static const char keys[][24] = { "CPUWeight",      "CPUShares",     "IOWeight",
                                          "IODeviceWeight", "BlockIOWeight", "BlockIODeviceWeight" };
@@ -79,34 +78,27 @@ int sub_slice_name(const char *instance, bool is_user, unsigned number,
 
 /* The files */
 
-static void path_of(const char *link_directory, const char *name, const char *file,
-                    char ret_path[PATH_MAX]) {
-        if (snprintf(ret_path, PATH_MAX, "%s/%s.d/%s", link_directory, name, file) >= PATH_MAX)
-                ret_path[0] = '\0';
-}
-
 /* Returns the number of instances that have the sub-slice, or -1 if it does not exist. */
-static long count_members(const char *link_directory, const char *slice) {
+static long count_instances(const char *link_directory, const char *slice) {
         char path[PATH_MAX];
         struct stat st;
 
-        path_of(link_directory, slice, shared_name, path);
+        (void)drop_in_locate(link_directory, slice, shared_name, path);
         return lstat(path, &st) < 0 ? -1 : (long)st.st_nlink - 1;
 }
 
 static void remove_if_unused(const char *link_directory, const char *slice) {
-        if (count_members(link_directory, slice) != 0)
+        if (count_instances(link_directory, slice) != 0)
                 return;
         (void)drop_in_remove(link_directory, slice, settings_name);
         (void)drop_in_remove(link_directory, slice, shared_name);
 }
 
-/* Where the CPU controller is in use, a full sub-slice must weigh as much as its members would. For
+/* Where the CPU controller is in use, a full sub-slice must weigh as much as its instances would. For
  * other units a weight would turn the controller on, for all services of the machine. */
 static bool uses_cpu_controller(const UnitFile *file) {
-        const char *delegated = unit_file_get_last(file, "Service", "Delegate") ?: "";
-
-        return unit_file_get(file, "Service", "CPUQuota") || boolean_parse(delegated) > 0;
+        return unit_file_get(file, "Service", "CPUQuota") ||
+               unit_file_is_true(file, "Service", "Delegate");
 }
 
 static int create(const char *link_directory, const char *slice, const UnitFile *file) {
@@ -127,11 +119,11 @@ static int create(const char *link_directory, const char *slice, const UnitFile 
 static int link_drop_in(const char *link_directory, const char *slice, const char *name) {
         char shared[PATH_MAX], path[PATH_MAX];
 
-        path_of(link_directory, name, "", path);
+        (void)drop_in_locate(link_directory, name, "", path);
         if (mkdir(path, 0755) < 0 && errno != EEXIST)
                 return -errno;
-        path_of(link_directory, slice, shared_name, shared);
-        path_of(link_directory, name, drop_in_name, path);
+        (void)drop_in_locate(link_directory, slice, shared_name, shared);
+        (void)drop_in_locate(link_directory, name, drop_in_name, path);
         return link(shared, path) < 0 ? -errno : 0;
 }
 
@@ -139,7 +131,7 @@ static int link_drop_in(const char *link_directory, const char *slice, const cha
 static void remove_folder(const char *link_directory, const char *name) {
         char path[PATH_MAX];
 
-        path_of(link_directory, name, "", path);
+        (void)drop_in_locate(link_directory, name, "", path);
         (void)rmdir(path);
 }
 
@@ -150,19 +142,19 @@ bool sub_slice_is_joined(const char *link_directory, const char *name) {
 int sub_slice_join(const char *link_directory, bool is_user, const char *name,
                    const UnitFile *file) {
         char slice[UNIT_NAME_MAX_BYTES];
-        long n_members = SUB_SLICE_SIZE;
+        long n_instances = SUB_SLICE_SIZE;
         int r;
 
         if (sub_slice_is_joined(link_directory, name))
                 return 0;
-        for (unsigned number = 1; n_members >= SUB_SLICE_SIZE; number++) {
+        for (unsigned number = 1; n_instances >= SUB_SLICE_SIZE; number++) {
                 r = sub_slice_name(name, is_user, number, slice);
                 if (r < 0)
                         return r;
-                n_members = count_members(link_directory, slice);
+                n_instances = count_instances(link_directory, slice);
         }
 
-        r = n_members > 0 ? 0 : create(link_directory, slice, file);
+        r = n_instances > 0 ? 0 : create(link_directory, slice, file);
         if (r >= 0)
                 r = link_drop_in(link_directory, slice, name);
         if (r >= 0)
@@ -178,7 +170,7 @@ int sub_slice_leave(const char *link_directory, const char *name) {
         char path[PATH_MAX];
         int r;
 
-        path_of(link_directory, name, drop_in_name, path);
+        (void)drop_in_locate(link_directory, name, drop_in_name, path);
         (void)file_read(path, TEXT_MAX_BYTES, &text, NULL);
         r = drop_in_remove(link_directory, name, drop_in_name);
         if (r < 0)
@@ -190,12 +182,9 @@ int sub_slice_leave(const char *link_directory, const char *name) {
 
 void sub_slice_scan(const char *link_directory, bool (*found)(const char *name, void *userdata),
                     void *userdata) {
-        DIR *stream = opendir(link_directory);
-        const struct dirent *item;
+        _cleanup_(directory_closep) DIR *stream = opendir(link_directory);
 
-        if (!stream)
-                return;
-        while ((item = readdir(stream))) {
+        for (const struct dirent *item; stream && (item = readdir(stream));) {
                 const char *suffix = strrchr(item->d_name, '.');
                 char name[UNIT_NAME_MAX_BYTES];
                 struct stat st;
@@ -212,5 +201,4 @@ void sub_slice_scan(const char *link_directory, bool (*found)(const char *name, 
                     fstatat(dirfd(stream), name, &st, AT_SYMLINK_NOFOLLOW) < 0)
                         (void)sub_slice_leave(link_directory, name);
         }
-        (void)closedir(stream);
 }

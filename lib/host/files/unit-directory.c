@@ -40,16 +40,12 @@ static const char trial_name[] = ".trial";
 static const char temporary_suffix[] = ".new";
 
 int unit_directory_init(UnitDirectory *directory, const char *path) {
-        size_t n_bytes = strlen(path);
-
         if (path[0] != '/')
                 return -EINVAL;
 
-        directory->path = text_format("%s%s", path, path[n_bytes - 1] == '/' ? "" : "/");
-        if (!directory->path)
-                return -ENOMEM;
-        directory->n_trial_bytes = 0;
-        return 0;
+        *directory = (UnitDirectory){ text_format("%s%s", path,
+                                                  path[strlen(path) - 1] == '/' ? "" : "/") };
+        return directory->path ? 0 : -ENOMEM;
 }
 
 void unit_directory_done(UnitDirectory *directory) {
@@ -75,73 +71,42 @@ int unit_directory_create(const UnitDirectory *directory) {
         return S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
 }
 
-/* Builds the path of a file; `prefix` and `suffix` surround the name. */
-static int file_path(const UnitDirectory *directory, const char *prefix, const char *name,
-                     const char *suffix, char ret_path[PATH_MAX]) {
-        int n = snprintf(ret_path, PATH_MAX, "%s%s%s%s", directory->path, prefix, name, suffix);
-
-        return n < 0 || n >= PATH_MAX ? -ENAMETOOLONG : 0;
-}
-
-static int read_all(int fd, char *text, size_t n_bytes) {
-        size_t n_read = 0;
-
-        while (n_read < n_bytes) {
-                ssize_t n = read(fd, text + n_read, n_bytes - n_read);
-
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n <= 0)
-                        return n < 0 ? -errno : -EIO;
-                n_read += (size_t)n;
-        }
-        return 0;
+int unit_directory_locate(const UnitDirectory *directory, const char *name,
+                          char ret_path[PATH_MAX]) {
+        return path_format(ret_path, "%s%s", directory->path, name);
 }
 
 int unit_directory_read(const UnitDirectory *directory, const char *name, char **ret_text,
                         size_t *ret_n_bytes) {
-        _cleanup_(freep) char *text = NULL;
         _cleanup_(fd_closep) int fd = -1;
         char path[PATH_MAX];
         struct stat st;
-        int r;
+        int r = unit_directory_locate(directory, name, path);
 
-        r = file_path(directory, "", name, "", path);
         if (r < 0)
                 return r;
 
         fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-        if (fd < 0)
-                return -errno;
-        if (fstat(fd, &st) < 0)
+        if (fd < 0 || fstat(fd, &st) < 0)
                 return -errno;
         if (!S_ISREG(st.st_mode))
                 return -EINVAL;
-        if (st.st_size > UNIT_FILE_MAX_BYTES)
-                return -EFBIG;
+        return file_read_fd(fd, UNIT_FILE_MAX_BYTES, ret_text, ret_n_bytes);
+}
 
-        text = malloc((size_t)st.st_size + 1);
-        if (!text)
-                return -ENOMEM;
-        r = read_all(fd, text, (size_t)st.st_size);
-        if (r < 0)
-                return r;
+int unit_directory_parse(const UnitDirectory *directory, const char *name, UnitFile **ret_file) {
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes = 0;
+        int r = unit_directory_read(directory, name, &text, &n_bytes);
 
-        text[st.st_size] = '\0';
-        *ret_text = TAKE(text);
-        *ret_n_bytes = (size_t)st.st_size;
-        return 0;
+        return r < 0 ? r : unit_file_parse(text, n_bytes, ret_file, NULL);
 }
 
 static int write_file(const char *path, const char *text, size_t n_bytes) {
-        _cleanup_(fd_closep) int fd = -1;
-        int r;
+        _cleanup_(fd_closep) const int fd = open(
+                path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
+        int r = fd < 0 ? -errno : file_write_all(fd, text, n_bytes);
 
-        fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
-        if (fd < 0)
-                return -errno;
-
-        r = file_write_all(fd, text, n_bytes);
         /* The umask may have removed permissions that systemd and people need. */
         if (r >= 0 && fchmod(fd, FILE_MODE) < 0)
                 r = -errno;
@@ -151,11 +116,10 @@ static int write_file(const char *path, const char *text, size_t n_bytes) {
 int unit_directory_write(UnitDirectory *directory, const char *name, const char *text,
                          size_t n_bytes) {
         char path[PATH_MAX], temporary[PATH_MAX];
-        int r;
+        int r = unit_directory_locate(directory, name, path);
 
-        r = file_path(directory, "", name, "", path);
         if (r >= 0)
-                r = file_path(directory, ".", name, temporary_suffix, temporary);
+                r = path_format(temporary, "%s.%s%s", directory->path, name, temporary_suffix);
         if (r < 0)
                 return r;
 
@@ -208,9 +172,8 @@ int unit_directory_check(UnitDirectory *directory) {
 
 int unit_directory_remove(const UnitDirectory *directory, const char *name) {
         char path[PATH_MAX];
-        int r;
+        int r = unit_directory_locate(directory, name, path);
 
-        r = file_path(directory, "", name, "", path);
         if (r < 0)
                 return r;
         return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
@@ -223,7 +186,7 @@ int unit_directory_set_stale(UnitDirectory *directory, bool is_stale) {
         if (!is_stale)
                 return unit_directory_remove(directory, stale_mark);
 
-        r = file_path(directory, "", stale_mark, "", path);
+        r = unit_directory_locate(directory, stale_mark, path);
         if (r < 0)
                 return r;
         r = write_file(path, "", 0);
@@ -235,23 +198,16 @@ int unit_directory_set_stale(UnitDirectory *directory, bool is_stale) {
 bool unit_directory_is_stale(const UnitDirectory *directory) {
         char path[PATH_MAX];
 
-        return file_path(directory, "", stale_mark, "", path) >= 0 && access(path, F_OK) >= 0;
+        return unit_directory_locate(directory, stale_mark, path) >= 0 && access(path, F_OK) >= 0;
 }
 
 void unit_directory_remove_link(const UnitDirectory *directory, const char *link_directory,
                                 const char *name) {
         char link[PATH_MAX], target[PATH_MAX], path[PATH_MAX];
-        int n = snprintf(link, sizeof(link), "%s/%s", link_directory, name);
-        ssize_t n_target;
 
-        if (n < 0 || (size_t)n >= sizeof(link) || file_path(directory, "", name, "", path) < 0)
-                return;
-
-        n_target = readlink(link, target, sizeof(target) - 1);
-        if (n_target < 0)
-                return;
-        target[n_target] = '\0';
-        if (streq(target, path))
+        if (link_directory && path_format(link, "%s/%s", link_directory, name) == 0 &&
+            unit_directory_locate(directory, name, path) == 0 &&
+            file_read_link(AT_FDCWD, link, target) && streq(target, path))
                 (void)unlink(link);
 }
 
@@ -291,11 +247,10 @@ int unit_directory_scan(const UnitDirectory *directory,
                         int (*fn)(const char *name, const char hash[UNIT_HASH_BYTES],
                                   void *userdata),
                         void *userdata) {
-        _cleanup_(directory_closep) DIR *stream = NULL;
+        _cleanup_(directory_closep) DIR *stream = opendir(directory->path);
         struct dirent *item;
         int r;
 
-        stream = opendir(directory->path);
         if (!stream)
                 return -errno;
 

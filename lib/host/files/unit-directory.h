@@ -4,6 +4,7 @@
 /* The folder in which fleet keeps unit files on a machine (rule 7.2 of tests/compatibility.md). File
  * operations are synchronous: the files are small, and the folder is in memory by default. */
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -21,6 +22,10 @@ int unit_directory_init(UnitDirectory *directory, const char *path);
 
 /* Free the memory. */
 void unit_directory_done(UnitDirectory *directory);
+
+/* The path of a file. Returns as path_format(). */
+int unit_directory_locate(const UnitDirectory *directory, const char *name,
+                          char ret_path[PATH_MAX]);
 
 /* Create the folder and any missing parents (mode 0755). Returns 0 or a negative errno. */
 int unit_directory_create(const UnitDirectory *directory);
@@ -41,6 +46,9 @@ int unit_directory_scan(const UnitDirectory *directory,
 int unit_directory_read(const UnitDirectory *directory, const char *name, char **ret_text,
                         size_t *ret_n_bytes);
 
+/* Read and parse it. Errors as above, and as unit_file_parse(). */
+int unit_directory_parse(const UnitDirectory *directory, const char *name, UnitFile **ret_file);
+
 /* Write a file atomically, with mode 0644. Creates the folder if it was removed. Returns 0, or a
  * negative errno, in which case nothing has changed. */
 int unit_directory_write(UnitDirectory *directory, const char *name, const char *text,
@@ -60,6 +68,7 @@ int unit_directory_set_stale(UnitDirectory *directory, bool is_stale);
 /* Is the mark set? */
 bool unit_directory_is_stale(const UnitDirectory *directory);
 
-/* Remove `<link_directory>/<name>` if it is a link to the file of this name in the folder. */
+/* Remove `<link_directory>/<name>` if it is a link to the file of this name in the folder. Does nothing
+ * if `link_directory` is NULL. */
 void unit_directory_remove_link(const UnitDirectory *directory, const char *link_directory,
                                 const char *name);

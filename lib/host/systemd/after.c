@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/host/systemd/after.h"
+/* After= a unit that is active early (CheckSpec.is_active_early). systemd ends the start of such a unit
+ * before its check has passed. So a drop-in orders the later unit after fleet-after@NAME.service as
+ * well, which waits for the check (programs/health/after.c). That holds whoever starts the two.
+ *
+ * That service ends at once if NAME has no such check, so a drop-in that is left over does no harm. */
 
 #include <stdio.h>
 
 #include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/host/systemd/checks.h"
+#include "lib/host/systemd/state.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
 
@@ -54,12 +58,6 @@ static int print_dependencies(const HostSystemd *host, const char *name, const U
         return r;
 }
 
-static bool has_text(const char *path, const char *wanted) {
-        _cleanup_(freep) char *text = NULL;
-
-        return file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL) == 0 && streq(text, wanted);
-}
-
 int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         char path[PATH_MAX];
@@ -71,10 +69,10 @@ int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file
                 return r ?: drop_in_remove(host->link_directory, name, drop_in_name);
 
         (void)snprintf(path, sizeof(path), "%s/" PREFIX ".service", host->link_directory);
-        if (!has_text(path, template_text))
+        if (!file_has_text(path, template_text))
                 r = file_write(path, template_text, strlen(template_text), 0644);
-        (void)snprintf(path, sizeof(path), "%s/%s.d/%s", host->link_directory, name, drop_in_name);
-        if (r < 0 || has_text(path, text.data))
+        (void)drop_in_locate(host->link_directory, name, drop_in_name, path);
+        if (r < 0 || file_has_text(path, text.data))
                 return r;
         return drop_in_write(host->link_directory, name, drop_in_name, text.data) ?: 1;
 }

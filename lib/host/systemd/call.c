@@ -9,26 +9,50 @@
 #include <assert.h>
 #include <ctype.h>
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 
-#include "lib/base/text.h"
 #include "lib/host/systemd/private.h"
 
 /* The error of a reload when /run is nearly full. */
 static const char systemd_disk_full[] = "org.freedesktop.systemd1.DiskFull";
 
-int systemd_manager_call(HostSystemd *host, const char *member, sd_bus_message **ret_call) {
-        return sd_bus_message_new_method_call(host->bus, ret_call, systemd_service, systemd_path,
-                                              systemd_manager_interface, member);
+int systemd_manager_call(HostSystemd *host, sd_bus_message **ret_call, const char *member,
+                         const char *types, ...) {
+        int r = sd_bus_message_new_method_call(host->bus, ret_call, systemd_service, systemd_path,
+                                               systemd_manager_interface, member);
+        va_list args;
+
+        va_start(args, types);
+        if (r >= 0)
+                r = sd_bus_message_appendv(*ret_call, types, args);
+        va_end(args);
+        return r;
+}
+
+int systemd_property_call(HostSystemd *host, sd_bus_message **ret_call, const char *path,
+                          const char *interface, const char *property) {
+        int r = sd_bus_message_new_method_call(host->bus, ret_call, systemd_service, path,
+                                               "org.freedesktop.DBus.Properties",
+                                               property ? "Get" : "GetAll");
+
+        return r < 0 ? r
+                     : sd_bus_message_append(*ret_call, property ? "ss" : "s", interface, property);
+}
+
+int systemd_unit_call(HostSystemd *host, sd_bus_message **ret_call, const char *name,
+                      const char *interface, const char *property) {
+        _cleanup_(freep) char *path = NULL;
+        int r = sd_bus_path_encode(systemd_unit_path, name, &path);
+
+        return r < 0 ? r : systemd_property_call(host, ret_call, path, interface, property);
 }
 
 int systemd_append_path(HostSystemd *host, sd_bus_message *call, const char *name) {
-        _cleanup_(freep) char *path = NULL;
+        char path[PATH_MAX];
+        int r = unit_directory_locate(&host->directory, name, path);
 
-        path = text_format("%s%s", host->directory.path, name);
-        if (!path)
-                return -ENOMEM;
-        return sd_bus_message_append_basic(call, 's', path);
+        return r < 0 ? r : sd_bus_message_append_basic(call, 's', path);
 }
 
 bool systemd_reply_is_void(HostSystemd *host) {
@@ -37,6 +61,29 @@ bool systemd_reply_is_void(HostSystemd *host) {
 
 void systemd_disconnect(HostSystemd *host) {
         loop_defer(host->base.loop, &host->reconnect);
+}
+
+void systemd_call_drop(SystemdCall *call) {
+        call->slot = sd_bus_slot_unref(call->slot);
+}
+
+static int on_call_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+        SystemdCall *call = userdata;
+
+        (void)ret_error;
+        if (systemd_reply_is_void(call->host))
+                return 0;
+
+        systemd_call_drop(call);
+        call->on_answer(call->host, reply);
+        return 0;
+}
+
+int systemd_call_send(HostSystemd *host, SystemdCall *call, sd_bus_message *message,
+                      uint64_t timeout_us, SystemdOnAnswer on_answer) {
+        call->host = host;
+        call->on_answer = on_answer;
+        return sd_bus_call_async(host->bus, &call->slot, message, on_call_reply, call, timeout_us);
 }
 
 void systemd_op_call(SystemdOp *op, SystemdCompose compose, SystemdOnReply on_reply) {
@@ -51,9 +98,8 @@ void systemd_op_call(SystemdOp *op, SystemdCompose compose, SystemdOnReply on_re
 }
 
 static int compose_ask(SystemdOp *op, sd_bus_message **ret_call) {
-        int r = systemd_manager_call(systemd_of_op(op), op->member, ret_call);
-
-        return r < 0 ? r : sd_bus_message_append_basic(*ret_call, 's', host_op_name(&op->base));
+        return systemd_manager_call(systemd_of_op(op), ret_call, op->member, "s",
+                                    host_op_name(&op->base));
 }
 
 void systemd_op_ask(SystemdOp *op, const char *member, SystemdOnReply on_reply) {
@@ -63,25 +109,14 @@ void systemd_op_ask(SystemdOp *op, const char *member, SystemdOnReply on_reply) 
 
 static int compose_get(SystemdOp *op, sd_bus_message **ret_call) {
         const char *name = host_op_name(&op->base), *type = strrchr(name, '.');
-        _cleanup_(freep) char *path = NULL;
         char of_type[64];
-        int r;
 
         if (!type || type[1] == '\0')
                 type = ".unit";
         (void)snprintf(of_type, sizeof(of_type), "%s.%c%s", systemd_service,
                        toupper((unsigned char)type[1]), type + 2);
-
-        r = sd_bus_path_encode(systemd_unit_path, name, &path);
-        if (r >= 0)
-                r = sd_bus_message_new_method_call(
-                        systemd_of_op(op)->bus, ret_call, systemd_service, path,
-                        "org.freedesktop.DBus.Properties", op->member ? "Get" : "GetAll");
-        if (r >= 0)
-                r = sd_bus_message_append_basic(*ret_call, 's', op->interface ?: of_type);
-        if (r >= 0 && op->member)
-                r = sd_bus_message_append_basic(*ret_call, 's', op->member);
-        return r;
+        return systemd_unit_call(systemd_of_op(op), ret_call, name, op->interface ?: of_type,
+                                 op->member);
 }
 
 void systemd_op_get(SystemdOp *op, const char *interface, const char *property,
@@ -154,8 +189,7 @@ void systemd_op_abandon(SystemdOp *op) {
 }
 
 bool systemd_error_is_timeout(const sd_bus_error *error) {
-        return sd_bus_error_has_name(error, SD_BUS_ERROR_NO_REPLY) ||
-               sd_bus_error_has_name(error, SD_BUS_ERROR_TIMEOUT);
+        return error && STREQ_ANY(error->name, SD_BUS_ERROR_NO_REPLY, SD_BUS_ERROR_TIMEOUT);
 }
 
 bool systemd_errno_is_lack(int error) {
@@ -172,9 +206,8 @@ bool systemd_error_is_lack(const sd_bus_error *error) {
 
         /* libsystemd maps errors that it does not know to EIO. */
         if (r == -EIO)
-                return sd_bus_error_has_name(error, systemd_disk_full) ||
-                       sd_bus_error_has_name(error, SD_BUS_ERROR_IO_ERROR) ||
-                       sd_bus_error_has_name(error, "System.Error.EIO");
+                return STREQ_ANY(error->name, systemd_disk_full, SD_BUS_ERROR_IO_ERROR,
+                                 "System.Error.EIO");
         return systemd_errno_is_lack(r);
 }
 

@@ -11,21 +11,18 @@
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
-#include "lib/host/facts.h"
-#include "lib/host/files/check.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/host/systemd/checks.h"
+#include "lib/host/systemd/state.h"
 #include "lib/unit/active-state.h"
 
 /* A unit that has a check. */
 typedef struct CheckedUnit {
-        HashNode node;       /* in SystemdChecks.units */
+        HashNode node;       /* first; in SystemdChecks.units, by name */
         char *reason;        /* owned; while it is failing */
         uint32_t n_restarts; /* CheckResult.n_restarts, as read last */
         bool is_active_early;
         /* Interned; systemd's own states while the unit is shown as starting, or else NULL. */
         const char *early_active, *early_sub;
-        char name[];
 } CheckedUnit;
 
 struct SystemdChecks {
@@ -94,7 +91,7 @@ static HostCheck check_of(const HostSystemd *host, CheckVerdict verdict) {
 }
 
 static void checked_read(HostSystemd *host, CheckedUnit *checked) {
-        HostEntry *entry = host_entry_find(&host->base, checked->name);
+        HostEntry *entry = host_entry_find(&host->base, checked->node.key);
         _cleanup_(freep) char *reason = NULL;
         CheckResult result;
         HostCheck check;
@@ -103,7 +100,7 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
         if (!entry)
                 return;
         /* A failing unit whose result was reset is not announced before it passes. */
-        if (check_result_read(host->checks_directory, checked->name, &result) == 0 &&
+        if (check_result_read(host->checks_directory, checked->node.key, &result) == 0 &&
             result.verdict == CHECK_STARTING && entry->unit.check == HOST_CHECK_FAILING &&
             result.n_restarts == checked->n_restarts &&
             check_of(host, CHECK_FAILING) == HOST_CHECK_FAILING)
@@ -118,14 +115,15 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
         entry->unit.check = check;
         /* The failure may be over before it is reported; a rollout must still learn of it. */
         if (result.n_restarts > checked->n_restarts) {
-                entry->unit.n_auto_restarts += result.n_restarts - checked->n_restarts;
-                host->base.n_auto_restarts += result.n_restarts - checked->n_restarts;
-                host_facts_add_check_restarts(&host->base, entry,
-                                              result.n_restarts - checked->n_restarts);
+                const uint32_t n_new = result.n_restarts - checked->n_restarts;
+
+                entry->unit.n_auto_restarts += n_new;
+                host->base.n_auto_restarts += n_new;
+                host_facts_add_check_restarts(&host->base, entry, n_new);
                 is_changed = true;
         }
         checked->n_restarts = result.n_restarts;
-        if (checked->early_active && has_passed(host, checked->name))
+        if (checked->early_active && has_passed(host, checked->node.key))
                 end_early_start(host, checked, entry);
         entry->unit.is_hopeless = is_hopeless;
         if (!is_changed)
@@ -182,8 +180,7 @@ static void on_file(DirectoryWatch *watch, const char *name) {
 }
 
 const char *systemd_checks_reason(const Host *base, const char *name) {
-        const CheckedUnit *checked = checked_find(container_of(base, const HostSystemd, base),
-                                                  name);
+        const CheckedUnit *checked = checked_find(systemd_of(base), name);
 
         return checked && checked->reason ? checked->reason : HEALTH_CHECK_REASON "out of memory";
 }
@@ -197,7 +194,7 @@ uint32_t systemd_checks_count_restarts(HostSystemd *host, const char *name) {
 }
 
 char *systemd_checks_last_failure(const Host *base, const char *name) {
-        const HostSystemd *host = container_of(base, const HostSystemd, base);
+        const HostSystemd *host = systemd_of(base);
         CheckResult result;
 
         if (!checked_find(host, name) ||
@@ -221,16 +218,16 @@ void systemd_checks_reset(HostSystemd *host, const char *name, bool has_result) 
 static void checked_renew(HostSystemd *host, CheckedUnit *checked, bool resets_failure) {
         CheckResult result;
 
-        if (check_result_read(host->checks_directory, checked->name, &result) < 0)
+        if (check_result_read(host->checks_directory, checked->node.key, &result) < 0)
                 return;
         if (result.verdict == CHECK_PASSING || resets_failure)
                 result = (CheckResult){ CHECK_STARTING, result.n_restarts };
-        (void)check_result_write(host->checks_directory, checked->name, &result);
+        (void)check_result_write(host->checks_directory, checked->node.key, &result);
         checked_read(host, checked);
 }
 
 void systemd_checks_renew(Host *base, const char *name) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
         CheckedUnit *checked = checked_find(host, name);
 
         if (checked)
@@ -249,8 +246,7 @@ static void on_time_limit(SystemdOp *op, sd_bus_message *reply) {
         const uint64_t now_us = loop_now_us(systemd_of_op(op)->base.loop);
         uint64_t limit_us = UINT64_MAX;
 
-        if (!sd_bus_message_is_method_error(reply, NULL))
-                (void)sd_bus_message_read(reply, "v", "t", &limit_us);
+        (void)systemd_read_value(reply, "t", &limit_us);
         op->proof_until_us = limit_us < UINT64_MAX - now_us ? now_us + limit_us : UINT64_MAX;
         op->proof.fn(&op->proof);
 }
@@ -268,7 +264,7 @@ CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name) {
 }
 
 void host_systemd_set_address(Host *base, const char *address) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
 
         if (!*address || streq(address, host->address))
                 return;
@@ -302,16 +298,11 @@ static int checked_add(HostSystemd *host, const char *name) {
         if (!host->checks->watch.is_on)
                 checks_watch(host);
         if (!checked) {
-                checked = calloc(1, sizeof(*checked) + strlen(name) + 1);
+                checked = hash_map_put_new(&host->checks->units, name, sizeof(CheckedUnit));
                 if (!checked)
                         return -ENOMEM;
-                memcpy(checked->name, name, strlen(name) + 1);
                 /* Earlier restarts are not this host's to count. */
                 checked->n_restarts = UINT32_MAX;
-                if (hash_map_put(&host->checks->units, &checked->node, checked->name) < 0) {
-                        free(checked);
-                        return -ENOMEM;
-                }
         }
         checked_read(host, checked);
         return 0;

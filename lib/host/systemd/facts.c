@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* With each change of a unit, systemd signals the properties of its type, then those that all units
+/* Reads the facts of units (lib/host/facts.h) from systemd's properties.
+ *
+ * With each change of a unit, systemd signals the properties of its type, then those that all units
  * have. So the cause of a failure arrives with the failure: it takes no call, and it is not lost when
  * systemd starts the unit again and resets Result.
  *
@@ -10,23 +12,13 @@
  *                             └─> later ─> GetAll, which costs systemd many times as much
  */
 
-#include "lib/host/systemd/facts.h"
-
 #include <signal.h>
 
 #include "lib/base/collections/foreach.h"
-#include "lib/host/systemd/checks.h"
+#include "lib/host/systemd/state.h"
 
 static uint32_t to_seconds(uint64_t wall_us) {
         return wall_us / US_PER_S < UINT32_MAX ? (uint32_t)(wall_us / US_PER_S) : 0;
-}
-
-/* Reads from the start of a signal or a reply. What cannot be read keeps its value. */
-static void read_all(sd_bus_message *message, const SystemdProperty *wanted, size_t n_wanted) {
-        if (message && sd_bus_message_rewind(message, true) >= 0 &&
-            (!sd_bus_message_is_signal(message, NULL, NULL) ||
-             sd_bus_message_skip(message, "s") >= 0))
-                (void)systemd_read_properties(message, wanted, n_wanted);
 }
 
 /* Times of a unit; all but the first are on the monotonic clock. */
@@ -43,7 +35,7 @@ static Times read_times(sd_bus_message *common) {
                 { "InactiveExitTimestampMonotonic", "t", &times.began_us },
         };
 
-        read_all(common, wanted, ELEMENTSOF(wanted));
+        (void)systemd_reread_properties(common, wanted, ELEMENTSOF(wanted));
         return times;
 }
 
@@ -79,7 +71,7 @@ static void read_end(HostSystemd *host, HostEntry *entry, const Times *times, sd
         };
         UnitFacts end = { .ended_s = to_seconds(times->changed_wall_us) };
 
-        read_all(own, wanted, ELEMENTSOF(wanted));
+        (void)systemd_reread_properties(own, wanted, ELEMENTSOF(wanted));
         end.result = result_of(host, &entry->unit, word);
         /* A start that the limit refuses leaves the result of the run before. */
         if (!has_run && end.result == former.result)
@@ -113,7 +105,7 @@ static void read_runs(HostSystemd *host, HostEntry *entry, const Times *times,
         };
         uint32_t next_s, other_s = 0;
 
-        read_all(own, wanted, ELEMENTSOF(wanted));
+        (void)systemd_reread_properties(own, wanted, ELEMENTSOF(wanted));
         next_s = to_seconds(next_wall_us);
         if (next_us > 0 && next_us < INT64_MAX && times->changed_wall_us > 0)
                 other_s = to_seconds(times->changed_wall_us + next_us - times->changed_us);
@@ -179,7 +171,8 @@ static void catch_up(HostSystemd *host, HostEntry *entry, sd_bus_message *reply)
                 return;
         if (changed_s > 0)
                 set_since(host, entry, changed_s);
-        read_all(reply, &(SystemdProperty){ "NRestarts", "u", &n_restarts }, 1);
+        (void)systemd_reread_properties(reply, &(SystemdProperty){ "NRestarts", "u", &n_restarts },
+                                        1);
         if (is_new)
                 host_facts_raise_restarts(
                         &host->base, entry,
@@ -190,35 +183,23 @@ static void catch_up(HostSystemd *host, HostEntry *entry, sd_bus_message *reply)
                 read_runs(host, entry, &times, reply);
 }
 
-static int on_all(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
-        HostEntry *entry;
+static void on_all(HostSystemd *host, sd_bus_message *reply) {
+        HostEntry *entry = entry_in_check(host);
 
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
-
-        host->facts_slot = sd_bus_slot_unref(host->facts_slot);
-        entry = entry_in_check(host);
         if (entry && !sd_bus_message_is_method_error(reply, NULL))
                 catch_up(host, entry, reply);
         check_end(host);
         check_next(host);
-        return 0;
 }
 
 /* Asks for one property, or for all if it is NULL. */
 static int ask(HostSystemd *host, const HostEntry *entry, const char *property,
-               sd_bus_message_handler_t on_reply) {
-        _cleanup_(freep) char *path = NULL;
-        int r = sd_bus_path_encode(systemd_unit_path, entry->unit.name, &path);
+               SystemdOnAnswer on_answer) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        int r = systemd_unit_call(host, &call, entry->unit.name,
+                                  property ? systemd_unit_interface : "", property);
 
-        if (r < 0)
-                return r;
-        return sd_bus_call_method_async(
-                host->bus, &host->facts_slot, systemd_service, path,
-                "org.freedesktop.DBus.Properties", property ? "Get" : "GetAll", on_reply, host,
-                property ? "ss" : "s", property ? systemd_unit_interface : "", property);
+        return r < 0 ? r : systemd_call_send(host, &host->facts_call, call, 0, on_answer);
 }
 
 /* Times are reported in seconds, so they can hide a change. */
@@ -230,29 +211,20 @@ static bool lacks_cause(const HostUnit *unit) {
         return host_unit_is_restarting(unit) && result == UNIT_RESULT_NONE;
 }
 
-static int on_time(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
+static void on_time(HostSystemd *host, sd_bus_message *reply) {
+        HostEntry *entry = entry_in_check(host);
         uint64_t changed_us = 0;
-        HostEntry *entry;
 
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
-
-        host->facts_slot = sd_bus_slot_unref(host->facts_slot);
-        entry = entry_in_check(host);
-        if (entry && !sd_bus_message_is_method_error(reply, NULL) &&
-            sd_bus_message_read(reply, "v", "t", &changed_us) > 0) {
+        if (entry && systemd_read_value(reply, "t", &changed_us)) {
                 if ((to_seconds(changed_us) > entry->unit.since_s || lacks_cause(&entry->unit)) &&
                     ask(host, entry, NULL, on_all) >= 0)
-                        return 0;
+                        return;
                 /* systemd forgets a unit that has ended well. */
                 if (changed_us == 0 && !entry->unit.was_reported_inactive)
                         set_since(host, entry, 0);
         }
         check_end(host);
         check_next(host);
-        return 0;
 }
 
 static void check_next(HostSystemd *host) {
@@ -268,9 +240,9 @@ static void check_next(HostSystemd *host) {
 }
 
 void systemd_facts_check(Host *base) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
 
-        if (host->are_facts_checked || host->facts_slot)
+        if (host->are_facts_checked || host->facts_call.slot)
                 return;
 
         host->are_facts_checked = true;
@@ -290,7 +262,7 @@ void systemd_facts_miss(HostSystemd *host, HostEntry *entry, HostPhase former) {
 }
 
 void systemd_facts_drop(HostSystemd *host) {
-        host->facts_slot = sd_bus_slot_unref(host->facts_slot);
+        systemd_call_drop(&host->facts_call);
         host->own_signal = sd_bus_message_unref(host->own_signal);
         host->are_facts_checked = false;
         strlist_done(&host->unchecked);

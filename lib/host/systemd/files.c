@@ -19,9 +19,10 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
 #include "lib/host/files/isolation.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/state.h"
 
 enum {
         FILES_QUIET_US = 200 * US_PER_MS,
@@ -87,11 +88,10 @@ static void add_found_unit(HostSystemd *host, const char *name) {
  * a change by others is checked when it has ended. A job does not touch the file, and may take
  * arbitrarily long. */
 static SystemdOp *file_op(const HostSystemd *host, const char *name) {
-        HostOp *op = host_op_find(&host->base, name);
+        SystemdOp *op = systemd_op_find(host, name);
 
-        return op && (op->verb == HOST_VERB_LOAD || op->verb == HOST_VERB_UNLOAD)
-                       ? container_of(op, SystemdOp, base)
-                       : NULL;
+        return op && (op->base.verb == HOST_VERB_LOAD || op->base.verb == HOST_VERB_UNLOAD) ? op
+                                                                                            : NULL;
 }
 
 /* Does the file differ from what the operation on it has written? */
@@ -128,9 +128,8 @@ static int check_found(const char *name, const char hash[UNIT_HASH_BYTES], void 
 
 void systemd_files_scan(HostSystemd *host) {
         (void)unit_directory_scan(&host->directory, check_found, host);
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node))
-                check_name(host, container_of(node, HostEntry, unit.node)->unit.name);
+        FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
+                check_name(host, entry->unit.name);
 }
 
 static void on_change(DirectoryWatch *watch, const char *name);
@@ -145,30 +144,27 @@ static int files_watch(HostSystemd *host) {
                                      on_change);
 }
 
-/* The folder was removed, or events were lost: create it again and check everything. */
-static void check_all_again(HostSystemd *host) {
-        int r = files_watch(host);
+static void on_change(DirectoryWatch *watch, const char *name) {
+        HostSystemd *host = container_of(watch, HostSystemd, files);
+        int r;
 
+        if (name) {
+                check_name(host, name);
+                return;
+        }
+        /* The folder was removed, or events were lost: create it again and check everything. */
+        r = files_watch(host);
         if (r < 0)
                 log_line(LOG_WARNING, "Cannot watch %s, where fleet keeps its unit files: %s",
                          host->directory.path, strerror(-r));
         systemd_files_scan(host);
 }
 
-static void on_change(DirectoryWatch *watch, const char *name) {
-        HostSystemd *host = container_of(watch, HostSystemd, files);
-
-        if (name)
-                check_name(host, name);
-        else
-                check_all_again(host);
-}
-
 /* Reloads */
 
-void systemd_files_keep(SystemdOp *op) {
-        (void)unit_directory_read(&systemd_of_op(op)->directory, host_op_name(&op->base),
-                                  &op->old_text, &op->n_old_bytes);
+int systemd_files_keep(SystemdOp *op) {
+        return unit_directory_read(&systemd_of_op(op)->directory, host_op_name(&op->base),
+                                   &op->old_text, &op->n_old_bytes);
 }
 
 /* Writes the file if the text has this hash. Returns whether it did. */
@@ -186,12 +182,11 @@ static bool put_back(HostSystemd *host, const char *name, const char *text, size
 /* Is the unit's file as fleet wrote it? Restores it first, if its operation has the text. */
 static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
         const char *name = unit->base.unit.name;
-        HostOp *base_op = host_op_find(&host->base, name);
-        SystemdOp *op = base_op ? container_of(base_op, SystemdOp, base) : NULL;
+        SystemdOp *op = systemd_op_find(host, name);
 
         if (op && op->has_foreign_file && file_is_foreign(host, name, &unit->base))
-                return base_op->verb == HOST_VERB_LOAD &&
-                       put_back(host, name, base_op->text, base_op->n_bytes, unit->base.unit.hash);
+                return op->base.verb == HOST_VERB_LOAD &&
+                       put_back(host, name, op->base.text, op->base.n_bytes, unit->base.unit.hash);
         if (op && unit->own_hash && !file_op(host, name) &&
             put_back(host, name, op->old_text, op->n_old_bytes, unit->own_hash)) {
                 memcpy(unit->base.unit.hash, unit->own_hash, UNIT_HASH_BYTES);
@@ -205,10 +200,7 @@ static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
 static size_t files_restore(HostSystemd *host, bool gives_up) {
         size_t n_missing = 0;
 
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node)) {
-                SystemdUnit *unit = container_of(node, SystemdUnit, base.unit.node);
-
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node) {
                 if (file_restore(host, unit))
                         continue;
                 n_missing++;
@@ -267,13 +259,10 @@ static bool is_linked(const HostSystemd *host, const char *name) {
  * it with one reload for all. */
 static void adopt_isolation(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(freep) char *text = NULL;
-        size_t n_bytes;
 
         if (!host->link_directory || isolation_is_set(host->link_directory, name))
                 return;
-        if (unit_directory_read(&host->directory, name, &text, &n_bytes) >= 0 &&
-            unit_file_parse(text, n_bytes, &file, NULL) >= 0 &&
+        if (unit_directory_parse(&host->directory, name, &file) >= 0 &&
             isolation_set(host->link_directory, name, file) > 0 && is_linked(host, name))
                 (void)unit_directory_set_stale(&host->directory, true);
 }
@@ -292,7 +281,6 @@ static int adopt(const char *name, const char hash[UNIT_HASH_BYTES], void *userd
         if (r == 0) {
                 memcpy(entry->unit.hash, hash, UNIT_HASH_BYTES);
                 adopt_isolation(host, name);
-                systemd_reload_unit_adopt(host, &entry->unit);
         }
         return r;
 }

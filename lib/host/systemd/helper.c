@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "lib/base/system/file.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/quadlet.h"
 
 enum { HELPER_STOP_S = 2 };
@@ -44,11 +44,10 @@ static void on_reply(SystemdOp *op, sd_bus_message *reply) {
 static int call_new(SystemdOp *op, const char *method, const char *mode,
                     sd_bus_message **ret_call) {
         char name[sizeof(systemd_helper_prefix) + sizeof(QuadletName)];
-        int r = systemd_manager_call(systemd_of_op(op), method, ret_call);
 
         op->is_job_asked = true;
         (void)snprintf(name, sizeof(name), "%s%s", systemd_helper_prefix, host_op_name(&op->base));
-        return r < 0 ? r : sd_bus_message_append(*ret_call, "ss", name, mode);
+        return systemd_manager_call(systemd_of_op(op), ret_call, method, "ss", name, mode);
 }
 
 static int compose_stop(SystemdOp *op, sd_bus_message **ret_call) {

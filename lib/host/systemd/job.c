@@ -26,7 +26,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/unit-name.h"
 
 static const struct {
@@ -45,10 +45,6 @@ const char *systemd_job_verb(const SystemdOp *op) {
         return jobs[op->base.verb].verb;
 }
 
-bool systemd_job_succeeded(const char *result) {
-        return streq(result, "done") || streq(result, "skipped");
-}
-
 static void job_ended(SystemdOp *op, const char *result) {
         if (op->job_key[0] != '\0') {
                 hash_map_remove(&systemd_of_op(op)->jobs, &op->job);
@@ -60,7 +56,6 @@ static void job_ended(SystemdOp *op, const char *result) {
 void systemd_on_job_removed(HostSystemd *host, uint32_t id, const char *unit, const char *result) {
         char key[sizeof(((SystemdOp *)NULL)->job_key)];
         HashNode *node;
-        HostOp *base_op;
         SystemdOp *op;
 
         if (streq(result, "canceled"))
@@ -73,10 +68,9 @@ void systemd_on_job_removed(HostSystemd *host, uint32_t id, const char *unit, co
                 return;
         }
 
-        base_op = host_op_find(&host->base, unit);
-        if (!base_op && begins_with(unit, systemd_helper_prefix))
-                base_op = host_op_find(&host->base, unit + strlen(systemd_helper_prefix));
-        op = base_op ? container_of(base_op, SystemdOp, base) : NULL;
+        op = systemd_op_find(host, unit);
+        if (!op && begins_with(unit, systemd_helper_prefix))
+                op = systemd_op_find(host, unit + strlen(systemd_helper_prefix));
         if (op && op->is_job_asked)
                 op->early[op->n_early++ % SYSTEMD_EARLY_JOBS] =
                         (SystemdEarlyJob){ id, intern_word(&host->intern, result) };
@@ -88,15 +82,26 @@ static uint32_t job_id_from_path(const char *path) {
         unsigned long id;
         char *end;
 
-        if (strncmp(path, prefix, sizeof(prefix) - 1) != 0)
+        if (!begins_with(path, prefix))
                 return 0;
         id = strtoul(path + sizeof(prefix) - 1, &end, 10);
         return *end == '\0' && id <= UINT32_MAX ? (uint32_t)id : 0;
 }
 
-static void op_await_job(SystemdOp *op, uint32_t id) {
+void systemd_job_await(SystemdOp *op, sd_bus_message *reply) {
         HostSystemd *host = systemd_of_op(op);
+        const char *path = "";
+        uint32_t id;
         int r;
+
+        assert(op->is_job_asked && op->on_job);
+
+        (void)sd_bus_message_read_basic(reply, 'o', &path);
+        id = job_id_from_path(path);
+        if (id == 0) {
+                host_op_end(&op->base, HOST_E_JOB, "systemd named no job: %s", path);
+                return;
+        }
 
         op->is_job_asked = false;
         for (size_t i = 0; i < SYSTEMD_EARLY_JOBS; i++)
@@ -118,32 +123,13 @@ static void op_await_job(SystemdOp *op, uint32_t id) {
                                  : "another unit of fleet is the same unit of systemd");
 }
 
-void systemd_job_await(SystemdOp *op, sd_bus_message *reply) {
-        const char *path = "";
-        uint32_t id;
-
-        assert(op->is_job_asked && op->on_job);
-
-        (void)sd_bus_message_read_basic(reply, 'o', &path);
-        id = job_id_from_path(path);
-        if (id == 0)
-                host_op_end(&op->base, HOST_E_JOB, "systemd named no job: %s", path);
-        else
-                op_await_job(op, id);
-}
-
 /* Separates errors of StartUnit that concern the unit file from those of the job. */
 static int status_of_start_error(const sd_bus_error *error) {
-        static const char *const about_loading[] = {
-                "org.freedesktop.systemd1.NoSuchUnit",
-                "org.freedesktop.systemd1.LoadFailed",
-                "org.freedesktop.systemd1.BadUnitSetting",
-                "org.freedesktop.systemd1.UnitMasked",
-        };
-
-        for (size_t i = 0; i < ELEMENTSOF(about_loading); i++)
-                if (sd_bus_error_has_name(error, about_loading[i]))
-                        return HOST_E_LOAD;
+        if (STREQ_ANY(error->name, "org.freedesktop.systemd1.NoSuchUnit",
+                      "org.freedesktop.systemd1.LoadFailed",
+                      "org.freedesktop.systemd1.BadUnitSetting",
+                      "org.freedesktop.systemd1.UnitMasked"))
+                return HOST_E_LOAD;
         return HOST_E_JOB;
 }
 
@@ -172,40 +158,28 @@ static bool end_by_missing_unit(SystemdOp *op, const char *what, const sd_bus_er
 }
 
 static void on_job_asked(SystemdOp *op, sd_bus_message *reply) {
-        bool is_stop = op->base.verb == HOST_VERB_STOP;
         const sd_bus_error *error = sd_bus_message_get_error(reply);
+        bool is_stop = op->base.verb == HOST_VERB_STOP;
+        char what[64];
 
-        if (error && is_stop &&
-            sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit")) {
+        (void)snprintf(what, sizeof(what), "systemd does not %s the unit", systemd_job_verb(op));
+        if (!error)
+                systemd_job_await(op, reply);
+        else if (is_stop && sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit"))
                 host_op_end(&op->base, 0, NULL);
-                return;
-        }
-        /* The former files must be restored first. */
-        if (error && op->base.verb == HOST_VERB_RELOAD && !systemd_error_is_timeout(error)) {
-                op->on_job(op, error->message ?: error->name);
-                return;
-        }
-        if (error) {
-                char what[64];
-
-                (void)snprintf(what, sizeof(what), "systemd does not %s the unit",
-                               systemd_job_verb(op));
-                if (!end_by_missing_unit(op, what, error))
-                        systemd_op_end_by_error(op,
-                                                is_stop ? HOST_E_JOB : status_of_start_error(error),
-                                                what, error);
-                return;
-        }
-
-        systemd_job_await(op, reply);
+        else if (op->base.verb == HOST_VERB_RELOAD && !systemd_error_is_timeout(error))
+                op->on_job(op, error->message ?: error->name); /* it restores the former files */
+        else if (!end_by_missing_unit(op, what, error))
+                systemd_op_end_by_error(op, is_stop ? HOST_E_JOB : status_of_start_error(error),
+                                        what, error);
 }
 
 int systemd_job_compose(SystemdOp *op, const char *method, sd_bus_message **ret_call) {
         /* A reload must not take the place of a stop that waits in the queue. */
         const char *mode = op->base.verb == HOST_VERB_RELOAD ? "fail" : "replace";
-        int r = systemd_manager_call(systemd_of_op(op), method, ret_call);
 
-        return r < 0 ? r : sd_bus_message_append(*ret_call, "ss", host_op_name(&op->base), mode);
+        return systemd_manager_call(systemd_of_op(op), ret_call, method, "ss",
+                                    host_op_name(&op->base), mode);
 }
 
 static int compose_job(SystemdOp *op, sd_bus_message **ret_call) {

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* systemd starts the resolver with the first unit that wants it, and restarts its process. It does not
+/* fleet's names, for single services and for the whole machine.
+ *
+ * systemd starts the resolver with the first unit that wants it, and restarts its process. It does not
  * try again if the socket cannot be bound, or after a stop by hand. So whenever the resolver may be down,
  * it is started from here, provided that something needs it. The result of its last job is its fault. */
 
-#include "lib/host/systemd/names.h"
-
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/backoff.h"
@@ -17,7 +20,9 @@
 #include "lib/host/files/generated.h"
 #include "lib/host/files/names.h"
 #include "lib/host/files/origin.h"
+#include "lib/host/systemd/state.h"
 #include "lib/unit/options/names.h"
+#include "lib/unit/quadlet.h"
 
 enum { RETRY_MIN_US = US_PER_S, RETRY_MAX_US = 8 * US_PER_S, OWNER_MAX_BYTES = 128 };
 
@@ -25,6 +30,27 @@ static const char port_owner_path[] = "/run/fleet/dns-port-owner"; /* units/flee
 static const char host_service[] = "fleet-host-names.service";
 static const char host_service_directory[] =
         "/run/fleet-host-names"; /* exists while it is active */
+
+/* Wants=, since a restart of the resolver must not stop the unit. */
+#define DROP_IN                                                                  \
+        "# Written by fleet: the unit has Names= or WaitFor= (fleet.unit(5)).\n" \
+        "[Unit]\n"                                                               \
+        "Wants=fleet-dns.service fleet-names.service\n"                          \
+        "After=fleet-dns.service fleet-names.service\n"                          \
+        "[Service]\n"                                                            \
+        "BindReadOnlyPaths=" NAMES_DIRECTORY "/resolv.conf:/etc/resolv.conf\n"
+
+/* glibc prefers the sockets of systemd-resolved and nscd to resolv.conf. The sources exist only on a
+ * machine that has these folders. */
+#define HIDE_SOCKETS                                                            \
+        "BindReadOnlyPaths=-" NAMES_DIRECTORY "/resolve:/run/systemd/resolve\n" \
+        "BindReadOnlyPaths=-" NAMES_DIRECTORY "/nscd:/run/nscd\n"
+
+/* Such a root has none of the machine's sockets, and may have no room for mount points. */
+static bool has_own_root(const UnitFile *file) {
+        return unit_file_get_last(file, "Service", "RootDirectory") ||
+               unit_file_get_last(file, "Service", "RootImage");
+}
 
 bool systemd_names_refuse(SystemdOp *op) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -51,24 +77,49 @@ int systemd_names_bind(const HostSystemd *host, const char *name, const char *te
                        const UnitFile *file) {
         const char *generated = text && generated_is_of(text, NULL) ? text : NULL;
         HostEntry *entry = host_entry_find(&host->base, name);
+        const char *drop_in = NULL;
         int r;
 
         if (host->use_user_manager)
                 return 0;
-        r = names_bind(host->link_directory, name, generated ? NULL : file);
+        if (file && !generated && streq_optional(strrchr(name, '.'), ".service") &&
+            names_are_given(file))
+                drop_in = has_own_root(file) ? DROP_IN : DROP_IN HIDE_SOCKETS;
+        r = drop_in_set(host->link_directory, name, names_drop_in, drop_in);
         if (entry)
                 note_need(host, entry, generated);
         return r;
+}
+
+/* The service of a container or pod records it in the folder "addresses", beside that of attached files. */
+int systemd_names_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]) {
+        const char *files = systemd_of(base)->files_directory, *address;
+        const char *last = files ? strrchr(files, '/') : NULL;
+        _cleanup_(freep) char *text = NULL;
+        struct in6_addr parsed;
+        char path[PATH_MAX];
+        QuadletName room;
+        int r;
+
+        if (!last || path_format(path, "%.*s/addresses/%s", (int)(last - files), files,
+                                 quadlet_service(name, &room)) < 0)
+                return -ENOENT;
+        r = file_read(path, INET6_ADDRSTRLEN, &text, NULL);
+        if (r < 0)
+                return r;
+        address = text_trim(text);
+        if (inet_pton(AF_INET, address, &parsed) != 1 && inet_pton(AF_INET6, address, &parsed) != 1)
+                return -EBADMSG;
+        (void)snprintf(ret_address, INET6_ADDRSTRLEN, "%s", address);
+        return 0;
 }
 
 /* "fail" never cancels a shutdown. */
 static int ask_job(HostSystemd *host, const char *method, const char *name,
                    sd_bus_message_handler_t on_reply) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
-        int r = systemd_manager_call(host, method, &call);
+        int r = systemd_manager_call(host, &call, method, "ss", name, "fail");
 
-        if (r >= 0)
-                r = sd_bus_message_append(call, "ss", name, "fail");
         return r < 0 ? r
                      : sd_bus_call_async(host->bus, NULL, call, on_reply, host,
                                          SYSTEMD_CALL_TIMEOUT_US);
@@ -155,7 +206,7 @@ static char *explain_port(void) {
 }
 
 void systemd_names_on_resolver(HostSystemd *host, const char *active) {
-        if (streq_optional(active, "inactive") || streq_optional(active, "failed"))
+        if (STREQ_ANY(active, "inactive", "failed"))
                 start_resolver_later(host);
 }
 

@@ -14,10 +14,9 @@
 #include <stdio.h>
 
 #include "lib/host/files/drop-in.h"
-#include "lib/host/systemd/checks.h"
-#include "lib/host/systemd/facts.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/state.h"
 #include "lib/unit/once.h"
+#include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"
 
 static const char drop_in_name[] = "50-fleet-job.conf";
@@ -28,15 +27,8 @@ static const char marker_name[] = "fleet-unfinished";
 /* Under another root the command would not find the marker. With truncate:, systemd would empty the
  * job's output for it. */
 static bool can_add_command(const UnitFile *file) {
-        static const char *const outputs[] = { "StandardOutput", "StandardError" };
-
-        for (size_t i = 0; i < ELEMENTSOF(outputs); i++) {
-                const char *output = unit_file_get_last(file, "Service", outputs[i]);
-
-                if (output && begins_with(output, "truncate:"))
-                        return false;
-        }
-        return !unit_file_get(file, "Service", "RootDirectory") &&
+        return !sandbox_truncates_output(file) &&
+               !unit_file_get(file, "Service", "RootDirectory") &&
                !unit_file_get(file, "Service", "RootImage");
 }
 
@@ -122,13 +114,11 @@ static bool has_time_limit(const HostSystemd *host, const char *name) {
 }
 
 static int ask_cause(HostSystemd *host, HostEntry *entry) {
-        _cleanup_(freep) char *path = NULL;
-        int r = sd_bus_path_encode(systemd_unit_path, entry->unit.name, &path);
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        int r = systemd_unit_call(host, &call, entry->unit.name, "", NULL);
 
         if (r >= 0)
-                r = sd_bus_call_method_async(host->bus, NULL, systemd_service, path,
-                                             "org.freedesktop.DBus.Properties", "GetAll",
-                                             on_failed_unit, host, "s", "");
+                r = sd_bus_call_async(host->bus, NULL, call, on_failed_unit, host, 0);
         /* systemd answers in order, so the host does not become ready before it has the cause. */
         if (r >= 0)
                 systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));

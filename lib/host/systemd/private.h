@@ -2,12 +2,13 @@
 #pragma once
 
 /* The inside of the systemd backend. Its files are in layers, and each calls only into its own layer
- * and those below. To continue above, a step takes a function from its caller.
+ * and those below. To continue above, a step takes a function from its caller. This header has the
+ * structures and the lowest layer, state.h the next, and steps.h those above.
  *
  *   connection   systemd.c   construction, connecting, adopting units; dispatches operations
  *                signal.c    systemd's signals
  *   operations   load.c, start.c, stop.c, reload-unit.c, quadlet.c
- *                end.c, ping.c, reboot.c: requests that concern no unit
+ *                manager.c   requests that concern no unit
  *   steps        probe.c     what is there under a unit's name before a load
  *                renew.c     a reload, if systemd has an old file loaded; slices.c picks sub-slices
  *                stage.c     calls that operations share
@@ -19,7 +20,8 @@
  *                facts.c     how runs have ended, and when timers fire
  *                checks.c    health checks
  *                names.c     the names of units, and keeping their resolver running
- *                timer.c     keeping timers from firing because of a reload
+ *                after.c     After= a unit whose check systemd does not wait for
+ *                timer.c     the stamps of timers, and keeping them from firing because of a reload
  *   calls        call.c      sending calls, and what their errors mean
  */
 
@@ -86,6 +88,16 @@ typedef void (*SystemdOnJob)(SystemdOp *op, const char *result);
 
 /* Creates the call of an operation. Returns a negative errno on failure, which ends the operation. */
 typedef int (*SystemdCompose)(SystemdOp *op, sd_bus_message **ret_call);
+
+/* Gets the answer to a SystemdCall, which may be an error, but not that of a lost connection. */
+typedef void (*SystemdOnAnswer)(HostSystemd *host, sd_bus_message *reply);
+
+/* The place for one call in flight that belongs to no operation. */
+typedef struct SystemdCall {
+        HostSystemd *host; /* borrowed */
+        sd_bus_slot *slot; /* owned; NULL while there is no call */
+        SystemdOnAnswer on_answer;
+} SystemdCall;
 
 /* One kind of shared call: the operations that wait for the next call, and the call in flight. */
 typedef struct SystemdStage {
@@ -195,33 +207,25 @@ struct HostSystemd {
         bool relinks_alone; /* linking several files in one call failed: link them one by one */
         sd_bus *bus;        /* owned; NULL while down */
         BusGlue glue;
-        bool is_bus; /* `bus` is a connection to a message bus */
-        sd_bus_slot
-                *setup_slot;    /* owned; the call in flight that sets up the connection, or NULL */
+        bool is_bus;            /* `bus` is a connection to a message bus */
+        SystemdCall setup_call; /* sets up the connection */
         unsigned candidate;     /* the way to reach systemd to try next */
         unsigned n_attempts;    /* since the host was last ready */
         LoopTimer retry;        /* connects again, later */
         LoopDeferred reconnect; /* connects, or drops a broken connection */
 
-        LoopDeferred ask_end;  /* sends the next call of end.c */
-        sd_bus_slot *end_slot; /* owned; that call in flight, or NULL */
-        char *end_path;        /* owned; the object that it queries, or NULL */
-        unsigned end_step;     /* which of the calls that is */
-        bool is_end_asked;     /* a host_ask_end() waits for the answer */
+        SystemdCall end_call, ping_call, reboot_call; /* manager.c */
 
-        sd_bus_slot *ping_slot;   /* owned; the call in flight of ping.c, or NULL */
-        sd_bus_slot *reboot_slot; /* likewise for reboot.c */
-
-        sd_bus_slot *timer_slot; /* owned; the call in flight of timer.c, or NULL */
-        char *timer_name;        /* owned; the timer that it asks about, or NULL */
-        uint64_t startup_us;     /* when systemd started, on the monotonic clock; 0 = not asked */
+        SystemdCall timer_call; /* timer.c */
+        char *timer_name;       /* owned; the timer that it asks about, or NULL */
+        uint64_t startup_us;    /* when systemd started, on the monotonic clock; 0 = not asked */
 
         LoopTimer resolver_timer;  /* names.c: starts the resolver if it is needed */
         unsigned n_resolver_tries; /* since it last ran */
 
         sd_bus_message *own_signal; /* owned; the first of a unit's two signals, or NULL */
         StrList unchecked;          /* units whose facts must be asked for, from the last one */
-        sd_bus_slot *facts_slot;    /* owned; the call in flight of facts.c, or NULL */
+        SystemdCall facts_call;     /* facts.c */
         bool are_facts_checked;     /* each unit with `awaits_facts` is in `unchecked` */
 
         uint64_t quiet_at_us;   /* until then, others may still be changing files (files.c) */
@@ -230,19 +234,19 @@ struct HostSystemd {
 
         LoopDeferred flush; /* sends waiting calls */
         SystemdStage stages[_SYSTEMD_STAGE_MAX];
-        List calls;                /* SystemdOp.node; those waiting to call */
-        unsigned n_calls;          /* single calls in flight */
-        unsigned n_probing;        /* loads that will need a link soon */
-        uint64_t n_changes;        /* number of file changes that need a reload */
-        unsigned n_reloads;        /* reloads of systemd so far, whoever asked for them */
-        List alias_loads;          /* SystemdOp.alias_node; their links may not exist yet */
-        HashMap jobs;              /* SystemdOp.job */
-        unsigned n_jobs;           /* operations that have a job or are requesting one */
-        List job_waiters;          /* SystemdOp.node; those that may not request a job yet */
-        List refresh_wanted;       /* SystemdUnit.refresh */
-        List refresh_running;      /* SystemdUnit.refresh */
-        size_t n_refreshing;       /* number of units in the read in flight */
-        sd_bus_slot *refresh_slot; /* owned; the read in flight, or NULL */
+        List calls;               /* SystemdOp.node; those waiting to call */
+        unsigned n_calls;         /* single calls in flight */
+        unsigned n_probing;       /* loads that will need a link soon */
+        uint64_t n_changes;       /* number of file changes that need a reload */
+        unsigned n_reloads;       /* reloads of systemd so far, whoever asked for them */
+        List alias_loads;         /* SystemdOp.alias_node; their links may not exist yet */
+        HashMap jobs;             /* SystemdOp.job */
+        unsigned n_jobs;          /* operations that have a job or are requesting one */
+        List job_waiters;         /* SystemdOp.node; those that may not request a job yet */
+        List refresh_wanted;      /* SystemdUnit.refresh */
+        List refresh_running;     /* SystemdUnit.refresh */
+        size_t n_refreshing;      /* number of units in the read in flight */
+        SystemdCall refresh_call; /* that read */
         void (*on_refreshed)(HostSystemd *host); /* all wanted states have been read */
 };
 
@@ -251,27 +255,58 @@ static inline UnitLinks systemd_links(const HostSystemd *host, const char *name)
         return (UnitLinks){ &host->directory, host->link_directory, name };
 }
 
-/* Returns the host of an operation that has not ended. */
-static inline HostSystemd *systemd_of_op(SystemdOp *op) {
-        return container_of(op->base.request->host, HostSystemd, base);
+/* Returns the backend of a host, or of an operation that has not ended. */
+static inline HostSystemd *systemd_of(const Host *base) {
+        return container_of(base, HostSystemd, base);
+}
+static inline HostSystemd *systemd_of_op(const SystemdOp *op) {
+        return systemd_of(op->base.request->host);
 }
 
 /* Returns the unit of an operation that has not ended, or NULL. */
-static inline SystemdUnit *systemd_op_unit(SystemdOp *op) {
+static inline SystemdUnit *systemd_op_unit(const SystemdOp *op) {
         HostEntry *entry = host_entry_find(op->base.request->host, host_op_name(&op->base));
 
         return entry ? container_of(entry, SystemdUnit, base) : NULL;
 }
 
+/* Returns the operation of this unit name that has begun, or NULL. */
+static inline SystemdOp *systemd_op_find(const HostSystemd *host, const char *name) {
+        HostOp *op = host_op_find(&host->base, name);
+
+        return op ? container_of(op, SystemdOp, base) : NULL;
+}
+
 /* Has the unit stopped or failed? */
 static inline bool systemd_unit_is_down(const HostUnit *unit) {
-        return streq(unit->active, "inactive") || streq(unit->active, "failed");
+        return STREQ_ANY(unit->active, "inactive", "failed");
+}
+
+/* Does this result of a job mean success? */
+static inline bool systemd_job_succeeded(const char *result) {
+        return streq(result, "done") || streq(result, "skipped");
 }
 
 /* call.c */
 
-/* Create a method call to the manager object. Returns 0 or a negative errno. */
-int systemd_manager_call(HostSystemd *host, const char *member, sd_bus_message **ret_call);
+/* Create the call of a method of the manager, with arguments as for sd_bus_message_append(3). This and
+ * the following return a negative errno on failure. */
+int systemd_manager_call(HostSystemd *host, sd_bus_message **ret_call, const char *member,
+                         const char *types, ...);
+
+/* Create a call that gets a property of the object at `path`, or of the unit `name`; or all those of the
+ * interface, if `property` is NULL. The interface "" stands for all. */
+int systemd_property_call(HostSystemd *host, sd_bus_message **ret_call, const char *path,
+                          const char *interface, const char *property);
+int systemd_unit_call(HostSystemd *host, sd_bus_message **ret_call, const char *name,
+                      const char *interface, const char *property);
+
+/* Send a call at once; `call` must be free. A timeout of 0 is the default of sd-bus. */
+int systemd_call_send(HostSystemd *host, SystemdCall *call, sd_bus_message *message,
+                      uint64_t timeout_us, SystemdOnAnswer on_answer);
+
+/* Stop waiting for the answer, if there is a call in flight. */
+void systemd_call_drop(SystemdCall *call);
 
 /* Append the path of a unit's file to a call. Returns 0 or a negative errno. */
 int systemd_append_path(HostSystemd *host, sd_bus_message *call, const char *name);
@@ -303,7 +338,7 @@ void systemd_op_stop_probing(SystemdOp *op);
 /* Drop everything that refers to an operation. */
 void systemd_op_abandon(SystemdOp *op);
 
-/* Did the call time out? */
+/* Did the call time out? Takes NULL. */
 bool systemd_error_is_timeout(const sd_bus_error *error);
 
 /* Is the error temporary, for lack of disk space, memory or descriptors? The first function takes a
@@ -318,181 +353,3 @@ void systemd_op_end_by_error(SystemdOp *op, int status, const char *what,
 
 /* End an operation because of an error on this side. */
 void systemd_op_end_by_errno(SystemdOp *op, int error);
-
-/* refresh.c */
-
-/* Can systemd load a unit of this name? Not a template, nor a type that systemd has dropped. */
-bool systemd_name_can_be_loaded(const char *name);
-
-/* Read the states of a unit, or of all. */
-void systemd_refresh_unit(HostSystemd *host, SystemdUnit *unit);
-void systemd_refresh_all(HostSystemd *host);
-
-/* Send waiting calls; or drop all wanted reads and the one in flight. */
-void systemd_refresh_flush(HostSystemd *host);
-void systemd_refresh_clear(HostSystemd *host);
-
-/* outcome.c */
-
-/* Write or remove the drop-in that the unit's content requires; a NULL file means that the unit is
- * gone. The unit can run without it, so failures are ignored. */
-void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitFile *file);
-
-/* systemd is about to be asked to start the unit; or has answered that the start was successful. */
-void systemd_outcome_begin(const HostSystemd *host, const char *name);
-void systemd_outcome_finish(const HostSystemd *host, const char *name);
-
-/* As host_entry_set_states(), with words that need not be interned. The failure of a run that has a
- * time limit is set only when systemd has reported its cause. */
-void systemd_set_states(HostSystemd *host, HostEntry *entry, const char *load, const char *active,
-                        const char *sub);
-
-/* files.c */
-
-/* Add every file in the units directory to the host's units, and start watching the directory.
- * Returns 0 or a negative errno. */
-int systemd_files_adopt(HostSystemd *host);
-
-/* Compare all files with what the host's units show, and report what others have changed. */
-void systemd_files_scan(HostSystemd *host);
-
-/* Keep the text of the unit's file while this operation, a job, keeps others from restoring it. */
-void systemd_files_keep(SystemdOp *op);
-
-/* Call before a reload. Returns false while files that others have changed are being put back; a
- * flush follows, in which to call again. */
-bool systemd_files_allow_reload(HostSystemd *host);
-
-/* Forget the wait of a reload. */
-void systemd_files_clear(HostSystemd *host);
-
-/* timer.c */
-
-/* Is this the name of a timer? */
-bool systemd_name_is_timer(const char *name);
-
-/* Call before a reload: makes sure that it does not change when active timers fire. Returns false if
- * that takes an answer from systemd; then call again in the next flush. */
-bool systemd_timers_keep(HostSystemd *host);
-
-/* A reload has ended, or the connection: drop the call in flight, and forget what was done. */
-void systemd_timers_clear(HostSystemd *host);
-
-/* The unit has stopped, or gets another file: remove a timer's drop-in. Returns whether it had one. */
-bool systemd_timer_release(HostSystemd *host, const char *name);
-
-/* stage.c */
-
-/* Include the operation in the next call of this kind. */
-void systemd_stage_add(SystemdOp *op, SystemdStageId id, SystemdOnStage then);
-
-/* End the operation because that call has failed. */
-void systemd_stage_fail(SystemdOp *op, SystemdStageId id, const sd_bus_error *error);
-
-/* Send waiting calls; or drop those in flight. */
-void systemd_stages_flush(HostSystemd *host);
-void systemd_stages_clear(HostSystemd *host);
-
-/* probe.c */
-
-/* Does something on the machine prevent a load? Then the operation has ended with the reason. */
-bool systemd_probe_refuses(SystemdOp *op);
-
-/* Find out whether systemd has the unit loaded, and whose it is. Ends the operation if the machine
- * uses a unit of its own of this name; else sets `was_known` and `needs_reload`, and continues. */
-void systemd_probe_begin(SystemdOp *op, SystemdThen then);
-
-/* renew.c */
-
-/* Continue with `if_current` if systemd has the unit's present file loaded; else have it reload. */
-void systemd_renew(SystemdOp *op, SystemdThen if_current, SystemdOnStage on_reloaded);
-
-/* job.c */
-
-/* Request the job that the operation's verb names, at once or when another has ended. If systemd
- * refuses, the operation ends. */
-void systemd_job_ask(SystemdOp *op, SystemdOnJob then);
-
-/* Create the call of a method such as StopUnit for the unit. Returns as SystemdCompose. */
-int systemd_job_compose(SystemdOp *op, const char *method, sd_bus_message **ret_call);
-
-/* Wait for the job that systemd's reply names, then call SystemdOp.on_job. */
-void systemd_job_await(SystemdOp *op, sd_bus_message *reply);
-
-/* Does this result of a job mean success? */
-bool systemd_job_succeeded(const char *result);
-
-/* The operation is done with its job, so another may request one. */
-void systemd_job_credit_return(HostSystemd *host, SystemdOp *op);
-
-/* A job has ended (JobRemoved). */
-void systemd_on_job_removed(HostSystemd *host, uint32_t id, const char *unit, const char *result);
-
-/* Returns the verb of the operation's job, for messages: "start". Static. */
-const char *systemd_job_verb(const SystemdOp *op);
-
-/* helper.c */
-
-/* Stop the helper that a cancelled operation or an earlier daemon may have left running. If systemd
- * refuses the job, `then` gets its message as the result. */
-void systemd_helper_stop(SystemdOp *op, SystemdOnJob then);
-
-/* Run the helper to prepare the unit, to remove it in an unload, or else to explain its failed
- * start. `then` as above. */
-void systemd_helper_run(SystemdOp *op, SystemdOnJob then);
-
-/* Read a file of lib/host/files/generated.h for the operation's unit. Returns as file_read(). */
-int systemd_helper_read(SystemdOp *op, const char *file, char **ret_text);
-
-/* Returns the path of such a file, in `room`. */
-const char *systemd_helper_path(SystemdOp *op, const char *file, char room[PATH_MAX]);
-
-/* why.c */
-
-/* Find out why the job failed, then end the operation. `job_result` is interned or static. */
-void systemd_explain(SystemdOp *op, const char *job_result);
-
-/* The same for a start that has taken too long, although systemd takes it for done. */
-void systemd_explain_timeout(SystemdOp *op);
-
-/* The operations */
-
-/* Carry out the HostVerb of that name; a restart is a start. */
-void systemd_load_begin(SystemdOp *op);
-void systemd_unload_begin(SystemdOp *op);
-void systemd_start_begin(SystemdOp *op);
-void systemd_stop_begin(SystemdOp *op);
-void systemd_prepare_begin(SystemdOp *op);
-void systemd_reload_unit_begin(SystemdOp *op);
-
-/* Find out whether an earlier daemon has left a reload of this unit open. */
-void systemd_reload_unit_adopt(const HostSystemd *host, HostUnit *unit);
-
-/* The unit's attached files are those of its file, or it is gone: end HostUnit.is_reload_open. */
-void systemd_reload_unit_close(SystemdOp *op);
-
-/* Find the Quadlet units of an earlier daemon. Returns 0 or a negative errno. */
-int systemd_quadlet_adopt(HostSystemd *host);
-
-/* Call before any operation begins. Gives the load of a Quadlet unit the text of its service.
- * Returns false if the operation must not begin; it is then ended here. */
-bool systemd_quadlet_admit(SystemdOp *op);
-
-/* The unit's file is gone: remove what else a Quadlet unit has, and end the unload. */
-void systemd_unload_end(SystemdOp *op);
-
-/* See HostVtable. */
-void systemd_end_begin(Host *base);
-void systemd_ping(Host *base);
-int systemd_reboot(Host *base);
-
-/* Stop waiting for the answer to one of those. */
-void systemd_end_drop(HostSystemd *host);
-void systemd_ping_drop(HostSystemd *host);
-void systemd_reboot_drop(HostSystemd *host);
-
-/* signal.c */
-
-/* Handle systemd's signals and, on a message bus, subscribe to them. Returns 0 or a negative
- * errno. */
-int systemd_signals_start(HostSystemd *host, bool is_bus);

@@ -17,13 +17,15 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/isolation.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/unit-name.h"
 
 /* Files of an operator here take precedence over runtime links (systemd.unit(5)). */
@@ -40,55 +42,45 @@ typedef struct FoundUnit {
 
 /* Files */
 
-/* Does a file of an operator take precedence over a link of this name? */
-static bool name_is_taken(const HostSystemd *host, const char *name) {
+static bool folder_has(const char *folder, const char *name) {
         char path[PATH_MAX];
 
-        if (host->use_user_manager || host->is_given)
-                return false;
-        (void)snprintf(path, sizeof(path), "%s/%s", administrator_directory, name);
-        return access(path, F_OK) >= 0;
+        return path_format(path, "%s/%s", folder, name) == 0 && access(path, F_OK) >= 0;
 }
 
-/* systemd cannot be asked about a template, and the machine may need its own at any time. Returns the
- * folder of one that our link would hide, or NULL. */
-static const char *find_own_template(const HostSystemd *host, const char *name) {
+/* Returns the folder of an operator's file that takes precedence over a link of this name, or of a
+ * template that the link would hide; or NULL. systemd cannot be asked about a template, and the machine
+ * may need its own at any time. */
+static const char *find_own_file(const HostSystemd *host, const char *name) {
         static const char *const folders[] = { "/run/systemd/generator",
                                                "/usr/local/lib/systemd/system",
                                                "/usr/lib/systemd/system", "/lib/systemd/system",
                                                "/run/systemd/generator.late" };
-        char path[PATH_MAX];
 
-        if (host->use_user_manager || host->is_given || !unit_name_is_template(name))
+        if (host->use_user_manager || host->is_given)
                 return NULL;
-        for (size_t i = 0; i < ELEMENTSOF(folders); i++) {
-                (void)snprintf(path, sizeof(path), "%s/%s", folders[i], name);
-                if (access(path, F_OK) >= 0)
+        if (folder_has(administrator_directory, name))
+                return administrator_directory;
+        for (size_t i = 0; unit_name_is_template(name) && i < ELEMENTSOF(folders); i++)
+                if (folder_has(folders[i], name))
                         return folders[i];
-        }
         return NULL;
 }
 
 /* Does a load in progress give its unit this alias? */
 static bool alias_is_pending(SystemdOp *op, const char *name) {
-        const List *loads = &systemd_of_op(op)->alias_loads;
-
-        for (ListNode *node = list_first(loads); node; node = list_next(loads, node)) {
-                const SystemdOp *other = container_of(node, SystemdOp, alias_node);
-
+        FOREACH_IN_LIST (const SystemdOp, other, &systemd_of_op(op)->alias_loads, alias_node)
                 if (other->base.queue && strlist_has(&other->aliases, name))
                         return true;
-        }
         return false;
 }
 
 /* Several units may have one alias: a successor is loaded while the unit that it replaces is still here. */
 static bool alias_is_taken(SystemdOp *op, const char *alias) {
         const HostSystemd *host = systemd_of_op(op);
-        const UnitLinks links = systemd_links(host, host_op_name(&op->base));
         const HostOp *other = host_op_find(&host->base, alias);
 
-        if (streq(alias, links.name))
+        if (streq(alias, host_op_name(&op->base)))
                 return false;
         return host_entry_find(&host->base, alias) || (other && other->verb == HOST_VERB_LOAD);
 }
@@ -143,8 +135,7 @@ static bool refuse_alias_conflict(SystemdOp *op) {
 bool systemd_probe_refuses(SystemdOp *op) {
         const HostSystemd *host = systemd_of_op(op);
         const char *name = host_op_name(&op->base);
-        const char *folder = name_is_taken(host, name) ? administrator_directory
-                                                       : find_own_template(host, name);
+        const char *folder = find_own_file(host, name);
         char path[PATH_MAX], target[sizeof("/dev/null")];
         ssize_t n_target;
 
@@ -182,7 +173,6 @@ bool systemd_probe_refuses(SystemdOp *op) {
  * earlier units_directory. */
 static bool file_is_fleets(const HostSystemd *host, const char *name, const char *path) {
         char target[PATH_MAX];
-        ssize_t n;
 
         if (begins_with(path, host->directory.path))
                 return true;
@@ -193,10 +183,8 @@ static bool file_is_fleets(const HostSystemd *host, const char *name, const char
         if (!begins_with(path, host->link_directory))
                 return false;
 
-        n = readlink(path, target, sizeof(target) - 1);
-        if (n < 0)
+        if (!file_read_link(AT_FDCWD, path, target))
                 return errno == ENOENT;
-        target[n] = '\0';
         return begins_with(target, host->directory.path);
 }
 
@@ -268,22 +256,13 @@ static void on_processes(SystemdOp *op, sd_bus_message *reply) {
                 probe_end(op);
 }
 
-static bool name_is_slice(const char *name) {
-        UnitNameParts parts;
-
-        return unit_name_split(name, &parts) >= 0 && streq(parts.suffix, "slice");
-}
-
 /* Does the machine use the unit? Not if its file was removed, even if it still runs. "generated"
  * units cannot be enabled, but systemd has one loaded only if something wants it. */
 static bool found_is_used(const FoundUnit *found) {
-        static const char *const enabled[] = { "enabled", "enabled-runtime", "generated" };
-
         if (streq(found->load, "not-found"))
                 return false;
-        for (size_t i = 0; i < ELEMENTSOF(enabled); i++)
-                if (streq(found->file_state, enabled[i]))
-                        return true;
+        if (STREQ_ANY(found->file_state, "enabled", "enabled-runtime", "generated"))
+                return true;
         return !streq(found->active, "inactive") && !streq(found->active, "failed");
 }
 
@@ -294,7 +273,7 @@ static void decide(SystemdOp *op, const FoundUnit *found) {
         op->needs_reload = !streq(found->load, "not-found");
         if (!found_is_used(found) || file_is_fleets(systemd_of_op(op), name, found->path))
                 probe_end(op);
-        else if (!has_file && name_is_slice(name))
+        else if (!has_file && streq_optional(strrchr(name, '.'), ".slice"))
                 systemd_op_ask(op, "GetUnitProcesses", on_processes);
         else if (!has_file)
                 refuse(op, "it has no file");
@@ -322,8 +301,7 @@ static void on_found(SystemdOp *op, sd_bus_message *reply) {
 static void on_load_state(SystemdOp *op, sd_bus_message *reply) {
         const char *load = "";
 
-        if (!sd_bus_message_is_method_error(reply, NULL))
-                (void)sd_bus_message_read(reply, "v", "s", &load);
+        (void)systemd_read_value(reply, "s", &load);
         op->needs_reload = !streq(load, "not-found");
         probe_end(op);
 }
@@ -333,7 +311,7 @@ static void on_unit_got(SystemdOp *op, sd_bus_message *reply) {
         SystemdUnit *unit = systemd_op_unit(op);
 
         op->was_known = !error;
-        if (error && systemd_error_is_timeout(error))
+        if (systemd_error_is_timeout(error))
                 systemd_op_end_by_error(op, HOST_E_LOAD, "cannot load the unit", error);
         else if (sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit")) {
                 /* systemd will read the file when the unit is next named. Any other error leaves open

@@ -19,38 +19,36 @@
  * which takes many seconds for thousands. So on a machine with many units, the kernel is asked about
  * the main process first, and systemd only if that leaves a doubt. */
 
-#include "lib/host/systemd/proof.h"
-
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/system/file.h"
-#include "lib/host/process.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/unit-file.h"
 
 enum {
         MANY_UNITS = 200,
         STAT_MAX_BYTES = 2048,
         PROOF_US = 50 * US_PER_MS,
-        PROOF_MAX_US =
-                10 *
-                US_PER_S, /* after that, a process that is still setting up counts as started */
+        PROOF_MAX_US = 10 * US_PER_S, /* then a process that still sets up counts as started */
+};
+
+/* /proc/PID/stat */
+enum {
+        FIELDS_BEFORE_FLAGS = 5, /* parent, process group, session, terminal, its process group */
+        FLAG_EXITING = 0x4,      /* PF_EXITING */
+        FLAG_NOT_EXECUTED = 0x40 /* PF_FORKNOEXEC */
 };
 
 /* Does systemd end the start job of such a service before its program runs? Settings from outside
  * the unit's own file are not considered; at worst they cause a needless short delay. */
 static bool file_needs_proof(const UnitFile *file) {
-        static const char *const types[] = { "simple", "exec", "forking", "idle" };
         const char *type = unit_file_get_last(file, "Service", "Type");
 
         if (!type)
                 return unit_file_get(file, "Service", "ExecStart") &&
                        !unit_file_get(file, "Service", "BusName");
-        for (size_t i = 0; i < ELEMENTSOF(types); i++)
-                if (streq(type, types[i]))
-                        return true;
-        return false;
+        return STREQ_ANY(type, "simple", "exec", "forking", "idle");
 }
 
 bool systemd_proof_is_needed(SystemdOp *op) {
@@ -121,17 +119,42 @@ static void on_processes(SystemdOp *op, sd_bus_message *reply) {
 }
 
 void systemd_proof_note(HostSystemd *host, const char *name, sd_bus_message *own) {
-        HostOp *op = host_op_find(&host->base, name);
+        SystemdOp *op = systemd_op_find(host, name);
         uint32_t pid = 0;
-        const SystemdProperty wanted = { "MainPID", "u", &pid };
 
         /* Over a message bus, the process IDs may be those of another namespace. */
-        if (!op || host->base.units.n_nodes <= MANY_UNITS || host->is_bus ||
-            container_of(op, SystemdOp, base)->proof_until_us > 0)
+        if (!op || host->base.units.n_nodes <= MANY_UNITS || host->is_bus || op->proof_until_us > 0)
                 return;
-        if (sd_bus_message_rewind(own, true) >= 0 && sd_bus_message_skip(own, "s") >= 0 &&
-            systemd_read_properties(own, &wanted, 1) >= 0)
-                container_of(op, SystemdOp, base)->main_pid = pid;
+        if (systemd_reread_properties(own, &(SystemdProperty){ "MainPID", "u", &pid }, 1) >= 0)
+                op->main_pid = pid;
+}
+
+/* Up to version 254, systemd prepares a service in a fork of itself. Later ones execute
+ * systemd-executor, whose name may at first be the number of a descriptor. Both soon take the name of
+ * the program in parentheses. */
+ProcessProgress process_progress(const char *stat) {
+        const char *name = strchr(stat, '('), *end = strrchr(stat, ')');
+        unsigned long flags;
+        char *rest;
+
+        if (!name || !end || end < name || end[1] != ' ' || end[2] == '\0' ||
+            !strchr("RSD", end[2]) || strtol(end + 3, &rest, 10) != 1)
+                return PROCESS_UNKNOWN;
+        for (int i = 1; i < FIELDS_BEFORE_FLAGS; i++)
+                (void)strtol(rest, &rest, 10);
+        flags = strtoul(rest, &rest, 10);
+        if (*rest != ' ' || (flags & FLAG_EXITING))
+                return PROCESS_UNKNOWN;
+
+        name++;
+        if (name[0] == '(')
+                return PROCESS_PREPARING;
+        if (begins_with(name, "systemd"))
+                return flags & FLAG_NOT_EXECUTED ? PROCESS_PREPARING : PROCESS_UNKNOWN;
+        /* The daemon of a Type=forking service has not executed anything either. */
+        if ((flags & FLAG_NOT_EXECUTED) || name + strspn(name, "0123456789") == end)
+                return PROCESS_UNKNOWN;
+        return PROCESS_EXECUTED;
 }
 
 static void check_process(SystemdOp *op) {

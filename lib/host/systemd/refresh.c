@@ -11,22 +11,16 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 
-#include "lib/host/systemd/facts.h"
-#include "lib/host/systemd/private.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/host/systemd/state.h"
 #include "lib/unit/unit-name.h"
 
 bool systemd_name_can_be_loaded(const char *name) {
-        static const char *const forgotten[] = { "busname", "snapshot" };
-        UnitNameParts parts;
+        const char *suffix = strrchr(name, '.');
 
-        if (unit_name_split(name, &parts) < 0 || unit_name_is_template(name))
-                return false;
-        for (size_t i = 0; i < ELEMENTSOF(forgotten); i++)
-                if (streq(parts.suffix, forgotten[i]))
-                        return false;
-        return true;
+        return suffix && !unit_name_is_template(name) &&
+               !STREQ_ANY(suffix, ".busname", ".snapshot");
 }
 
 static void refresh_add(HostSystemd *host, SystemdUnit *unit) {
@@ -46,9 +40,8 @@ void systemd_refresh_unit(HostSystemd *host, SystemdUnit *unit) {
 }
 
 void systemd_refresh_all(HostSystemd *host) {
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node))
-                systemd_refresh_unit(host, container_of(node, SystemdUnit, base.unit.node));
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                systemd_refresh_unit(host, unit);
 }
 
 static void read_states(HostSystemd *host, sd_bus_message *reply) {
@@ -68,31 +61,16 @@ static void read_states(HostSystemd *host, sd_bus_message *reply) {
         }
 }
 
-static void refresh_done(HostSystemd *host, SystemdUnit *unit, const sd_bus_error *error) {
-        HostOp *base_op = host_op_find(&host->base, unit->base.unit.name);
-        SystemdOp *op = base_op ? container_of(base_op, SystemdOp, base) : NULL;
-
-        unit->is_refresh_alone = false;
-        if (op && op->on_refreshed)
-                op->on_refreshed(op, error);
-}
-
-static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
+static void on_reply(HostSystemd *host, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         bool is_shared = host->n_refreshing > 1;
         List done = { 0 };
         ListNode *node;
 
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
-
-        host->refresh_slot = sd_bus_slot_unref(host->refresh_slot);
-        if (error &&
-            (systemd_error_is_timeout(error) || (!is_shared && systemd_error_is_lack(error)))) {
+        if (systemd_error_is_timeout(error) ||
+            (error && !is_shared && systemd_error_is_lack(error))) {
                 systemd_disconnect(host);
-                return 0;
+                return;
         }
 
         list_splice(&done, &host->refresh_running);
@@ -100,19 +78,19 @@ static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
                 read_states(host, reply);
         while ((node = list_pop(&done))) {
                 SystemdUnit *unit = container_of(node, SystemdUnit, refresh);
+                SystemdOp *op = systemd_op_find(host, unit->base.unit.name);
 
                 unit->is_refresh_alone = error && is_shared;
                 if (unit->is_refresh_alone)
                         refresh_add(host, unit);
-                else
-                        refresh_done(host, unit, error);
+                else if (op && op->on_refreshed)
+                        op->on_refreshed(op, error);
         }
 
         if (list_is_empty(&host->refresh_wanted))
                 host->on_refreshed(host);
         else
                 loop_defer(host->base.loop, &host->flush);
-        return 0;
 }
 
 static void refresh_gather(HostSystemd *host) {
@@ -135,25 +113,22 @@ static void refresh_gather(HostSystemd *host) {
 
 static int refresh_send(HostSystemd *host) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
-        int r;
+        int r = systemd_manager_call(host, &call, "ListUnitsByNames", "");
 
-        r = systemd_manager_call(host, "ListUnitsByNames", &call);
         if (r >= 0)
                 r = sd_bus_message_open_container(call, 'a', "s");
-        for (ListNode *node = list_first(&host->refresh_running); node && r >= 0;
-             node = list_next(&host->refresh_running, node))
-                r = sd_bus_message_append_basic(
-                        call, 's', container_of(node, SystemdUnit, refresh)->base.unit.name);
+        FOREACH_IN_LIST (SystemdUnit, unit, &host->refresh_running, refresh)
+                if (r >= 0)
+                        r = sd_bus_message_append_basic(call, 's', unit->base.unit.name);
         if (r >= 0)
                 r = sd_bus_message_close_container(call);
-        if (r >= 0)
-                r = sd_bus_call_async(host->bus, &host->refresh_slot, call, on_reply, host,
-                                      SYSTEMD_CALL_TIMEOUT_US);
-        return r;
+        return r < 0 ? r
+                     : systemd_call_send(host, &host->refresh_call, call, SYSTEMD_CALL_TIMEOUT_US,
+                                         on_reply);
 }
 
 void systemd_refresh_flush(HostSystemd *host) {
-        if (host->refresh_slot || list_is_empty(&host->refresh_wanted))
+        if (host->refresh_call.slot || list_is_empty(&host->refresh_wanted))
                 return;
 
         refresh_gather(host);
@@ -166,5 +141,5 @@ void systemd_refresh_clear(HostSystemd *host) {
                 ;
         while (list_pop(&host->refresh_running))
                 ;
-        host->refresh_slot = sd_bus_slot_unref(host->refresh_slot);
+        systemd_call_drop(&host->refresh_call);
 }

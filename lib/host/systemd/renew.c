@@ -9,18 +9,18 @@
  * to answer.
  */
 
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 
 static void on_need_reload(SystemdOp *op, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         SystemdUnit *unit = systemd_op_unit(op);
         int is_needed;
 
-        if (error && systemd_error_is_timeout(error)) {
+        if (systemd_error_is_timeout(error)) {
                 systemd_op_end_by_error(op, HOST_E_LOAD, "cannot check what is loaded", error);
                 return;
         }
-        if (error || sd_bus_message_read(reply, "v", "b", &is_needed) < 0 || is_needed) {
+        if (!systemd_read_value(reply, "b", &is_needed) || is_needed) {
                 systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, op->on_stage);
                 return;
         }

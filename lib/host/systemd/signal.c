@@ -14,12 +14,8 @@
  *   Reloading          any reload may change LoadState: all states are read again
  */
 
-#include <errno.h>
-
-#include "lib/host/systemd/facts.h"
-#include "lib/host/systemd/names.h"
-#include "lib/host/systemd/private.h"
-#include "lib/host/systemd/proof.h"
+#include "lib/base/system/keyring.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/unit-name.h"
 
 static const char properties_interface[] = "org.freedesktop.DBus.Properties";
@@ -29,21 +25,11 @@ static const char *const match_rules[] = {
         "interface='org.freedesktop.systemd1.Manager',member='JobRemoved'",
         "type='signal',sender='org.freedesktop.systemd1',path='/org/freedesktop/systemd1',"
         "interface='org.freedesktop.systemd1.Manager',member='Reloading'",
-        "type='signal',sender='org.freedesktop.systemd1',path_namespace='/org/freedesktop/systemd1/"
-        "unit',"
+        "type='signal',sender='org.freedesktop.systemd1',path_namespace='/org/freedesktop/systemd1/unit',"
         "interface='org.freedesktop.DBus.Properties',member='PropertiesChanged'",
         "type='signal',sender='org.freedesktop.DBus',path='/org/freedesktop/DBus',"
-        "interface='org.freedesktop.DBus',member='NameOwnerChanged',arg0='org.freedesktop."
-        "systemd1'",
+        "interface='org.freedesktop.DBus',member='NameOwnerChanged',arg0='org.freedesktop.systemd1'",
 };
-
-static int hex_digit(char c) {
-        if (c >= '0' && c <= '9')
-                return c - '0';
-        if (c >= 'a' && c <= 'f')
-                return c - 'a' + 10;
-        return -1;
-}
 
 /* Decodes the unit name from an object path, in which "_2e" is a '.' (sd_bus_path_encode(3)). Does
  * not allocate, because it runs for every signal of the machine. Returns false if the path is not a
@@ -55,19 +41,16 @@ static bool unit_name_from_path(const char *path, char ret_name[UNIT_NAME_MAX_BY
                 return false;
 
         for (const char *c = path + n_prefix + 1; *c; c++) {
-                char decoded = *c;
+                uint8_t decoded = (uint8_t)*c;
 
                 if (n >= UNIT_NAME_MAX_BYTES)
                         return false;
                 if (*c == '_') {
-                        int high = hex_digit(c[1]), low = high < 0 ? -1 : hex_digit(c[2]);
-
-                        if (low < 0)
+                        if (!keyring_hex_decode(c + 1, 1, &decoded))
                                 return false;
-                        decoded = (char)(high << 4 | low);
                         c += 2;
                 }
-                ret_name[n++] = decoded;
+                ret_name[n++] = (char)decoded;
         }
 
         ret_name[n] = '\0';
@@ -167,12 +150,10 @@ static int on_match_added(sd_bus_message *reply, void *userdata, sd_bus_error *r
         return 0;
 }
 
-int systemd_signals_start(HostSystemd *host, bool is_bus) {
-        int r;
+int systemd_signals_start(HostSystemd *host) {
+        int r = sd_bus_add_filter(host->bus, NULL, on_message, host);
 
-        r = sd_bus_add_filter(host->bus, NULL, on_message, host);
-
-        for (size_t i = 0; is_bus && i < ELEMENTSOF(match_rules) && r >= 0; i++)
+        for (size_t i = 0; host->is_bus && i < ELEMENTSOF(match_rules) && r >= 0; i++)
                 r = sd_bus_call_method_async(host->bus, NULL, "org.freedesktop.DBus",
                                              "/org/freedesktop/DBus", "org.freedesktop.DBus",
                                              "AddMatch", on_match_added, host, "s", match_rules[i]);

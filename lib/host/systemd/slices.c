@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The drop-in changes only while the unit is down, and only if systemd reads it before the next start.
+/* When instances get their sub-slices (lib/host/files/sub-slice.h).
+ *
+ * The drop-in changes only while the unit is down, and only if systemd reads it before the next start.
  * Otherwise a later reload would give a running unit another slice than the one that its control group
  * is in. A sub-slice is never worth a reload of its own.
  *
  * Most instances get theirs in the load, when the link directory changes anyway. The start catches up
  * for those that an earlier version has loaded, and after the number of instances has changed. */
 
-#include "lib/host/systemd/slices.h"
-
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
 #include "lib/host/files/sub-slice.h"
+#include "lib/host/systemd/steps.h"
 
 /* Counts the other instances of its template that have no sub-slice, up to the threshold. */
 static size_t count_outside(const HostSystemd *host, const SystemdUnit *unit) {
@@ -18,10 +20,9 @@ static size_t count_outside(const HostSystemd *host, const SystemdUnit *unit) {
         const size_t n_prefix = strcspn(name, "@") + 1;
         size_t n = 0;
 
-        for (HashNode *node = hash_map_first(&host->base.units); node && n < SUB_SLICE_THRESHOLD;
-             node = hash_map_next(&host->base.units, node)) {
-                const SystemdUnit *other = container_of(node, SystemdUnit, base.unit.node);
-
+        FOREACH_IN_MAP (const SystemdUnit, other, &host->base.units, base.unit.node) {
+                if (n == SUB_SLICE_THRESHOLD)
+                        break;
                 n += !other->has_sub_slice && other != unit && other->base.unit.hash[0] != '\0' &&
                      strncmp(other->base.unit.name, name, n_prefix) == 0 &&
                      sub_slice_applies(other->base.unit.name);
@@ -89,7 +90,7 @@ static void on_unit_got(SystemdOp *op, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         SystemdUnit *unit = systemd_op_unit(op);
 
-        if (error && systemd_error_is_timeout(error)) {
+        if (systemd_error_is_timeout(error)) {
                 systemd_op_end_by_error(op, HOST_E_JOB, "cannot start the unit", error);
                 return;
         }

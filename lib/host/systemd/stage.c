@@ -14,9 +14,9 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 
-#include "lib/host/systemd/private.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/host/systemd/steps.h"
 
 /* One kind of call. */
 typedef struct SystemdStageKind {
@@ -88,10 +88,8 @@ static void stage_gather(SystemdStage *stage, size_t n_max) {
  * (lib/host/files/links.h). All at once, because systemd reads its folders again after each change
  * that it notices. */
 static void stage_make_links(SystemdStage *stage) {
-        for (ListNode *node = list_first(&stage->running); node;
-             node = list_next(&stage->running, node)) {
-                const char *name = host_op_name(&container_of(node, SystemdOp, node)->base);
-                const UnitLinks links = systemd_links(stage->host, name);
+        FOREACH_IN_LIST (SystemdOp, op, &stage->running, node) {
+                const UnitLinks links = systemd_links(stage->host, host_op_name(&op->base));
 
                 if (stage_id(stage) == SYSTEMD_STAGE_LINK)
                         unit_links_link(&links);
@@ -151,12 +149,12 @@ static int stage_append(SystemdStage *stage, const SystemdStageKind *kind, sd_bu
                 return 0;
 
         r = sd_bus_message_open_container(call, 'a', "s");
-        for (ListNode *node = list_first(&stage->running); node && r >= 0;
-             node = list_next(&stage->running, node)) {
-                const char *name = host_op_name(&container_of(node, SystemdOp, node)->base);
+        FOREACH_IN_LIST (SystemdOp, op, &stage->running, node) {
+                const char *name = host_op_name(&op->base);
 
-                r = kind->has_paths ? systemd_append_path(stage->host, call, name)
-                                    : sd_bus_message_append_basic(call, 's', name);
+                if (r >= 0)
+                        r = kind->has_paths ? systemd_append_path(stage->host, call, name)
+                                            : sd_bus_message_append_basic(call, 's', name);
         }
         if (r >= 0)
                 r = sd_bus_message_close_container(call);
@@ -169,10 +167,7 @@ static int stage_append(SystemdStage *stage, const SystemdStageKind *kind, sd_bu
 static void units_reloaded(HostSystemd *host, uint64_t n_changes) {
         bool is_stale = false;
 
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node)) {
-                SystemdUnit *unit = container_of(node, SystemdUnit, base.unit.node);
-
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node) {
                 if (unit->changed_at <= n_changes)
                         unit->changed_at = 0;
                 is_stale |= unit->changed_at > 0;
@@ -209,9 +204,8 @@ static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
 
 static int stage_send(SystemdStage *stage, const SystemdStageKind *kind) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
-        int r;
+        int r = systemd_manager_call(stage->host, &call, kind->member, "");
 
-        r = systemd_manager_call(stage->host, kind->member, &call);
         if (r >= 0)
                 r = stage_append(stage, kind, call);
         if (r >= 0)

@@ -28,24 +28,16 @@
 #include "lib/host/systemd/systemd.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/backoff.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/host/files/attached-files.h"
 #include "lib/host/files/guard.h"
-#include "lib/host/files/names.h"
 #include "lib/host/files/secret-files.h"
-#include "lib/host/files/stamp.h"
-#include "lib/host/listener.h"
-#include "lib/host/systemd/checks.h"
-#include "lib/host/systemd/facts.h"
-#include "lib/host/systemd/names.h"
-#include "lib/host/systemd/private.h"
-#include "lib/host/systemd/slices.h"
-#include "lib/unit/quadlet.h"
+#include "lib/host/systemd/steps.h"
 
 /* The addresses. A way whose environment variable is missing cannot be used. */
 static const char system_private_address[] = "unix:path=/run/systemd/private";
@@ -65,9 +57,9 @@ static void connection_ready(HostSystemd *host) {
         host->n_attempts = 0;
 
         /* The first time, report the units found in the folder, as their states are now known. */
-        for (HashNode *node = host->is_adopted ? NULL : hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node))
-                host_entry_changed(&host->base, container_of(node, HostEntry, unit.node));
+        if (!host->is_adopted)
+                FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
+                        host_entry_changed(&host->base, entry);
         systemd_names_connect(host);
         host->is_adopted = true;
         host_set_ready(&host->base, true, NULL);
@@ -77,102 +69,81 @@ static bool entry_is_unlinked(const HostEntry *entry) {
         return streq(entry->unit.load, "not-found") && entry->unit.hash[0] != '\0';
 }
 
-/* Returns the next unit that must be linked again, starting with `node`, or NULL. */
-static SystemdUnit *relink_next(const HostSystemd *host, HashNode *node) {
-        for (; node; node = hash_map_next(&host->base.units, node)) {
-                SystemdUnit *unit = container_of(node, SystemdUnit, base.unit.node);
-
-                if (entry_is_unlinked(&unit->base) && !unit->is_relinked)
-                        return unit;
-        }
-        return NULL;
+static bool needs_relink(const SystemdUnit *unit) {
+        return entry_is_unlinked(&unit->base) && !unit->is_relinked;
 }
 
 static void relink_again(HostSystemd *host, bool alone) {
         host->relinks_alone = alone;
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node))
-                container_of(node, SystemdUnit, base.unit.node)->is_relinked = false;
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                unit->is_relinked = false;
 }
 
 static void connection_sync(HostSystemd *host, SystemdConnection state) {
         host->connection = state;
         if (state == SYSTEMD_CONNECTION_SYNCING)
                 relink_again(host, false);
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node)) {
-                HostEntry *entry = container_of(node, HostEntry, unit.node);
-
-                if (state == SYSTEMD_CONNECTION_SYNCING || entry_is_unlinked(entry))
-                        systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
-        }
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                if (state == SYSTEMD_CONNECTION_SYNCING || entry_is_unlinked(&unit->base))
+                        systemd_refresh_unit(host, unit);
         if (list_is_empty(&host->refresh_wanted) && list_is_empty(&host->refresh_running))
                 connection_ready(host);
 }
 
 static bool relink_units(HostSystemd *host);
 
-static int on_relinked(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
+static void on_relinked(HostSystemd *host, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
-        bool has_timed_out = error && systemd_error_is_timeout(error);
+        const bool has_timed_out = systemd_error_is_timeout(error);
 
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
-
-        host->setup_slot = sd_bus_slot_unref(host->setup_slot);
         if (error)
                 log_line(LOG_DEBUG, "Cannot link unit files again: %s", error->message);
         if (error && !has_timed_out && !host->relinks_alone)
                 relink_again(host, true);
         if (has_timed_out || !relink_units(host))
                 connection_sync(host, SYSTEMD_CONNECTION_RESYNCING);
-        return 0;
 }
 
-static int relink_compose(HostSystemd *host, sd_bus_message *call) {
-        const HashMap *units = &host->base.units;
-        SystemdUnit *unit = relink_next(host, hash_map_first(units));
-        int r = sd_bus_message_open_container(call, 'a', "s");
+static int relink_compose(HostSystemd *host, sd_bus_message **ret_call) {
+        int r = systemd_manager_call(host, ret_call, "LinkUnitFiles", "");
 
-        while (unit && r >= 0) {
+        if (r >= 0)
+                r = sd_bus_message_open_container(*ret_call, 'a', "s");
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node) {
                 const UnitLinks links = systemd_links(host, unit->base.unit.name);
 
+                if (r < 0 || !needs_relink(unit))
+                        continue;
                 unit_links_link(&links);
                 unit->is_relinked = true;
-                r = systemd_append_path(host, call, unit->base.unit.name);
-                unit = host->relinks_alone
-                               ? NULL
-                               : relink_next(host, hash_map_next(units, &unit->base.unit.node));
+                r = systemd_append_path(host, *ret_call, unit->base.unit.name);
+                if (host->relinks_alone)
+                        break;
         }
 
         if (r >= 0)
-                r = sd_bus_message_close_container(call);
-        if (r >= 0)
-                r = sd_bus_message_append(call, "bb", true, true);
-        return r;
+                r = sd_bus_message_close_container(*ret_call);
+        return r < 0 ? r : sd_bus_message_append(*ret_call, "bb", true, true);
 }
 
 /* Links the files that systemd cannot find. Returns false if there are none or the call fails. */
 static bool relink_units(HostSystemd *host) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        bool is_needed = false;
         int r;
 
-        if (!relink_next(host, hash_map_first(&host->base.units)))
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                is_needed |= needs_relink(unit);
+        if (!is_needed)
                 return false;
 
-        r = systemd_manager_call(host, "LinkUnitFiles", &call);
+        r = relink_compose(host, &call);
         if (r >= 0)
-                r = relink_compose(host, call);
+                r = systemd_call_send(host, &host->setup_call, call, SYSTEMD_CALL_TIMEOUT_US,
+                                      on_relinked);
         if (r >= 0)
-                r = sd_bus_call_async(host->bus, &host->setup_slot, call, on_relinked, host,
-                                      SYSTEMD_CALL_TIMEOUT_US);
-        if (r < 0)
-                return false;
-
-        host->connection = SYSTEMD_CONNECTION_RELINKING;
-        return true;
+                host->connection = SYSTEMD_CONNECTION_RELINKING;
+        return r >= 0;
 }
 
 static void on_refreshed(HostSystemd *host) {
@@ -186,26 +157,17 @@ static void on_refreshed(HostSystemd *host) {
 /* Any unit may have other content loaded than its file: make the next load of each reload. */
 static void connection_mark_stale(HostSystemd *host) {
         host->n_changes++;
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node))
-                container_of(node, SystemdUnit, base.unit.node)->changed_at = host->n_changes;
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                unit->changed_at = host->n_changes;
 }
 
-static int on_reloaded(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
-
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
-
-        host->setup_slot = sd_bus_slot_unref(host->setup_slot);
+static void on_reloaded(HostSystemd *host, sd_bus_message *reply) {
         systemd_timers_clear(host);
         if (sd_bus_message_is_method_error(reply, NULL))
                 connection_mark_stale(host);
         else
                 (void)unit_directory_set_stale(&host->directory, false);
         connection_sync(host, SYSTEMD_CONNECTION_SYNCING);
-        return 0;
 }
 
 /* Called again in each flush until the reload has begun. */
@@ -216,26 +178,18 @@ static int connection_reload(HostSystemd *host) {
         host->connection = SYSTEMD_CONNECTION_RELOADING;
         if (!systemd_timers_keep(host))
                 return 0;
-        r = systemd_manager_call(host, "Reload", &call);
-        if (r < 0)
-                return r;
-        return sd_bus_call_async(host->bus, &host->setup_slot, call, on_reloaded, host,
-                                 SYSTEMD_RELOAD_TIMEOUT_US);
+        r = systemd_manager_call(host, &call, "Reload", "");
+        return r < 0 ? r
+                     : systemd_call_send(host, &host->setup_call, call, SYSTEMD_RELOAD_TIMEOUT_US,
+                                         on_reloaded);
 }
 
 /* The connection */
 
-static int on_subscribed(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
-
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
-
-        host->setup_slot = sd_bus_slot_unref(host->setup_slot);
+static void on_subscribed(HostSystemd *host, sd_bus_message *reply) {
         if (sd_bus_message_is_method_error(reply, NULL)) {
                 systemd_disconnect(host);
-                return 0;
+                return;
         }
 
         host->candidate = 0;
@@ -243,21 +197,16 @@ static int on_subscribed(sd_bus_message *reply, void *userdata, sd_bus_error *re
                 connection_sync(host, SYSTEMD_CONNECTION_SYNCING);
         else if (connection_reload(host) < 0)
                 systemd_disconnect(host);
-        return 0;
 }
 
 static void connection_drop(HostSystemd *host) {
         host->connection = SYSTEMD_CONNECTION_DOWN;
-        host->setup_slot = sd_bus_slot_unref(host->setup_slot);
+        systemd_call_drop(&host->setup_call);
         systemd_refresh_clear(host);
         systemd_stages_clear(host);
         systemd_timers_clear(host);
-        if (host->is_end_asked)
-                host_end_is(&host->base, HOST_END_UNKNOWN);
-        systemd_end_drop(host);
+        systemd_manager_drop(host);
         systemd_facts_drop(host);
-        systemd_ping_drop(host);
-        systemd_reboot_drop(host);
         loop_defer_cancel(&host->flush);
         loop_defer_cancel(&host->reconnect);
         bus_glue_detach(&host->glue);
@@ -284,76 +233,45 @@ static void on_lost(BusGlue *glue, int error) {
         connection_lost(container_of(glue, HostSystemd, glue), error);
 }
 
-static int connection_subscribe(HostSystemd *host, bool is_bus) {
+/* Starts the connection, which is configured, and subscribes to systemd's signals. */
+static int connection_start(HostSystemd *host) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
-        int r;
+        int r = sd_bus_start(host->bus);
 
-        r = systemd_signals_start(host, is_bus);
-        if (r < 0)
-                return r;
-        r = systemd_manager_call(host, "Subscribe", &call);
-        if (r < 0)
-                return r;
-        return sd_bus_call_async(host->bus, &host->setup_slot, call, on_subscribed, host,
-                                 SYSTEMD_CALL_TIMEOUT_US);
+        if (r >= 0)
+                r = bus_glue_attach(&host->glue, host->base.loop, host->bus, on_lost);
+        if (r >= 0)
+                r = systemd_signals_start(host);
+        if (r >= 0)
+                r = systemd_manager_call(host, &call, "Subscribe", "");
+        return r < 0 ? r
+                     : systemd_call_send(host, &host->setup_call, call, SYSTEMD_CALL_TIMEOUT_US,
+                                         on_subscribed);
 }
 
-/* Takes ownership of the connection, which is configured but not started. */
-static int connection_open(HostSystemd *host, sd_bus *bus, bool is_bus) {
-        int r;
+/* Connects to `address`, or if that is NULL over the descriptor that was passed in. */
+static int connection_open(HostSystemd *host, const char *address, bool is_bus) {
+        _cleanup_(sd_bus_unrefp) sd_bus *bus = NULL;
+        int r = sd_bus_new(&bus);
 
-        host->bus = bus;
+        if (r >= 0)
+                r = address ? sd_bus_set_address(bus, address)
+                            : sd_bus_set_fd(bus, host->given_fd, host->given_fd);
+        if (r >= 0 && is_bus)
+                r = sd_bus_set_bus_client(bus, true);
+        if (r < 0)
+                return r;
+
+        host->given_fd = -1;
+        host->bus = TAKE(bus);
         host->is_bus = is_bus;
-        r = sd_bus_start(bus);
-        if (r >= 0)
-                r = bus_glue_attach(&host->glue, host->base.loop, bus, on_lost);
-        if (r >= 0)
-                r = connection_subscribe(host, is_bus);
+        r = connection_start(host);
         if (r < 0) {
                 connection_drop(host);
                 return r;
         }
-
         host->connection = SYSTEMD_CONNECTION_OPENING;
         return 0;
-}
-
-static int connection_open_address(HostSystemd *host, const char *address, bool is_bus) {
-        sd_bus *bus;
-        int r;
-
-        r = sd_bus_new(&bus);
-        if (r < 0)
-                return r;
-
-        r = sd_bus_set_address(bus, address);
-        if (r >= 0 && is_bus)
-                r = sd_bus_set_bus_client(bus, true);
-        if (r < 0) {
-                (void)sd_bus_unref(bus);
-                return r;
-        }
-        return connection_open(host, bus, is_bus);
-}
-
-static int connection_open_given(HostSystemd *host) {
-        sd_bus *bus;
-        int r;
-
-        if (host->given_fd < 0)
-                return -ENOTCONN;
-
-        r = sd_bus_new(&bus);
-        if (r < 0)
-                return r;
-
-        r = sd_bus_set_fd(bus, host->given_fd, host->given_fd);
-        if (r < 0) {
-                (void)sd_bus_unref(bus);
-                return r;
-        }
-        host->given_fd = -1;
-        return connection_open(host, bus, false);
 }
 
 static int connection_open_user(HostSystemd *host, bool is_bus) {
@@ -362,13 +280,11 @@ static int connection_open_user(HostSystemd *host, bool is_bus) {
         _cleanup_(freep) char *address = NULL;
 
         if (is_bus && session)
-                return connection_open_address(host, session, true);
+                return connection_open(host, session, true);
         if (!runtime)
                 return -ENOENT;
         address = text_format("unix:path=%s/%s", runtime, is_bus ? "bus" : "systemd/private");
-        if (!address)
-                return -ENOMEM;
-        return connection_open_address(host, address, is_bus);
+        return address ? connection_open(host, address, is_bus) : -ENOMEM;
 }
 
 static int connection_open_way(HostSystemd *host, unsigned way) {
@@ -376,13 +292,12 @@ static int connection_open_way(HostSystemd *host, unsigned way) {
         bool is_bus = way > 0;
 
         if (host->is_given)
-                return connection_open_given(host);
+                return host->given_fd < 0 ? -ENOTCONN : connection_open(host, NULL, false);
         if (host->use_user_manager)
                 return connection_open_user(host, is_bus);
         if (is_bus)
-                return connection_open_address(host, address ? address : system_bus_address, true);
-        return geteuid() == 0 ? connection_open_address(host, system_private_address, false)
-                              : -EACCES;
+                return connection_open(host, address ? address : system_bus_address, true);
+        return geteuid() == 0 ? connection_open(host, system_private_address, false) : -EACCES;
 }
 
 static void on_retry(LoopTimer *timer) {
@@ -414,7 +329,7 @@ static void on_flush(LoopDeferred *deferred) {
         if (!host->bus)
                 return;
 
-        if (host->connection == SYSTEMD_CONNECTION_RELOADING && !host->setup_slot &&
+        if (host->connection == SYSTEMD_CONNECTION_RELOADING && !host->setup_call.slot &&
             connection_reload(host) < 0)
                 systemd_disconnect(host);
         systemd_calls_flush(host);
@@ -423,7 +338,7 @@ static void on_flush(LoopDeferred *deferred) {
 }
 
 static int host_systemd_start(Host *base) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
         int r = unit_directory_create(&host->directory);
 
         if (r == 0)
@@ -435,6 +350,7 @@ static int host_systemd_start(Host *base) {
         if (r < 0)
                 return r;
 
+        systemd_reload_unit_adopt(host);
         systemd_slices_adopt(host);
         secret_files_sweep(host->files_directory, host->directory.path);
         loop_defer(base->loop, &host->reconnect);
@@ -451,7 +367,7 @@ static void host_systemd_begin(Host *base, HostOp *base_op) {
                 [HOST_VERB_PREPARE] = systemd_prepare_begin,
                 [HOST_VERB_RELOAD] = systemd_reload_unit_begin,
         };
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
 
         if (host->connection != SYSTEMD_CONNECTION_READY) {
                 host_op_end(base_op, -ENOTCONN, "systemd is not connected");
@@ -467,12 +383,11 @@ static void host_systemd_abandon(Host *base, HostOp *op) {
         systemd_op_abandon(container_of(op, SystemdOp, base));
         /* The load may have changed the unit's states, and will not read them any more. */
         if (op->verb == HOST_VERB_LOAD && unit)
-                systemd_refresh_unit(container_of(base, HostSystemd, base),
-                                     container_of(unit, SystemdUnit, base));
+                systemd_refresh_unit(systemd_of(base), container_of(unit, SystemdUnit, base));
 }
 
 static void host_systemd_release(Host *base, HostOp *base_op) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
         SystemdOp *op = container_of(base_op, SystemdOp, base);
 
         systemd_job_credit_return(host, op);
@@ -492,45 +407,38 @@ static void host_systemd_forget(Host *base, HostEntry *entry) {
 
 static int host_systemd_read(const Host *base, const char *name, char **ret_text,
                              size_t *ret_n_bytes) {
-        const HostSystemd *host = container_of(base, const HostSystemd, base);
-
-        return unit_directory_read(&host->directory, name, ret_text, ret_n_bytes);
+        return unit_directory_read(&systemd_of(base)->directory, name, ret_text, ret_n_bytes);
 }
 
 static int host_systemd_guard_until(Host *base, uint64_t until_us) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
 
         return host->guard_path ? guard_write(host->guard_path, until_us) : -EOPNOTSUPP;
 }
 
 static uint64_t host_systemd_guarded_until_us(const Host *base) {
-        const HostSystemd *host = container_of(base, const HostSystemd, base);
+        const HostSystemd *host = systemd_of(base);
         uint64_t until_us;
 
         return host->guard_path && guard_read(host->guard_path, &until_us) == 0 ? until_us : 0;
 }
 
 static void host_systemd_close(Host *base) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
 
         timer_clear(&host->retry);
         directory_watch_stop(&host->files);
         systemd_checks_clear(host);
         systemd_names_clear(host);
         connection_drop(host);
-        for (HashNode *node = hash_map_first(&base->units); node;
-             node = hash_map_next(&base->units, node))
-                free(TAKE(container_of(node, SystemdUnit, base.unit.node)->own_hash));
+        FOREACH_IN_MAP (SystemdUnit, unit, &base->units, base.unit.node)
+                free(TAKE(unit->own_hash));
 }
 
 static void host_systemd_free(Host *base) {
-        HostSystemd *host = container_of(base, HostSystemd, base);
+        HostSystemd *host = systemd_of(base);
 
-        connection_drop(host);
-        directory_watch_stop(&host->files);
-        systemd_checks_clear(host);
-        systemd_names_clear(host);
-        timer_clear(&host->retry);
+        host_systemd_close(base);
         if (host->given_fd >= 0)
                 (void)close(host->given_fd);
         hash_map_done(&host->jobs);
@@ -546,7 +454,7 @@ static void host_systemd_free(Host *base) {
 
 static int host_systemd_attach(Host *base, const char *name, const char *hash, const void *data,
                                size_t n_bytes) {
-        const HostSystemd *host = container_of(base, HostSystemd, base);
+        const HostSystemd *host = systemd_of(base);
 
         if (!host->files_directory)
                 return -ENOTDIR;
@@ -554,31 +462,15 @@ static int host_systemd_attach(Host *base, const char *name, const char *hash, c
 }
 
 static const char *host_systemd_files_directory(const Host *base) {
-        return container_of(base, const HostSystemd, base)->files_directory;
-}
-
-static uint64_t host_systemd_stamp_us(const Host *base, const char *name) {
-        return stamp_read_us(container_of(base, const HostSystemd, base)->use_user_manager, name);
-}
-
-static int host_systemd_set_stamp(Host *base, const char *name, uint64_t wall_us) {
-        return stamp_write(container_of(base, HostSystemd, base)->use_user_manager, name, wall_us);
-}
-
-static int systemd_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]) {
-        QuadletName room;
-
-        return names_read_address(container_of(base, const HostSystemd, base)->files_directory,
-                                  quadlet_service(name, &room), ret_address);
+        return systemd_of(base)->files_directory;
 }
 
 static char *systemd_resolve_alias(const Host *base, const char *name) {
-        return links_resolve_alias(container_of(base, const HostSystemd, base)->link_directory,
-                                   name);
+        return links_resolve_alias(systemd_of(base)->link_directory, name);
 }
 
 static int systemd_check_writable(Host *base) {
-        return unit_directory_check(&container_of(base, HostSystemd, base)->directory);
+        return unit_directory_check(&systemd_of(base)->directory);
 }
 
 static const HostVtable host_systemd_vtable = {
@@ -594,15 +486,15 @@ static const HostVtable host_systemd_vtable = {
         .files_directory = host_systemd_files_directory,
         .guard_until = host_systemd_guard_until,
         .guarded_until_us = host_systemd_guarded_until_us,
-        .address = systemd_address,
+        .address = systemd_names_address,
         .resolve_alias = systemd_resolve_alias,
         .check_reason = systemd_checks_reason,
         .last_failure = systemd_checks_last_failure,
         .renew_check = systemd_checks_renew,
         .find_listener = listener_find,
         .check_facts = systemd_facts_check,
-        .stamp_us = host_systemd_stamp_us,
-        .set_stamp = host_systemd_set_stamp,
+        .stamp_us = systemd_timer_stamp_us,
+        .set_stamp = systemd_timer_set_stamp,
         .ask_end = systemd_end_begin,
         .check_writable = systemd_check_writable,
         .ping = systemd_ping,
@@ -618,16 +510,15 @@ static int link_directory_init(HostSystemd *host) {
                 host->link_directory = strdup(system_link_directory);
         else if (!runtime)
                 return 0;
-        else if (asprintf(&host->link_directory, "%s/systemd/user", runtime) < 0)
-                host->link_directory = NULL;
+        else
+                host->link_directory = text_format("%s/systemd/user", runtime);
         return host->link_directory ? 0 : -ENOMEM;
 }
 
 int host_systemd_new(Host **ret_host, Loop *loop, const HostSystemdOptions *options) {
-        HostSystemd *host;
+        HostSystemd *host = calloc(1, sizeof(HostSystemd));
         int r;
 
-        host = calloc(1, sizeof(HostSystemd));
         if (!host)
                 return -ENOMEM;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Keeps timers from firing because of a reload.
+/* Keeps timers from firing because of a reload, and reads and sets their stamps.
  *
  * When systemd reads its files again, it forgets since when a timer is active (seen on 252). So
  * OnActiveSec= counts from the reload, and fires once more. OnStartupSec= counts from the start of
@@ -21,16 +21,22 @@
  */
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <sys/stat.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/state.h"
 
 static const char drop_in_name[] = "00-fleet-timer.conf";
 
-/* Enough for the lines of any unit file. */
-enum { DROP_IN_MAX_BYTES = 2 * UNIT_FILE_MAX_BYTES };
+enum {
+        DROP_IN_MAX_BYTES = 2 * UNIT_FILE_MAX_BYTES, /* enough for the lines of any unit file */
+        NS_PER_US = 1000,
+};
 
 bool systemd_name_is_timer(const char *name) {
         return streq_optional(strrchr(name, '.'), ".timer");
@@ -44,14 +50,9 @@ bool systemd_timer_release(HostSystemd *host, const char *name) {
 }
 
 static bool option_is_trigger(const UnitOption *option) {
-        static const char *const triggers[] = { "OnActiveSec",       "OnBootSec",
-                                                "OnStartupSec",      "OnUnitActiveSec",
-                                                "OnUnitInactiveSec", "OnCalendar" };
-
-        for (size_t i = 0; i < ELEMENTSOF(triggers); i++)
-                if (streq(option->name, triggers[i]))
-                        return streq(option->section, "Timer");
-        return false;
+        return streq(option->section, "Timer") &&
+               STREQ_ANY(option->name, "OnActiveSec", "OnBootSec", "OnStartupSec",
+                         "OnUnitActiveSec", "OnUnitInactiveSec", "OnCalendar");
 }
 
 /* Repeats all triggers of the file, in order, because an empty value there removes those before. */
@@ -100,27 +101,13 @@ static bool timer_counts(HostSystemd *host, const SystemdUnit *unit) {
                unit_file_get(file, "Timer", "OnActiveSec");
 }
 
-static void ask_next(HostSystemd *host) {
-        host->timer_slot = sd_bus_slot_unref(host->timer_slot);
+static void on_startup_time(HostSystemd *host, sd_bus_message *reply) {
+        if (!systemd_read_value(reply, "t", &host->startup_us))
+                host->startup_us = UINT64_MAX;
         loop_defer(host->base.loop, &host->flush);
 }
 
-static int on_startup_time(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
-
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
-
-        if (sd_bus_message_is_method_error(reply, NULL) ||
-            sd_bus_message_read(reply, "v", "t", &host->startup_us) < 0)
-                host->startup_us = UINT64_MAX;
-        ask_next(host);
-        return 0;
-}
-
-static int on_timer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
-        HostSystemd *host = userdata;
+static void on_timer(HostSystemd *host, sd_bus_message *reply) {
         _cleanup_(freep) char *name = TAKE(host->timer_name);
         const char *active = "", *sub = "";
         uint64_t since_us = 0;
@@ -130,10 +117,6 @@ static int on_timer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
                 { "InactiveExitTimestampMonotonic", "t", &since_us },
         };
         int r;
-
-        (void)ret_error;
-        if (systemd_reply_is_void(host))
-                return 0;
 
         r = sd_bus_message_is_method_error(reply, NULL)
                     ? -sd_bus_message_get_errno(reply)
@@ -146,42 +129,35 @@ static int on_timer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
         if (r < 0)
                 log_unit(LOG_NOTICE, name, "%s may fire when systemd reloads its files: %s", name,
                          strerror(-r));
-        ask_next(host);
-        return 0;
+        loop_defer(host->base.loop, &host->flush);
 }
 
 /* Asks when systemd started, and then about the timer. */
 static int ask(HostSystemd *host, SystemdUnit *unit) {
-        _cleanup_(freep) char *path = NULL;
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         int r;
 
-        if (host->startup_us == 0)
-                return sd_bus_call_method_async(
-                        host->bus, &host->timer_slot, systemd_service, systemd_path,
-                        "org.freedesktop.DBus.Properties", "Get", on_startup_time, host, "ss",
-                        systemd_manager_interface, "UserspaceTimestampMonotonic");
+        if (host->startup_us == 0) {
+                r = systemd_property_call(host, &call, systemd_path, systemd_manager_interface,
+                                          "UserspaceTimestampMonotonic");
+                return r < 0 ? r
+                             : systemd_call_send(host, &host->timer_call, call, 0, on_startup_time);
+        }
 
         unit->is_timer_kept = true;
-        free(TAKE(host->timer_name));
+        free(host->timer_name);
         host->timer_name = strdup(unit->base.unit.name);
         if (!host->timer_name)
                 return -ENOMEM;
-        r = sd_bus_path_encode(systemd_unit_path, host->timer_name, &path);
-        if (r < 0)
-                return r;
-        return sd_bus_call_method_async(host->bus, &host->timer_slot, systemd_service, path,
-                                        "org.freedesktop.DBus.Properties", "GetAll", on_timer, host,
-                                        "s", systemd_unit_interface);
+        r = systemd_unit_call(host, &call, host->timer_name, systemd_unit_interface, NULL);
+        return r < 0 ? r : systemd_call_send(host, &host->timer_call, call, 0, on_timer);
 }
 
 bool systemd_timers_keep(HostSystemd *host) {
-        if (host->timer_slot)
+        if (host->timer_call.slot)
                 return false;
 
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node)) {
-                SystemdUnit *unit = container_of(node, SystemdUnit, base.unit.node);
-
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node) {
                 /* Before the states are read, any timer may be active. */
                 if (!systemd_name_is_timer(unit->base.unit.name) || unit->is_timer_kept ||
                     !(streq(unit->base.unit.active, "active") ||
@@ -195,10 +171,47 @@ bool systemd_timers_keep(HostSystemd *host) {
 }
 
 void systemd_timers_clear(HostSystemd *host) {
-        host->timer_slot = sd_bus_slot_unref(host->timer_slot);
+        systemd_call_drop(&host->timer_call);
         free(TAKE(host->timer_name));
         host->startup_us = 0;
-        for (HashNode *node = hash_map_first(&host->base.units); node;
-             node = hash_map_next(&host->base.units, node))
-                container_of(node, SystemdUnit, base.unit.node)->is_timer_kept = false;
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                unit->is_timer_kept = false;
+}
+
+/* Stamps: the files in whose modification times systemd keeps when persistent timers fired last */
+
+static int stamp_path(const HostSystemd *host, const char *name, char ret_path[PATH_MAX]) {
+        const char *data = host->use_user_manager ? getenv("XDG_DATA_HOME") : "/var/lib";
+        const char *top = data ? data : getenv("HOME");
+
+        if (!top)
+                return -ENOENT;
+        return path_format(ret_path, "%s%s/systemd/timers/stamp-%s", top,
+                           data ? "" : "/.local/share", name);
+}
+
+uint64_t systemd_timer_stamp_us(const Host *base, const char *name) {
+        char path[PATH_MAX];
+        struct stat status;
+
+        if (stamp_path(systemd_of(base), name, path) < 0 || stat(path, &status) < 0 ||
+            status.st_mtim.tv_sec < 0)
+                return 0;
+        return (uint64_t)status.st_mtim.tv_sec * US_PER_S +
+               (uint64_t)status.st_mtim.tv_nsec / NS_PER_US;
+}
+
+/* systemd makes the folder when it loads a persistent timer. */
+int systemd_timer_set_stamp(Host *base, const char *name, uint64_t wall_us) {
+        const struct timespec at = { .tv_sec = (time_t)(wall_us / US_PER_S),
+                                     .tv_nsec = (long)(wall_us % US_PER_S) * NS_PER_US };
+        const struct timespec times[] = { at, at };
+        _cleanup_(fd_closep) int fd = -1;
+        char path[PATH_MAX];
+        int r = stamp_path(systemd_of(base), name, path);
+
+        if (r < 0)
+                return r;
+        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0644);
+        return fd < 0 || futimens(fd, times) < 0 ? -errno : 0;
 }

@@ -8,16 +8,12 @@
  * fleet-quadlet then looks for podman's error line.
  */
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 
-#include "lib/host/facts.h"
 #include "lib/host/files/generated.h"
-#include "lib/host/systemd/checks.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/unit-name.h"
 
 /* An explanation of one of systemd's result names. */
 typedef struct Phrase {
@@ -131,24 +127,18 @@ static void describe_exit(const SystemdFailure *failure, char *text, size_t n_by
 }
 
 static void describe(const SystemdFailure *failure, char *text, size_t n_bytes) {
-        static const char *const exits[] = { "exit-code", "signal", "core-dump" };
         const char *result = failure->result ? failure->result : "success", *phrase;
 
         phrase = phrase_find(job_phrases, ELEMENTSOF(job_phrases), failure->job_result);
         if (!phrase)
                 phrase = phrase_find(unit_phrases, ELEMENTSOF(unit_phrases), result);
-        if (phrase) {
+        if (phrase)
                 (void)snprintf(text, n_bytes, "%s", phrase);
-                return;
-        }
-
-        for (size_t i = 0; i < ELEMENTSOF(exits); i++)
-                if (streq(exits[i], result)) {
-                        describe_exit(failure, text, n_bytes);
-                        return;
-                }
-        (void)snprintf(text, n_bytes, "%s",
-                       streq(result, "success") ? failure->job_result : result);
+        else if (STREQ_ANY(result, "exit-code", "signal", "core-dump"))
+                describe_exit(failure, text, n_bytes);
+        else
+                (void)snprintf(text, n_bytes, "%s",
+                               streq(result, "success") ? failure->job_result : result);
 }
 
 static bool was_never_healthy(const SystemdOp *op) {
@@ -165,8 +155,7 @@ static bool end_by_check(SystemdOp *op) {
         const char *name = host_op_name(&op->base), *result = op->failure.result ?: "";
         _cleanup_(freep) char *last = NULL;
 
-        if (op->base.verb != HOST_VERB_STOP &&
-            (streq(result, "timeout") || streq(result, "success")))
+        if (op->base.verb != HOST_VERB_STOP && STREQ_ANY(result, "timeout", "success"))
                 last = systemd_checks_last_failure(op->base.request->host, name);
         if (last)
                 host_op_end(
@@ -234,8 +223,7 @@ static void explain_end(SystemdOp *op) {
         if (end_by_check(op))
                 return;
         if (op->base.origin && op->base.verb != HOST_VERB_STOP &&
-            (streq(op->failure.job_result, "failed") ||
-             streq(op->failure.job_result, "dependency")) &&
+            STREQ_ANY(op->failure.job_result, "failed", "dependency") &&
             !streq_optional(op->failure.result, "timeout"))
                 systemd_helper_run(op, on_explained);
         else
@@ -245,24 +233,20 @@ static void explain_end(SystemdOp *op) {
 /* Reading the properties, each after the reply to the one before */
 
 static void on_exec_status(SystemdOp *op, sd_bus_message *reply) {
-        if (!sd_bus_message_is_method_error(reply, NULL))
-                (void)sd_bus_message_read(reply, "v", "i", &op->failure.exec_status);
+        (void)systemd_read_value(reply, "i", &op->failure.exec_status);
         explain_end(op);
 }
 
 static void on_exec_code(SystemdOp *op, sd_bus_message *reply) {
-        if (!sd_bus_message_is_method_error(reply, NULL))
-                (void)sd_bus_message_read(reply, "v", "i", &op->failure.exec_code);
+        (void)systemd_read_value(reply, "i", &op->failure.exec_code);
         systemd_op_get(op, NULL, "ExecMainStatus", on_exec_status);
 }
 
 static void on_result(SystemdOp *op, sd_bus_message *reply) {
         HostSystemd *host = systemd_of_op(op);
-        UnitNameParts parts;
         const char *result;
 
-        if (!sd_bus_message_is_method_error(reply, NULL) &&
-            sd_bus_message_read(reply, "v", "s", &result) >= 0)
+        if (systemd_read_value(reply, "s", &result))
                 op->failure.result = intern_word(&host->intern, result);
 
         if (op->failure.is_after_job && streq_optional(op->failure.result, "success") &&
@@ -270,8 +254,7 @@ static void on_result(SystemdOp *op, sd_bus_message *reply) {
                 host_op_end(&op->base, 0, NULL);
                 return;
         }
-        if (op->failure.result && unit_name_split(host_op_name(&op->base), &parts) >= 0 &&
-            streq(parts.suffix, "service"))
+        if (op->failure.result && streq_optional(strrchr(host_op_name(&op->base), '.'), ".service"))
                 systemd_op_get(op, NULL, "ExecMainCode", on_exec_code);
         else
                 explain_end(op);

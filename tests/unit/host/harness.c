@@ -35,7 +35,7 @@ static void on_ready(bool is_ready, const char *why, void *userdata) {
 static void on_done(HostRequest *request, int status, const char *why) {
         Ask *ask = container_of(request, Ask, request);
 
-        ck_assert(!host_request_is_pending(request));
+        ck_assert(!request->host);
         ck_assert((status == 0) == !why);
         /* The listener has heard of every change before. */
         ck_assert(!host_is_ready(ask->host) || list_is_empty(&ask->host->changed));
@@ -129,8 +129,9 @@ void harness_check_idle(const Harness *harness) {
         ck_assert_uint_eq(host->base.queues.n_nodes, 0);
         ck_assert(list_is_empty(&host->calls) && list_is_empty(&host->job_waiters));
         ck_assert(list_is_empty(&host->refresh_wanted) && list_is_empty(&host->refresh_running));
-        ck_assert(!host->setup_slot && !host->refresh_slot && !host->timer_slot && !host->end_slot);
-        ck_assert(!host->is_end_asked && !timer_is_set(&host->retry));
+        ck_assert(!host->setup_call.slot && !host->refresh_call.slot && !host->timer_call.slot &&
+                  !host->end_call.slot);
+        ck_assert(!timer_is_set(&host->retry));
         for (size_t i = 0; i < ELEMENTSOF(host->stages); i++)
                 ck_assert(!host->stages[i].slot && list_is_empty(&host->stages[i].pending));
 }

@@ -127,7 +127,7 @@ static void act(Take *take, char step) {
 static void perform(Take *take, const char *steps) {
         for (; *steps; steps++) {
                 act(take, *steps);
-                if (host_request_is_pending(&take->ask.request))
+                if (take->ask.request.host)
                         (void)harness_wait(take->harness, &take->ask);
                 harness_until_ready(take->harness);
                 harness_pass(take->harness, 10);

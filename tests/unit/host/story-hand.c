@@ -55,7 +55,7 @@ static void on_done(HostRequest *request, int status, const char *why) {
 
         story_tell(unit->story, "    %s %s: %d %s", story_verb_to_string(ask->verb), unit->name,
                    status, why ? why : "");
-        if (unit->story->is_inside_call || host_request_is_pending(request))
+        if (unit->story->is_inside_call || request->host)
                 story_break(unit->story, "%s: the callback runs too early", unit->name);
         unit->is_stopped = ask->verb == STORY_STOP && status == 0 && unit->n_asks == 1;
         story_check_end(ask, status, why);

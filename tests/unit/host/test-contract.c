@@ -371,6 +371,7 @@ static void end_is_told(HarnessKind kind) {
 
         harness_set_connected(harness, false);
         ck_assert_int_eq(ask_end(harness), HOST_END_UNKNOWN);
+        harness_until(harness, is_lost, harness);
         harness_set_connected(harness, true);
         harness_until_ready(harness);
 

@@ -2,7 +2,7 @@
 
 /* Only a living child of PID 1 that has left systemd's code counts as a program that runs. */
 
-#include "lib/host/process.h"
+#include "lib/host/systemd/steps.h"
 
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"

@@ -32,11 +32,7 @@
 #include "lib/host/files/guard.h"
 #include "lib/host/files/isolation.h"
 #include "lib/host/files/secret-files.h"
-#include "lib/host/systemd/after.h"
-#include "lib/host/systemd/checks.h"
-#include "lib/host/systemd/names.h"
-#include "lib/host/systemd/private.h"
-#include "lib/host/systemd/slices.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/unit-name.h"
 
 static void load_on_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error *error);
@@ -59,19 +55,17 @@ static bool text_has_install(SystemdOp *op, const char *text, size_t n_bytes) {
 
 static void on_load_error(SystemdOp *op, sd_bus_message *reply) {
         HostSystemd *host = systemd_of_op(op);
-        const char *name = "", *message = "", *load;
-        SystemdUnit *unit;
+        const SystemdUnit *unit = systemd_op_unit(op);
+        const char *name = "", *message = "", *load = unit ? unit->base.unit.load : "gone";
         bool is_unfound, lacks;
 
-        unit = systemd_op_unit(op);
-        load = unit ? unit->base.unit.load : "gone";
         if (!sd_bus_message_is_method_error(reply, NULL))
                 (void)sd_bus_message_read(reply, "v", "(ss)", &name, &message);
         /* The file is linked, so systemd failed to look, for lack of descriptors. It looks again
          * only after the link's folder has changed. Removing the link makes the next load change
          * it. */
         is_unfound = streq(load, "not-found");
-        if (is_unfound && host->link_directory)
+        if (is_unfound)
                 unit_directory_remove_link(&host->directory, host->link_directory,
                                            host_op_name(&op->base));
         lacks = is_unfound || systemd_error_is_lack(&SD_BUS_ERROR_MAKE_CONST(name, message));
@@ -84,7 +78,7 @@ static void on_load_error(SystemdOp *op, sd_bus_message *reply) {
  * 252 tries without, and ends with LoadState=error). Older versions also need one for a unit that
  * another unit mentions. */
 static bool reload_may_help(const SystemdOp *op, const HostUnit *unit) {
-        if (op->has_reloaded || !(streq(unit->load, "not-found") || streq(unit->load, "error")))
+        if (op->has_reloaded || !STREQ_ANY(unit->load, "not-found", "error"))
                 return false;
         return op->was_known || !systemd_unit_is_down(unit);
 }
@@ -104,9 +98,9 @@ static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
         op->on_refreshed = NULL;
         if (error)
                 systemd_op_end_by_error(op, HOST_E_LOAD, "systemd cannot load the unit", error);
-        else if ((streq(load, "loaded") || streq(load, "merged")) && unit->changed_at > 0)
+        else if (STREQ_ANY(load, "loaded", "merged") && unit->changed_at > 0)
                 systemd_renew(op, load_done, load_on_stage);
-        else if (streq(load, "loaded") || streq(load, "merged"))
+        else if (STREQ_ANY(load, "loaded", "merged"))
                 load_done(op);
         else if (streq(load, ""))
                 host_op_end(&op->base, HOST_E_LOAD, "systemd knows no unit of this name");
@@ -203,41 +197,25 @@ static void load_undo(SystemdOp *op) {
                 systemd_refresh_unit(host, unit);
                 return;
         }
-        if (host->link_directory)
-                unit_directory_remove_link(&host->directory, host->link_directory, name);
+        unit_directory_remove_link(&host->directory, host->link_directory, name);
         (void)unit_directory_remove(&host->directory, name);
         (void)load_bind(op, NULL, 0);
         load_undo_install(op);
         host_entry_remove(&host->base, &unit->base);
 }
 
-/* Returns the unit's entry, which a new unit gets here. */
-static int load_find_or_add(SystemdOp *op, SystemdUnit **ret_unit) {
-        SystemdUnit *unit = systemd_op_unit(op);
-
-        if (!unit) {
-                HostEntry *entry;
-                int r = host_entry_add(&systemd_of_op(op)->base, host_op_name(&op->base), &entry);
-
-                if (r < 0)
-                        return r;
-                unit = container_of(entry, SystemdUnit, base);
-        }
-        *ret_unit = unit;
-        return 0;
-}
-
 static int load_write(SystemdOp *op) {
         HostSystemd *host = systemd_of_op(op);
         const char *name = host_op_name(&op->base);
-        bool is_new = !systemd_op_unit(op);
+        HostEntry *entry = host_entry_find(&host->base, name);
+        const bool is_new = !entry;
+        int r = is_new ? host_entry_add(&host->base, name, &entry) : 0;
         SystemdUnit *unit;
-        int r;
 
-        r = load_find_or_add(op, &unit);
         if (r < 0)
                 return r;
 
+        unit = container_of(entry, SystemdUnit, base);
         op->old_changed_at = unit->changed_at;
         if (op->needs_reload)
                 r = load_mark_change(host, unit);
@@ -292,8 +270,7 @@ static void unload_finish(SystemdOp *op) {
         SystemdUnit *unit = systemd_op_unit(op);
         int r;
 
-        if (host->link_directory)
-                unit_directory_remove_link(&host->directory, host->link_directory, name);
+        unit_directory_remove_link(&host->directory, host->link_directory, name);
         systemd_reload_unit_close(op);
         r = unit_directory_remove(&host->directory, name);
         if (r >= 0)
@@ -392,18 +369,6 @@ static void load_probed(SystemdOp *op) {
                 load_put(op);
 }
 
-/* Reads the current file, to know what it enabled and to be able to restore it. */
-static int load_keep_old(SystemdOp *op) {
-        HostSystemd *host = systemd_of_op(op);
-        int r;
-
-        r = unit_directory_read(&host->directory, host_op_name(&op->base), &op->old_text,
-                                &op->n_old_bytes);
-        if (r >= 0)
-                op->had_install = text_has_install(op, op->old_text, op->n_old_bytes);
-        return r == -ENOMEM ? r : 0;
-}
-
 void systemd_load_begin(SystemdOp *op) {
         const char *name = host_op_name(&op->base);
         SystemdUnit *unit = systemd_op_unit(op);
@@ -427,10 +392,12 @@ void systemd_load_begin(SystemdOp *op) {
                 return;
         }
 
-        if (op->is_changing && unit && load_keep_old(op) < 0) {
+        /* The current file says what it has enabled, and may have to be restored. */
+        if (op->is_changing && unit && systemd_files_keep(op) == -ENOMEM) {
                 host_op_end(&op->base, -ENOMEM, "out of memory");
                 return;
         }
+        op->had_install = op->old_text && text_has_install(op, op->old_text, op->n_old_bytes);
         systemd_probe_begin(op, load_probed);
 }
 

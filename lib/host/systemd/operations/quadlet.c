@@ -17,7 +17,7 @@
 #include "lib/host/files/attached-files.h"
 #include "lib/host/files/generated.h"
 #include "lib/host/files/origin.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/quadlet.h"
 
 static HostOrigin *op_origin(SystemdOp *op) {
@@ -41,8 +41,8 @@ static int adopt(HostSystemd *host, const char *name) {
 }
 
 int systemd_quadlet_adopt(HostSystemd *host) {
+        _cleanup_(directory_closep) DIR *stream = NULL;
         const struct dirent *item;
-        DIR *stream;
         int r = 0;
 
         if (!host->quadlet_directory)
@@ -54,7 +54,6 @@ int systemd_quadlet_adopt(HostSystemd *host) {
                 if (quadlet_kind(item->d_name) != QUADLET_NONE &&
                     unit_name_check(item->d_name, NULL) == 0)
                         r = adopt(host, item->d_name);
-        (void)closedir(stream);
         return r;
 }
 
@@ -175,9 +174,9 @@ bool systemd_quadlet_admit(SystemdOp *op) {
         HostOrigin *owner = host_origin_of(host, service), *origin = op_origin(op);
         int r;
 
-        if (!streq_optional(owner ? owner->name : NULL, op->base.origin)) {
+        if (!streq_optional(owner ? owner->unit.name : NULL, op->base.origin)) {
                 if (host_entry_find(host, service) && op->base.verb != HOST_VERB_PREPARE) {
-                        end_for_other_owner(op, owner ? owner->name : service);
+                        end_for_other_owner(op, owner ? owner->unit.name : service);
                         return false;
                 }
                 if (owner && op->base.verb == HOST_VERB_LOAD)

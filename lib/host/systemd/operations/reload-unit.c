@@ -18,11 +18,11 @@
 #include <errno.h>
 #include <signal.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/host/files/attached-files.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/host/systemd/checks.h"
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/active-state.h"
 
 /* `ExecReload=kill -HUP` succeeds even if the signal ends the service, which shows a moment later. */
@@ -30,8 +30,9 @@ enum { SURVIVAL_US = 50 * US_PER_MS };
 
 static const char mark_name[] = "fleet-reloading";
 
-void systemd_reload_unit_adopt(const HostSystemd *host, HostUnit *unit) {
-        unit->is_reload_open = drop_in_exists(host->link_directory, unit->name, mark_name);
+void systemd_reload_unit_adopt(HostSystemd *host) {
+        FOREACH_IN_MAP (HostUnit, unit, &host->base.units, node)
+                unit->is_reload_open = drop_in_exists(host->link_directory, unit->name, mark_name);
 }
 
 void systemd_reload_unit_close(SystemdOp *op) {
@@ -88,34 +89,17 @@ static void fail(SystemdOp *op, char *why) {
         end_failed(op, "its former files are back");
 }
 
-/* The first command that has failed, from the property ExecReload; NULL if there is none. */
-static char *describe_command(sd_bus_message *reply) {
-        int r = sd_bus_message_enter_container(reply, 'v', "a(sasbttttuii)");
-
-        if (r > 0)
-                r = sd_bus_message_enter_container(reply, 'a', "(sasbttttuii)");
-        while (r > 0 && sd_bus_message_enter_container(reply, 'r', "sasbttttuii") > 0) {
-                int is_ignored, code, status;
-                const char *path;
-
-                if (sd_bus_message_read(reply, "s", &path) < 0 ||
-                    sd_bus_message_skip(reply, "as") < 0 ||
-                    sd_bus_message_read(reply, "b", &is_ignored) < 0 ||
-                    sd_bus_message_skip(reply, "ttttu") < 0 ||
-                    sd_bus_message_read(reply, "ii", &code, &status) < 0)
-                        break;
-                if (!is_ignored && status != 0)
-                        return text_format("ExecReload=%.200s %s %d", path,
-                                           code == CLD_EXITED ? "exited with status"
-                                                              : "was killed by signal",
-                                           status);
-                r = sd_bus_message_exit_container(reply);
-        }
-        return NULL;
-}
-
 static void on_commands(SystemdOp *op, sd_bus_message *reply) {
-        fail(op, describe_command(reply) ?: text_format("its result is %s", op->failure.result));
+        SystemdCommand failed;
+
+        if (sd_bus_message_enter_container(reply, 'v', systemd_commands_type) > 0 &&
+            systemd_read_failed_command(reply, &failed) > 0)
+                fail(op, text_format("ExecReload=%.200s %s %d", failed.path,
+                                     failed.code == CLD_EXITED ? "exited with status"
+                                                               : "was killed by signal",
+                                     failed.status));
+        else
+                fail(op, text_format("its result is %s", op->failure.result));
 }
 
 /* The outcome */
@@ -167,8 +151,7 @@ static void on_check(LoopTimer *timer) {
 static void on_result(SystemdOp *op, sd_bus_message *reply) {
         const char *job_result = op->failure.job_result, *result = "unknown";
 
-        if (!sd_bus_message_is_method_error(reply, NULL))
-                (void)sd_bus_message_read(reply, "v", "s", &result);
+        (void)systemd_read_value(reply, "s", &result);
         op->failure.result = intern_word(&systemd_of_op(op)->intern, result);
 
         if (fail_if_down(op))
@@ -209,7 +192,7 @@ void systemd_reload_unit_begin(SystemdOp *op) {
         SystemdUnit *unit = systemd_op_unit(op);
         int r;
 
-        systemd_files_keep(op);
+        (void)systemd_files_keep(op);
         if (!unit || !op->old_text || !active_state_is_up(unit->base.unit.active)) {
                 host_op_end(&op->base, -EAGAIN, "it is no longer up, or its file is gone");
                 return;

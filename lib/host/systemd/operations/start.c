@@ -5,17 +5,14 @@
  *   (stop a timer) ─> (check what is loaded: renew.c) ─> the job (job.c) ─┬─> (proof.c) ─> done
  *                                                                         └─> why.c ─> failed
  *
- * For a unit that is active early (checks.h), the wait for its check takes the place of proof.c.
+ * For a unit that is active early (checks.c), the wait for its check takes the place of proof.c.
  *
  * If a load was given up between writing the file and the reload, or the reload was refused,
  * systemd may have other content loaded than the file. Then a start has systemd reload first, so
  * that it never runs the old content under the new hash. timer.c says why timers need the same.
  */
 
-#include "lib/host/systemd/checks.h"
-#include "lib/host/systemd/private.h"
-#include "lib/host/systemd/proof.h"
-#include "lib/host/systemd/slices.h"
+#include "lib/host/systemd/steps.h"
 #include "lib/unit/active-state.h"
 
 static void on_check(LoopTimer *timer) {
@@ -96,7 +93,7 @@ void systemd_start_begin(SystemdOp *op) {
                 return;
         }
 
-        systemd_files_keep(op);
+        (void)systemd_files_keep(op);
         is_running = op->base.verb == HOST_VERB_START && streq(entry->unit.active, "active");
         systemd_checks_reset(systemd_of_op(op), entry->unit.name,
                              op->base.verb == HOST_VERB_START &&

@@ -11,52 +11,13 @@
  * any case, since the unit is down.
  */
 
-#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/steps.h"
 
-/* Reads a property such as ExecStop. Returns 1 if one of its commands has failed, 0 if none has, or a
- * negative errno. */
-static int read_commands(sd_bus_message *reply) {
-        int r = sd_bus_message_enter_container(reply, 'v', "a(sasbttttuii)");
+static bool commands_succeeded(sd_bus_message *reply, const char *property) {
+        SystemdCommand failed;
+        int r = systemd_find_property(reply, property, systemd_commands_type);
 
-        if (r >= 0)
-                r = sd_bus_message_enter_container(reply, 'a', "(sasbttttuii)");
-        while (r >= 0 && (r = sd_bus_message_enter_container(reply, 'r', "sasbttttuii")) > 0) {
-                int may_fail = false;
-                int32_t status = 0;
-
-                r = sd_bus_message_skip(reply, "sas");
-                if (r >= 0)
-                        r = sd_bus_message_read(reply, "bttttuii", &may_fail, NULL, NULL, NULL,
-                                                NULL, NULL, NULL, &status);
-                if (!may_fail && status != 0)
-                        return 1;
-                if (r >= 0)
-                        r = sd_bus_message_exit_container(reply);
-        }
-        if (r >= 0)
-                r = sd_bus_message_exit_container(reply);
-        if (r >= 0)
-                r = sd_bus_message_exit_container(reply);
-        return r < 0 ? r : 0;
-}
-
-static bool stop_commands_succeeded(sd_bus_message *reply) {
-        int r = sd_bus_message_rewind(reply, true);
-
-        if (r >= 0)
-                r = sd_bus_message_enter_container(reply, 'a', "{sv}");
-        while (r >= 0 && (r = sd_bus_message_enter_container(reply, 'e', "sv")) > 0) {
-                const char *name = "";
-
-                (void)sd_bus_message_read_basic(reply, 's', &name);
-                if (!streq(name, "ExecStop") && !streq(name, "ExecStopPost"))
-                        r = sd_bus_message_skip(reply, "v");
-                else if (read_commands(reply) != 0)
-                        return false;
-                if (r >= 0)
-                        r = sd_bus_message_exit_container(reply);
-        }
-        return r >= 0;
+        return (r > 0 ? systemd_read_failed_command(reply, &failed) : r) == 0;
 }
 
 /* Is the way in which the program ended the only thing that systemd objects to? */
@@ -78,7 +39,7 @@ static bool stop_was_orderly(sd_bus_message *reply) {
         /* Result names only the first failure, so it hides a timeout of the remaining processes. */
         if (exited_us > 0 && ended_us > exited_us && ended_us - exited_us >= limit_us)
                 return false;
-        return stop_commands_succeeded(reply);
+        return commands_succeeded(reply, "ExecStop") && commands_succeeded(reply, "ExecStopPost");
 }
 
 static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {
@@ -122,6 +83,6 @@ void systemd_stop_begin(SystemdOp *op) {
         }
 
         op->was_running = !systemd_unit_is_down(unit);
-        systemd_files_keep(op);
+        (void)systemd_files_keep(op);
         systemd_job_ask(op, on_job);
 }

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Requests to systemd that concern no unit of fleet. */
+
+#include <assert.h>
+#include <errno.h>
+#include <unistd.h>
+
+#include "lib/host/systemd/steps.h"
+
+/* Why this process is being terminated follows from the type of the job that systemd runs for its service.
+ *
+ *   GetUnitByPID --> the unit's object --Job--> the job's object --JobType--> "stop", "restart"...
+ *
+ * After "stop", the manager's SystemState says whether the whole machine goes down. If this process is
+ * not a service, or someone sent the signal by hand, there is no job. */
+
+enum { END_TIMEOUT_US = US_PER_S }; /* for each call */
+
+/* The path "/" stands for no object. */
+static void end_ask(HostSystemd *host, const char *path, const char *interface,
+                    const char *property, SystemdOnAnswer on_answer) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+
+        if (streq(path, "/") || systemd_property_call(host, &call, path, interface, property) < 0 ||
+            systemd_call_send(host, &host->end_call, call, END_TIMEOUT_US, on_answer) < 0)
+                host_end_is(&host->base, HOST_END_UNKNOWN);
+}
+
+static void on_system_state(HostSystemd *host, sd_bus_message *reply) {
+        const char *state = "";
+
+        (void)systemd_read_value(reply, "s", &state);
+        host_end_is(&host->base, streq(state, "stopping") ? HOST_END_SHUTDOWN : HOST_END_STOP);
+}
+
+static void on_job_type(HostSystemd *host, sd_bus_message *reply) {
+        const char *type = "";
+
+        (void)systemd_read_value(reply, "s", &type);
+        if (streq(type, "stop"))
+                end_ask(host, systemd_path, systemd_manager_interface, "SystemState",
+                        on_system_state);
+        else if (STREQ_ANY(type, "restart", "try-restart"))
+                host_end_is(&host->base, HOST_END_RESTART);
+        else
+                host_end_is(&host->base, HOST_END_UNKNOWN);
+}
+
+static void on_job(HostSystemd *host, sd_bus_message *reply) {
+        const char *path = "/";
+
+        if (!sd_bus_message_is_method_error(reply, NULL))
+                (void)sd_bus_message_read(reply, "v", "(uo)", NULL, &path);
+        end_ask(host, path, "org.freedesktop.systemd1.Job", "JobType", on_job_type);
+}
+
+static void on_own_unit(HostSystemd *host, sd_bus_message *reply) {
+        const char *path = "/";
+
+        if (!sd_bus_message_is_method_error(reply, NULL))
+                (void)sd_bus_message_read(reply, "o", &path);
+        end_ask(host, path, systemd_unit_interface, "Job", on_job);
+}
+
+void systemd_end_begin(Host *base) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        HostSystemd *host = systemd_of(base);
+
+        assert(!host->end_call.slot);
+
+        if (systemd_manager_call(host, &call, "GetUnitByPID", "u", (uint32_t)getpid()) < 0 ||
+            systemd_call_send(host, &host->end_call, call, END_TIMEOUT_US, on_own_unit) < 0)
+                host_end_is(base, HOST_END_UNKNOWN);
+}
+
+static void on_ping(HostSystemd *host, sd_bus_message *reply) {
+        (void)reply;
+        host->base.pinged_us = 0;
+}
+
+/* A systemd that hangs keeps its connection open. The call has no timeout, so only an answer or the end of
+ * the connection ends it. */
+void systemd_ping(Host *base) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        HostSystemd *host = systemd_of(base);
+
+        if (sd_bus_message_new_method_call(host->bus, &call, systemd_service, "/",
+                                           "org.freedesktop.DBus.Peer", "Ping") >= 0 &&
+            systemd_call_send(host, &host->ping_call, call, UINT64_MAX, on_ping) >= 0)
+                base->pinged_us = loop_now_us(base->loop);
+}
+
+static void on_reboot(HostSystemd *host, sd_bus_message *reply) {
+        const sd_bus_error *error = sd_bus_message_get_error(reply);
+
+        if (error)
+                host->base.reboot_refused(error->message ?: error->name,
+                                          host->base.reboot_userdata);
+}
+
+/* A reboot is the start of reboot.target, which stops all units in order; the manager's method Reboot
+ * would kill them. The job is irreversible, or a client of fleet.socket could cancel it. */
+int systemd_reboot(Host *base) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        HostSystemd *host = systemd_of(base);
+        int r;
+
+        systemd_call_drop(&host->reboot_call);
+        r = systemd_manager_call(host, &call, "StartUnit", "ss", "reboot.target",
+                                 "replace-irreversibly");
+        if (r >= 0)
+                r = systemd_call_send(host, &host->reboot_call, call, UINT64_MAX, on_reboot);
+        if (r < 0)
+                return r == -ENOMEM ? r : -ENOTCONN;
+        return 0;
+}
+
+void systemd_manager_drop(HostSystemd *host) {
+        if (host->end_call.slot)
+                host_end_is(&host->base, HOST_END_UNKNOWN);
+        systemd_call_drop(&host->end_call);
+        systemd_call_drop(&host->reboot_call);
+        systemd_call_drop(&host->ping_call);
+        host->base.pinged_us = 0;
+}

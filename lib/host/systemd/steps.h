@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The steps that the operations of the systemd backend share, and the operations (see private.h). */
+
+#include "lib/host/systemd/state.h"
+
+/* stage.c */
+
+/* Include the operation in the next call of this kind. */
+void systemd_stage_add(SystemdOp *op, SystemdStageId id, SystemdOnStage then);
+
+/* End the operation because that call has failed. */
+void systemd_stage_fail(SystemdOp *op, SystemdStageId id, const sd_bus_error *error);
+
+/* Send waiting calls; or drop those in flight. */
+void systemd_stages_flush(HostSystemd *host);
+void systemd_stages_clear(HostSystemd *host);
+
+/* probe.c */
+
+/* Does something on the machine prevent a load? Then the operation has ended with the reason. */
+bool systemd_probe_refuses(SystemdOp *op);
+
+/* Find out whether systemd has the unit loaded, and whose it is. Ends the operation if the machine
+ * uses a unit of its own of this name; else sets `was_known` and `needs_reload`, and continues. */
+void systemd_probe_begin(SystemdOp *op, SystemdThen then);
+
+/* renew.c */
+
+/* Continue with `if_current` if systemd has the unit's present file loaded; else have it reload. */
+void systemd_renew(SystemdOp *op, SystemdThen if_current, SystemdOnStage on_reloaded);
+
+/* slices.c. A unit can run without a sub-slice, so failures are only logged. */
+
+/* Add or remove the drop-in during a load, after its probe. A NULL file means that the unit is gone. */
+void systemd_slices_bind(SystemdOp *op, const UnitFile *file);
+
+/* The same before a start. Then continue, unless the operation has ended. */
+void systemd_slices_renew(SystemdOp *op, SystemdThen then);
+
+/* Find the instances to which an earlier daemon has given sub-slices. */
+void systemd_slices_adopt(HostSystemd *host);
+
+/* job.c */
+
+/* Request the job that the operation's verb names, at once or when another has ended. If systemd
+ * refuses, the operation ends. */
+void systemd_job_ask(SystemdOp *op, SystemdOnJob then);
+
+/* Create the call of a method such as StopUnit for the unit. Returns as SystemdCompose. */
+int systemd_job_compose(SystemdOp *op, const char *method, sd_bus_message **ret_call);
+
+/* Wait for the job that systemd's reply names, then call SystemdOp.on_job. */
+void systemd_job_await(SystemdOp *op, sd_bus_message *reply);
+
+/* The operation is done with its job, so another may request one. */
+void systemd_job_credit_return(HostSystemd *host, SystemdOp *op);
+
+/* A job has ended (JobRemoved). */
+void systemd_on_job_removed(HostSystemd *host, uint32_t id, const char *unit, const char *result);
+
+/* Returns the verb of the operation's job, for messages: "start". Static. */
+const char *systemd_job_verb(const SystemdOp *op);
+
+/* helper.c */
+
+/* Stop the helper that a cancelled operation or an earlier daemon may have left running. If systemd
+ * refuses the job, `then` gets its message as the result. */
+void systemd_helper_stop(SystemdOp *op, SystemdOnJob then);
+
+/* Run the helper to prepare the unit, to remove it in an unload, or else to explain its failed
+ * start. `then` as above. */
+void systemd_helper_run(SystemdOp *op, SystemdOnJob then);
+
+/* Read a file of lib/host/files/generated.h for the operation's unit. Returns as file_read(). */
+int systemd_helper_read(SystemdOp *op, const char *file, char **ret_text);
+
+/* Returns the path of such a file, in `room`. */
+const char *systemd_helper_path(SystemdOp *op, const char *file, char room[PATH_MAX]);
+
+/* proof.c */
+
+/* A unit has become active; `own` is the signal with the properties of its type. */
+void systemd_proof_note(HostSystemd *host, const char *name, sd_bus_message *own);
+
+/* The start job has succeeded: can the unit's program still fail to start? */
+bool systemd_proof_is_needed(SystemdOp *op);
+
+/* End the operation as soon as that is certain. */
+void systemd_proof_begin(SystemdOp *op);
+
+/* What is known about the main process of a service. */
+typedef enum ProcessProgress {
+        PROCESS_UNKNOWN,   /* it has ended, is no child of PID 1, or may be a program of systemd */
+        PROCESS_PREPARING, /* it has not executed the service's program yet */
+        PROCESS_EXECUTED,  /* it runs that program */
+} ProcessProgress;
+
+/* Judge by the text of /proc/PID/stat (proc(5)). Pure. */
+ProcessProgress process_progress(const char *stat);
+
+/* why.c */
+
+/* Find out why the job failed, then end the operation. `job_result` is interned or static. */
+void systemd_explain(SystemdOp *op, const char *job_result);
+
+/* The same for a start that has taken too long, although systemd takes it for done. */
+void systemd_explain_timeout(SystemdOp *op);
+
+/* The operations */
+
+/* Carry out the HostVerb of that name; a restart is a start. */
+void systemd_load_begin(SystemdOp *op);
+void systemd_unload_begin(SystemdOp *op);
+void systemd_start_begin(SystemdOp *op);
+void systemd_stop_begin(SystemdOp *op);
+void systemd_prepare_begin(SystemdOp *op);
+void systemd_reload_unit_begin(SystemdOp *op);
+
+/* Find the units of which an earlier daemon has left a reload open. */
+void systemd_reload_unit_adopt(HostSystemd *host);
+
+/* The unit's attached files are those of its file, or it is gone: end HostUnit.is_reload_open. */
+void systemd_reload_unit_close(SystemdOp *op);
+
+/* Find the Quadlet units of an earlier daemon. Returns 0 or a negative errno. */
+int systemd_quadlet_adopt(HostSystemd *host);
+
+/* Call before any operation begins. Gives the load of a Quadlet unit the text of its service.
+ * Returns false if the operation must not begin; it is then ended here. */
+bool systemd_quadlet_admit(SystemdOp *op);
+
+/* The unit's file is gone: remove what else a Quadlet unit has, and end the unload. */
+void systemd_unload_end(SystemdOp *op);
+
+/* See HostVtable. */
+void systemd_end_begin(Host *base);
+void systemd_ping(Host *base);
+int systemd_reboot(Host *base);
+
+/* The connection has ended: drop the calls of those. */
+void systemd_manager_drop(HostSystemd *host);
+
+/* signal.c */
+
+/* Handle systemd's signals and, on a message bus, subscribe to them. Returns 0 or a negative
+ * errno. */
+int systemd_signals_start(HostSystemd *host);
