@@ -18,7 +18,9 @@
 #include <errno.h>
 
 #include "engine/schedule/fit.h"
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/predict/simulation.h"
+#include "lib/base/collections/foreach.h"
 
 typedef enum Stage {
         STAGE_REQUESTED,
@@ -63,8 +65,8 @@ typedef struct Predictor {
         Entry **pruned; /* owned: those that have a machine or want one */
         Entry **ranked; /* owned: the same, in the order for the present successors */
         size_t n_pruned;
-        Entry **members; /* owned: the present successors */
-        size_t n_members;
+        Entry **successors; /* owned: those of the present trial */
+        size_t n_successors;
 } Predictor;
 
 void prediction_done(Prediction *prediction) {
@@ -78,7 +80,7 @@ static void predictor_done(Predictor *p) {
         free(p->entries);
         free(p->pruned);
         free(p->ranked);
-        free(p->members);
+        free(p->successors);
 }
 
 /* Entries */
@@ -106,60 +108,38 @@ static const ClusterMachine *machine_of(const Predictor *p, const Entry *entry) 
         return id ? cluster_find_machine(&p->simulation.cluster, id) : NULL;
 }
 
-/* Returns 1 if it fits or needs no machine, 0 if not, or -ENOMEM. */
-static int fits(const Predictor *p, const Entry *entry) {
-        const char *why;
-        int r = simulation_why(&p->simulation, entry->item->name, &why);
-
-        return r < 0 ? r : !why;
+/* Does it fit, or need no machine? */
+static bool fits(const Predictor *p, const Entry *entry) {
+        return !simulation_why(&p->simulation, entry->item->name);
 }
 
-static int request(Predictor *p, const Entry *entry) {
-        return simulation_put(&p->simulation, entry->item->name, &entry->after);
+static void request(Predictor *p, const Entry *entry) {
+        simulation_put(&p->simulation, entry->item->name, &entry->after);
 }
 
 /* Undoes a request. A deferred unit must not take the room that is made for another, and a
  * predecessor must not yield to the successor beside it. */
-static int take_back(Predictor *p, const Entry *entry) {
-        int r = simulation_put(&p->simulation, entry->item->name, &entry->before);
-
-        if (r == 0 && (entry->item->file || entry->is_predecessor || !entry->before.file[0]))
-                r = simulation_freeze(&p->simulation, entry->item->name);
-        return r;
+static void take_back(Predictor *p, const Entry *entry) {
+        simulation_put(&p->simulation, entry->item->name, &entry->before);
+        if (entry->item->file || entry->is_predecessor || !entry->before.file[0])
+                simulation_freeze(&p->simulation, entry->item->name);
 }
 
-static int add_entry(Predictor *p, Prediction *item) {
+/* Returns false if another item has the same name. */
+static bool add_entry(Predictor *p, Prediction *item) {
         Entry *entry = &p->entries[p->n_entries++];
         const ClusterUnit *unit = cluster_find_unit(&p->simulation.cluster, item->name);
-        int r;
 
         *entry = (Entry){ .item = item, .before = simulation_record(&p->simulation, item->name) };
-        r = hash_map_put(&p->by_name, &entry->node, item->name);
-        if (r < 0)
-                return r;
-        if (item->file)
-                return simulation_request(&p->simulation, item->name, item->file, item->desired,
-                                          &entry->after);
-
-        entry->stage = STAGE_STAYS;
-        if (unit && (fit_is_placeable(unit) || unit->n_assignments > 0))
-                p->pruned[p->n_pruned++] = entry;
-        return 0;
-}
-
-static int add_entries(Predictor *p, Prediction *items, size_t n_items) {
-        int r = 0;
-
-        p->entries = calloc(n_items, sizeof(Entry));
-        p->pruned = calloc(n_items, sizeof(Entry *));
-        p->ranked = calloc(n_items, sizeof(Entry *));
-        p->members = calloc(n_items, sizeof(Entry *));
-        if (!p->entries || !p->pruned || !p->ranked || !p->members)
-                return -ENOMEM;
-
-        for (size_t i = 0; r == 0 && i < n_items; i++)
-                r = add_entry(p, &items[i]);
-        return r;
+        if (item->file) {
+                entry->after = simulation_request(&p->simulation, item->name, item->file,
+                                                  item->desired);
+        } else {
+                entry->stage = STAGE_STAYS;
+                if (unit && (fit_is_placeable(unit) || unit->n_assignments > 0))
+                        p->pruned[p->n_pruned++] = entry;
+        }
+        return xhash_map_add(&p->by_name, &entry->node, item->name);
 }
 
 /* The first step: what fits beside the pruned units */
@@ -171,109 +151,89 @@ static bool needs_machine(const ClusterUnit *unit) {
 }
 
 /* Defers the unit, and puts it into one group with those of its peers that have yet to be placed. */
-static int defer(Predictor *p, Entry *entry) {
+static void defer(Predictor *p, Entry *entry) {
         const List *follows = &unit_of(p, entry)->extra->follows;
 
         entry->stage = STAGE_DEFERRED;
-        for (ListNode *node = list_first(follows); node; node = list_next(follows, node)) {
-                const ClusterUnit *unit = container_of(node, ClusterLink, companion_node)->peer;
-                Entry *peer = entry_of(p, unit);
-                int r = 1;
+        FOREACH_IN_LIST (ClusterLink, link, follows, companion_node) {
+                Entry *peer = entry_of(p, link->peer);
 
-                if (peer && peer->stage == STAGE_REQUESTED)
-                        r = needs_machine(unit) ? 0 : fits(p, peer);
-                if (r == 0)
-                        r = defer(p, peer);
-                if (r < 0)
-                        return r;
+                if (peer && peer->stage == STAGE_REQUESTED &&
+                    (needs_machine(link->peer) || !fits(p, peer)))
+                        defer(p, peer);
                 if (peer && peer->stage == STAGE_DEFERRED && group_of(peer) != group_of(entry))
                         group_of(entry)->group = group_of(peer);
         }
-        return 0;
 }
 
-/* Returns 1 if it has deferred any, else 0 or -ENOMEM. */
-static int defer_misfits(Predictor *p) {
+/* Returns whether it has deferred any. */
+static bool defer_misfits(Predictor *p) {
         bool has_deferred = false;
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < p->n_entries; i++) {
-                r = p->entries[i].stage == STAGE_REQUESTED ? fits(p, &p->entries[i]) : 1;
-                if (r == 0) {
+        FOREACH_IN_ARRAY (Entry, entry, p->entries, p->n_entries)
+                if (entry->stage == STAGE_REQUESTED && !fits(p, entry)) {
                         has_deferred = true;
-                        r = defer(p, &p->entries[i]);
+                        defer(p, entry);
                 }
-        }
-        return r < 0 ? r : has_deferred;
+        return has_deferred;
 }
 
 /* A deferred unit keeps its former room, which another may have counted on; so this repeats. */
-static int place_beside(Predictor *p) {
+static void place_beside(Predictor *p) {
         for (;;) {
-                int r = 0;
-
-                for (size_t i = 0; r == 0 && i < p->n_entries; i++)
-                        if (p->entries[i].stage == STAGE_REQUESTED)
-                                r = request(p, &p->entries[i]);
-                        else if (p->entries[i].stage == STAGE_DEFERRED)
-                                r = take_back(p, &p->entries[i]);
-                if (r == 0)
-                        r = simulation_plan(&p->simulation);
-                if (r == 0)
-                        r = defer_misfits(p);
-                if (r <= 0)
-                        return r < 0 ? r : simulation_commit(&p->simulation);
-
-                r = simulation_revert(&p->simulation);
-                if (r < 0)
-                        return r;
+                FOREACH_IN_ARRAY (Entry, entry, p->entries, p->n_entries)
+                        if (entry->stage == STAGE_REQUESTED)
+                                request(p, entry);
+                        else if (entry->stage == STAGE_DEFERRED)
+                                take_back(p, entry);
+                simulation_plan(&p->simulation);
+                if (!defer_misfits(p))
+                        break;
+                simulation_revert(&p->simulation);
         }
+        simulation_commit(&p->simulation);
 }
 
 /* Trials */
 
 /* Plans twice: a unit that is waiting takes the room before the successors are requested. */
-static int trial_begin(Predictor *p) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < p->n_pruned; i++)
+static void trial_begin(Predictor *p) {
+        for (size_t i = 0; i < p->n_pruned; i++)
                 if (p->pruned[i]->stage == STAGE_GOES)
-                        r = request(p, p->pruned[i]);
-        if (r == 0)
-                r = simulation_plan(&p->simulation);
+                        request(p, p->pruned[i]);
+        simulation_plan(&p->simulation);
         simulation_pin(&p->simulation);
-        for (size_t i = 0; r == 0 && i < p->n_members; i++)
-                r = request(p, p->members[i]);
-        return r < 0 ? r : simulation_plan(&p->simulation);
+
+        for (size_t i = 0; i < p->n_successors; i++)
+                request(p, p->successors[i]);
+        simulation_plan(&p->simulation);
 }
 
-static int restore_pruned(Predictor *p) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < p->n_pruned; i++)
+static void restore_pruned(Predictor *p) {
+        for (size_t i = 0; i < p->n_pruned; i++)
                 if (p->pruned[i]->stage == STAGE_GOES)
-                        r = take_back(p, p->pruned[i]);
+                        take_back(p, p->pruned[i]);
+
         /* Otherwise the units that wait would be planned earlier in the next trial than in a leader. */
-        return r < 0 ? r : simulation_plan(&p->simulation);
+        simulation_plan(&p->simulation);
 }
 
-static int trial_revert(Predictor *p) {
-        int r = simulation_revert(&p->simulation);
-
-        for (size_t i = 0; r == 0 && i < p->n_members; i++)
-                r = take_back(p, p->members[i]);
-        return r < 0 ? r : restore_pruned(p);
+static void trial_revert(Predictor *p) {
+        simulation_revert(&p->simulation);
+        for (size_t i = 0; i < p->n_successors; i++)
+                take_back(p, p->successors[i]);
+        restore_pruned(p);
 }
 
-/* Returns 1 if all members fit without the pruned units that go, 0 if not, or -ENOMEM. */
-static int trial(Predictor *p) {
-        int r = trial_begin(p), verdict = 1;
+/* Do all successors fit without the pruned units that go? */
+static bool trial(Predictor *p) {
+        bool do_fit = true;
 
-        for (size_t i = 0; r == 0 && verdict > 0 && i < p->n_members; i++)
-                verdict = fits(p, p->members[i]);
-        if (r == 0)
-                r = trial_revert(p);
-        return r < 0 ? r : verdict;
+        trial_begin(p);
+        for (size_t i = 0; do_fit && i < p->n_successors; i++)
+                do_fit = fits(p, p->successors[i]);
+        trial_revert(p);
+        return do_fit;
 }
 
 static void restage_pruned(Predictor *p, Stage from, Stage to) {
@@ -282,54 +242,47 @@ static void restage_pruned(Predictor *p, Stage from, Stage to) {
                         p->pruned[i]->stage = to;
 }
 
-/* Takes the entries in this stage as members: those of one group, or with NULL, all. */
-static void take_members(Predictor *p, Stage stage, const Entry *group) {
-        p->n_members = 0;
+/* Takes the entries in this stage as the successors to try: those of one group, or with NULL, all. */
+static void take_successors(Predictor *p, Stage stage, const Entry *group) {
+        p->n_successors = 0;
         for (size_t i = 0; i < p->n_entries; i++)
                 if (p->entries[i].stage == stage && (!group || group_of(&p->entries[i]) == group))
-                        p->members[p->n_members++] = &p->entries[i];
+                        p->successors[p->n_successors++] = &p->entries[i];
 }
 
 /* The second step: which units are successors */
 
 static void mark_contested(Predictor *p, const ClusterMachine *machine) {
-        for (ListNode *node = list_first(&machine->assignments); node;
-             node = list_next(&machine->assignments, node)) {
-                Entry *entry = entry_of(p,
-                                        container_of(node, ClusterAssignment, machine_node)->unit);
+        FOREACH_IN_LIST (ClusterAssignment, assignment, &machine->assignments, machine_node) {
+                Entry *entry = entry_of(p, assignment->unit);
 
                 if (entry)
                         entry->is_contested = true;
         }
 }
 
-static int find_successors(Predictor *p) {
-        int r;
-
-        take_members(p, STAGE_DEFERRED, NULL);
-        if (p->n_members == 0)
-                return 0;
+static void find_successors(Predictor *p) {
+        take_successors(p, STAGE_DEFERRED, NULL);
+        if (p->n_successors == 0)
+                return;
 
         for (size_t i = 0; i < p->n_pruned; i++) {
                 p->pruned[i]->machine = machine_of(p, p->pruned[i]);
                 p->pruned[i]->stage = STAGE_GOES;
         }
-        r = trial_begin(p);
-        for (size_t i = 0; r >= 0 && i < p->n_members; i++) {
-                Entry *entry = p->members[i];
+        trial_begin(p);
+        for (size_t i = 0; i < p->n_successors; i++) {
+                Entry *entry = p->successors[i];
 
-                r = fits(p, entry);
-                if (r <= 0)
+                if (!fits(p, entry))
                         continue;
                 entry->stage = STAGE_SUCCESSOR;
                 entry->machine = machine_of(p, entry);
                 if (entry->machine)
                         mark_contested(p, entry->machine);
         }
-        if (r >= 0)
-                r = trial_revert(p);
+        trial_revert(p);
         restage_pruned(p, STAGE_GOES, STAGE_STAYS);
-        return r;
 }
 
 /* The third step: predecessors */
@@ -337,8 +290,8 @@ static int find_successors(Predictor *p) {
 static Rank rank_of(const Predictor *p, const Entry *pruned) {
         bool is_near = !pruned->machine;
 
-        for (size_t i = 0; !is_near && i < p->n_members; i++)
-                is_near = p->members[i]->machine == pruned->machine;
+        for (size_t i = 0; !is_near && i < p->n_successors; i++)
+                is_near = p->successors[i]->machine == pruned->machine;
         if (is_near)
                 return pruned->is_predecessor ? RANK_NEAR_USED : RANK_NEAR;
         return pruned->is_predecessor || pruned->is_contested ? RANK_OTHER : RANK_UNWANTED;
@@ -361,9 +314,8 @@ static void let_go(Predictor *p, Entry *entry) {
                 return;
 
         entry->stage = STAGE_GOES;
-        for (ListNode *node = list_first(&unit->extra->companions); node;
-             node = list_next(&unit->extra->companions, node))
-                let_go(p, entry_of(p, container_of(node, ClusterLink, peer_node)->companion));
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node)
+                let_go(p, entry_of(p, link->companion));
 }
 
 /* It can only stay if its peers do. */
@@ -374,45 +326,40 @@ static void spare(Predictor *p, Entry *entry) {
                 return;
 
         entry->stage = STAGE_SPARED;
-        for (ListNode *node = list_first(&unit->extra->follows); node;
-             node = list_next(&unit->extra->follows, node))
-                spare(p, entry_of(p, container_of(node, ClusterLink, companion_node)->peer));
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
+                spare(p, entry_of(p, link->peer));
 }
 
-/* Lets twice as many ranked units go each time, until the members fit. It begins with one, since
+/* Lets twice as many ranked units go each time, until the successors fit. It begins with one, since
  * trials that fail take longest: the engine searches all machines. Returns as trial(). */
-static int widen(Predictor *p) {
-        size_t n = 0;
-        int r = 0;
-
-        while (r == 0 && n < p->n_pruned) {
+static bool widen(Predictor *p) {
+        for (size_t n = 0; n < p->n_pruned;) {
                 for (size_t end = n > 0 ? 2 * n : 1; n < end && n < p->n_pruned; n++)
                         let_go(p, p->ranked[n]);
-                r = trial(p);
+                if (trial(p))
+                        return true;
         }
-        return r;
+        return false;
 }
 
 /* Keeps those of a range of ranked units that need not go, by bisection, the last ones first. */
-static int narrow(Predictor *p, size_t first, size_t end) {
+static void narrow(Predictor *p, size_t first, size_t end) {
         size_t middle = first + (end - first) / 2;
-        bool has_spared = false;
-        int r;
+        bool has_spared = false, may_stay;
 
         for (size_t i = first; i < end; i++) {
                 has_spared |= p->ranked[i]->stage == STAGE_GOES;
                 spare(p, p->ranked[i]);
         }
         if (!has_spared)
-                return 0;
+                return;
 
-        r = trial(p);
-        restage_pruned(p, STAGE_SPARED, r > 0 ? STAGE_STAYS : STAGE_GOES);
-        if (r != 0 || middle == first)
-                return r < 0 ? r : 0;
-
-        r = narrow(p, middle, end);
-        return r < 0 ? r : narrow(p, first, middle);
+        may_stay = trial(p);
+        restage_pruned(p, STAGE_SPARED, may_stay ? STAGE_STAYS : STAGE_GOES);
+        if (may_stay || middle == first)
+                return;
+        narrow(p, middle, end);
+        narrow(p, first, middle);
 }
 
 /* Moves the units that go to the front of the ranked ones, in their order. Returns their number. */
@@ -426,118 +373,101 @@ static size_t gather_going(Predictor *p, size_t n_ranked) {
 }
 
 /* Repeats, since a unit that stays may keep off a waiting one, which then need not go either. */
-static int minimize(Predictor *p) {
+static void minimize(Predictor *p) {
         size_t n = gather_going(p, p->n_pruned), n_before;
-        int r;
 
         do {
                 n_before = n;
-                r = narrow(p, 0, n);
+                narrow(p, 0, n);
                 n = gather_going(p, n);
-        } while (r == 0 && n < n_before);
-        return r;
+        } while (n < n_before);
 }
 
-static int swap(Predictor *p) {
-        int r = trial_begin(p);
+static void swap(Predictor *p) {
+        trial_begin(p);
+        simulation_commit(&p->simulation);
 
-        if (r == 0)
-                r = simulation_commit(&p->simulation);
-        for (size_t i = 0; r == 0 && i < p->n_members; i++) {
-                Prediction *item = p->members[i]->item;
+        for (size_t i = 0; i < p->n_successors; i++) {
+                Prediction *item = p->successors[i]->item;
 
-                p->members[i]->stage = STAGE_SWAPPED;
-                r = simulation_freeze(&p->simulation, item->name);
-                for (size_t j = 0; r == 0 && j < p->n_pruned; j++)
+                p->successors[i]->stage = STAGE_SWAPPED;
+                simulation_freeze(&p->simulation, item->name);
+                for (size_t j = 0; j < p->n_pruned; j++)
                         if (p->pruned[j]->stage == STAGE_GOES) {
                                 p->pruned[j]->is_predecessor = true;
-                                r = strlist_add(&item->predecessors, p->pruned[j]->item->name);
+                                xstrlist_add(&item->predecessors, p->pruned[j]->item->name);
                         }
         }
-        return r < 0 ? r : restore_pruned(p);
+        restore_pruned(p);
 }
 
 /* For the successors of one group; or with NULL, for all that are left. */
-static int find_predecessors(Predictor *p, const Entry *group) {
-        int r;
-
-        take_members(p, STAGE_SUCCESSOR, group);
-        if (p->n_members == 0)
-                return 0;
+static void find_predecessors(Predictor *p, const Entry *group) {
+        take_successors(p, STAGE_SUCCESSOR, group);
+        if (p->n_successors == 0)
+                return;
 
         rank_pruned(p);
-        r = widen(p);
-        if (r > 0) {
-                r = minimize(p);
-                if (r == 0)
-                        r = swap(p);
+        if (widen(p)) {
+                minimize(p);
+                swap(p);
         }
         restage_pruned(p, STAGE_GOES, STAGE_STAYS);
-        return r;
 }
 
-static int plan_swaps(Predictor *p) {
-        int r = place_beside(p);
+static void plan_swaps(Predictor *p) {
+        place_beside(p);
+        find_successors(p);
+        FOREACH_IN_ARRAY (const Entry, entry, p->entries, p->n_entries)
+                if (!entry->group && entry->item->file && entry->stage != STAGE_REQUESTED)
+                        find_predecessors(p, entry);
 
-        if (r == 0)
-                r = find_successors(p);
-        for (size_t i = 0; r == 0 && i < p->n_entries; i++)
-                if (!p->entries[i].group && p->entries[i].item->file &&
-                    p->entries[i].stage != STAGE_REQUESTED)
-                        r = find_predecessors(p, &p->entries[i]);
         /* Some fit only after each other's change. */
-        return r < 0 ? r : find_predecessors(p, NULL);
+        find_predecessors(p, NULL);
 }
 
 /* The fourth step: reasons */
 
-static int explain(Predictor *p) {
-        int r = 0;
-
-        p->n_members = 0;
-        for (size_t i = 0; r == 0 && i < p->n_entries; i++)
-                if (p->entries[i].item->file)
-                        p->members[p->n_members++] = &p->entries[i];
-                else
-                        r = request(p, &p->entries[i]);
-        if (r == 0 && p->n_pruned > 0)
-                r = simulation_plan(&p->simulation);
+static void explain(Predictor *p) {
+        FOREACH_IN_ARRAY (const Entry, entry, p->entries, p->n_entries)
+                if (!entry->item->file)
+                        request(p, entry);
+        if (p->n_pruned > 0)
+                simulation_plan(&p->simulation);
         simulation_pin(&p->simulation);
-        for (size_t i = 0; r == 0 && i < p->n_members; i++)
-                r = request(p, p->members[i]);
-        if (r == 0)
-                r = simulation_plan(&p->simulation);
 
-        for (size_t i = 0; r == 0 && i < p->n_members; i++) {
-                Prediction *item = p->members[i]->item;
-                const char *why = NULL;
+        FOREACH_IN_ARRAY (const Entry, entry, p->entries, p->n_entries)
+                if (entry->item->file)
+                        request(p, entry);
+        simulation_plan(&p->simulation);
 
-                r = simulation_why(&p->simulation, item->name, &why);
-                if (!why)
-                        continue;
-                strlist_done(&item->predecessors);
-                item->why = strdup(why);
-                r = item->why ? 0 : -ENOMEM;
+        FOREACH_IN_ARRAY (const Entry, entry, p->entries, p->n_entries) {
+                Prediction *item = entry->item;
+
+                if (item->file)
+                        item->why = xstrdup_optional(simulation_why(&p->simulation, item->name));
+                if (item->why)
+                        strlist_done(&item->predecessors);
         }
-        return r;
 }
 
 int predict_placement(const Page *units, const Page *states, const Page *machines,
                       Prediction *items, size_t n_items) {
-        _cleanup_(predictor_done) Predictor p = { 0 };
-        int r;
+        _cleanup_(predictor_done) Predictor p = { .entries = xcalloc(n_items, sizeof(Entry)),
+                                                  .pruned = xcalloc(n_items, sizeof(Entry *)),
+                                                  .ranked = xcalloc(n_items, sizeof(Entry *)),
+                                                  .successors = xcalloc(n_items, sizeof(Entry *)) };
 
         if (machines->n_machines == 0 || n_items == 0)
                 return 0;
 
-        r = simulation_load(&p.simulation, units, states, machines);
-        if (r == 0)
-                r = add_entries(&p, items, n_items);
-        if (r == 0 && p.n_pruned > 0)
-                r = plan_swaps(&p);
-        if (r == 0)
-                r = explain(&p);
-        for (size_t i = 0; r < 0 && i < n_items; i++)
-                prediction_done(&items[i]);
-        return r;
+        simulation_load(&p.simulation, units, states, machines);
+        for (size_t i = 0; i < n_items; i++)
+                if (!add_entry(&p, &items[i]))
+                        return -EEXIST;
+
+        if (p.n_pruned > 0)
+                plan_swaps(&p);
+        explain(&p);
+        return 0;
 }

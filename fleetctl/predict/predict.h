@@ -28,6 +28,6 @@ void prediction_done(Prediction *prediction);
 /* Fill in the items, whose outputs must be zeroed; all other units keep their content and desired
  * state. `units` is the list of the whole cluster; `states` shows where global units are; `machines`
  * is LIST_MACHINES_AND_FACTS, best with machines_add_missing(). Without machines, nothing is
- * predicted. Returns 0, -ENOMEM, or -EEXIST if two items have one name; then all outputs are empty. */
+ * predicted. Returns 0, or -EEXIST if two items have one name; then all outputs are empty. */
 int predict_placement(const Page *units, const Page *states, const Page *machines,
                       Prediction *items, size_t n_items);

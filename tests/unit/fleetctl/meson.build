@@ -38,7 +38,7 @@ endforeach
 # Predictions, against the engine. Of fleetctl, only what is tested: the rest has names that the daemon has, too.
 test('fleetctl predict',
   executable('test-predict', 'test-predict.c', dependencies: [unit_test, jansson],
-    objects: fleetctl_parts.extract_objects('predict/predict.c', 'predict/simulation.c'), link_with: [view, placement]),
+    objects: fleetctl_parts.extract_objects('predict/predict.c', 'predict/simulation.c', 'alloc/alloc.c'), link_with: [view, placement]),
   suite: 'unit', env: ['CK_FORK=no'], timeout: 120)
 
 test('fleetctl sets',

@@ -8,7 +8,6 @@
 
 #include "fleetctl/predict/predict.h"
 #include "tests/unit/engine/view.h"
-#include "tests/unit/fault.h"
 
 enum { MACHINES_MAX = 4, UNITS_MAX = 12, N_SEEDS = 2000 };
 
@@ -379,37 +378,6 @@ START_TEST(test_only_a_listed_level_keeps_a_unit_off) {
 }
 END_TEST
 
-static int predict_and_forget(void *context) {
-        Lists *lists = context;
-        int r = predict(lists);
-
-        for (size_t i = 0; i < lists->n_items; i++) {
-                fault_assert(r == 0 ||
-                             (!lists->items[i].why && !lists->items[i].predecessors.items));
-                prediction_done(&lists->items[i]);
-        }
-        return r;
-}
-
-/* Not fault_sweep(): the engine can do without some allocations. */
-START_TEST(test_prediction_without_memory) {
-        for (size_t i = 0; i < ELEMENTSOF(situations); i++) {
-                _cleanup_(lists_done) Lists lists = { 0 };
-                bool has_failed = true;
-
-                list_situation(&lists, &situations[i]);
-                for (size_t n = 0; has_failed; n++) {
-                        int r;
-
-                        fault_arm(n);
-                        r = predict_and_forget(&lists);
-                        has_failed = fault_disarm();
-                        ck_assert(r == 0 || (has_failed && r == -ENOMEM));
-                }
-        }
-}
-END_TEST
-
 /* Random situations */
 
 static const char *const ids[MACHINES_MAX] = { "m1", "m2", "m3", "m4" };
@@ -613,7 +581,6 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = { test_only_a_listed_level_keeps_a_unit_off,
                                        test_predictions_in_given_situations,
-                                       test_prediction_without_memory,
                                        test_predictions_agree_with_the_leader };
 
         return tests_run("predict", tests, ELEMENTSOF(tests));
