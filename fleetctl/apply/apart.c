@@ -9,6 +9,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
@@ -45,10 +46,7 @@ typedef struct Graph {
 } Graph;
 
 static void graph_done(Graph *graph) {
-        for (HashNode *link = hash_map_first(&graph->nodes), *next; link; link = next) {
-                Node *node = container_of(link, Node, link);
-
-                next = hash_map_next(&graph->nodes, link);
+        FOREACH_IN_MAP_SAFE (Node, node, &graph->nodes, link) {
                 requirements_free(node->requirements);
                 strlist_done(&node->named);
                 free(node);
@@ -110,17 +108,13 @@ static Node *find_meant(const Graph *graph, const char *name) {
 static void add_plain_volumes(Node *node) {
         const char *section = quadlet_section(quadlet_kind(node->name));
 
-        for (size_t i = 0; i < node->file->n_options; i++) {
-                const UnitOption *option = &node->file->options[i];
+        FOREACH_IN_ARRAY (const UnitOption, option, node->file->options, node->file->n_options) {
                 const int n = (int)strcspn(option->value, ":/%$");
-                QuadletName room;
 
-                if (!streq(option->section, section) || !streq(option->name, "Volume") ||
-                    option->value[n] != ':' || *option->value == '.')
-                        continue;
-                (void)snprintf(room.text, sizeof(room.text), "/%.*s.volume", n, option->value);
-                if (!strstr(option->value, ".volume:"))
-                        xstrlist_add(&node->named, room.text);
+                if (streq(option->section, section) && streq(option->name, "Volume") &&
+                    option->value[n] == ':' && *option->value != '.' &&
+                    !strstr(option->value, ".volume:"))
+                        xstrlist_addf(&node->named, "/%.*s.volume", n, option->value);
         }
 }
 
@@ -138,9 +132,8 @@ static void add_unit(Graph *graph, const char *name, const char *path, const Uni
 
 static void add_units(Graph *graph, const Folder *folder, const Snapshot *cluster,
                       const Changes *changes) {
-        for (size_t i = 0; i < folder->n_units; i++)
-                add_unit(graph, folder->units[i].name, folder->units[i].path, folder->units[i].file,
-                         true);
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units)
+                add_unit(graph, unit->name, unit->path, unit->file, true);
         for (size_t i = 0; i < folder->n_units; i++) {
                 Node *template = find_template(graph, folder->units[i].name);
 
@@ -150,13 +143,10 @@ static void add_units(Graph *graph, const Folder *folder, const Snapshot *cluste
         for (size_t i = 0; i < changes->n_items; i++)
                 if (changes->items[i].kind == CHANGE_PRUNE)
                         (void)find_or_add(graph, changes->items[i].name);
-        for (size_t i = 0; i < cluster->units.n_units; i++) {
-                const Unit *unit = &cluster->units.units[i];
-
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
                 if (unit->options && !find(graph, unit->name))
                         add_unit(graph, unit->name, NULL, unit->options,
                                  unit_desired(unit) != JOB_STATE_INACTIVE);
-        }
         graph->n_sorted = graph->nodes.n_nodes;
         must(hash_map_sorted(&graph->nodes, &graph->sorted));
 }
@@ -168,11 +158,8 @@ static void add_aliases(Graph *graph, Node *unit) {
         must(unit_read_words(unit->file, "Install", "Alias", unit->name, &words));
         if (quadlet_alias(unit->file, unit->name, &room))
                 xstrlist_add(&words, room.text);
-        for (size_t i = 0; i < words.n_items; i++) {
-                Node *alias = find_or_add(graph, words.items[i]);
-
-                alias->alias_of = unit;
-        }
+        for (size_t i = 0; i < words.n_items; i++)
+                find_or_add(graph, words.items[i])->alias_of = unit;
 }
 
 /* --- groups --- */
@@ -200,10 +187,10 @@ static bool is_global(const Node *node) {
 static void join_peers(Graph *graph, Node *unit) {
         const Requirements *requirements = unit->requirements;
         char id[sizeof("/01234567")]; /* the short ID, in a form that is no unit name */
-        Node *peer;
 
         for (size_t i = 0; i < requirements->machine_of.n_items; i++) {
-                peer = find_or_add(graph, requirements->machine_of.items[i]);
+                Node *peer = find_or_add(graph, requirements->machine_of.items[i]);
+
                 if (!is_global(peer))
                         join(unit, peer);
         }
@@ -211,8 +198,7 @@ static void join_peers(Graph *graph, Node *unit) {
                 return;
 
         (void)snprintf(id, sizeof(id), "/%.8s", requirements->machine_id);
-        peer = find_or_add(graph, id);
-        join(unit, peer);
+        join(unit, find_or_add(graph, id));
         root_of(unit)->is_pinned = true;
 }
 
@@ -278,39 +264,38 @@ static const char *name_for(const Node *unit, const Node *other, bool by_instanc
 }
 
 /* MachineOf cannot be combined with Global or MachineID. */
-static void advise(Node *unit, Node *other, bool by_instance, Diag *ret_advice) {
+static Diag advise(Node *unit, Node *other, bool by_instance) {
         const char *first = conflict(unit, other) ? "remove the Conflicts= between them, and " : "";
         QuadletName room, own_room;
         const char *name = name_for(unit, other, by_instance, &room);
+        Diag advice = { 0 };
 
-        if (is_global(unit)) {
-                (void)diag_set(ret_advice, 0, "add Global=true to [X-Fleet] of %s", name);
-                return;
-        }
-        if (are_pinned(unit, other)) {
-                (void)diag_set(ret_advice, 0, "give both the same MachineID=");
-                return;
-        }
-        if (root_of(unit)->is_pinned || (unit->activated == other && !root_of(other)->is_pinned))
-                (void)diag_set(ret_advice, 0, "%sadd MachineOf=%s to [X-Fleet] of %s", first,
+        if (is_global(unit))
+                (void)diag_set(&advice, 0, "add Global=true to [X-Fleet] of %s", name);
+        else if (are_pinned(unit, other))
+                (void)diag_set(&advice, 0, "give both the same MachineID=");
+        else if (root_of(unit)->is_pinned ||
+                 (unit->activated == other && !root_of(other)->is_pinned))
+                (void)diag_set(&advice, 0, "%sadd MachineOf=%s to [X-Fleet] of %s", first,
                                name_for(other, unit, by_instance, &own_room), name);
         else
-                (void)diag_set(ret_advice, 0, "%sadd MachineOf=%s to [X-Fleet]", first, name);
-        join(unit, other);
+                (void)diag_set(&advice, 0, "%sadd MachineOf=%s to [X-Fleet]", first, name);
+
+        if (!is_global(unit) && !are_pinned(unit, other))
+                join(unit, other);
+        return advice;
 }
 
 static void check_activated(Graph *graph, Node *unit) {
         Node *other = unit->activated;
-        Diag advice = { 0 };
         QuadletName room;
 
         if (!other || !unit->path || !unit->needs_machine || !other->needs_machine ||
             root_of(other) == root_of(unit))
                 return;
-        advise(unit, other, true, &advice);
         faults_add(graph->warnings, unit->path,
                    "it activates %s only on the same machine, but they may be apart: %s",
-                   name_for(unit, other, true, &room), advice.message);
+                   name_for(unit, other, true, &room), advise(unit, other, true).message);
 }
 
 /* A unit that another activates is only loaded, whatever its [Install] says. */
@@ -374,7 +359,7 @@ static void check_dependency(Graph *graph, Node *unit, const char *key, const ch
                         "rename it to %1$.*2$s@.service, and write %3$s=%1$.*2$s@%%n.service",
                         other->name, (int)(strlen(other->name) - strlen(".service")), key);
         else
-                advise(unit, other, strchr(word, '%'), &advice);
+                advice = advise(unit, other, strchr(word, '%'));
         faults_add(graph->warnings, unit->path,
                    "%s=%s works only on the same machine, but they may be apart: %s", key, word,
                    advice.message);
@@ -446,7 +431,6 @@ static void check_podman_name(Graph *graph, Node *unit, const char *key, Quadlet
                 " bridge default fleet host none ns pasta podman private slirp4netns ";
         const int n = (int)strcspn(value, ":, \"");
         QuadletName name, word;
-        Diag advice = { 0 };
         Node *maker;
 
         (void)snprintf(name.text, sizeof(name.text), "%.*s", n, value);
@@ -476,10 +460,9 @@ static void check_podman_name(Graph *graph, Node *unit, const char *key, Quadlet
                         maker->name);
                 return;
         }
-        advise(unit, maker, false, &advice);
         faults_add(graph->warnings, unit->path,
                    "%s= reaches %s only on the same machine, but they may be apart: %s", key,
-                   maker->name, advice.message);
+                   maker->name, advise(unit, maker, false).message);
 }
 
 static void check_podman_names(Graph *graph, Node *unit) {
@@ -566,18 +549,17 @@ static void check_shared(Graph *graph, Node *unit, QuadletKind kind) {
                 const bool by_instance = have_same_instance(unit->name, resource->name);
                 Node *other = resource->anchor;
                 QuadletName room, other_room;
-                Diag advice = { 0 };
 
                 if (quadlet_kind(resource->name) != kind || !uses_local(graph, unit, resource) ||
                     root_of(other) == root_of(unit) || are_meant_apart(unit, other, kind))
                         continue;
-                advise(unit, other, by_instance, &advice);
                 faults_add(
                         graph->warnings, unit->path,
                         "it shares %s with %s only on the same machine, but they may be apart: %s%s",
                         *resource->name == '/' ? "a named volume"
                                                : name_for(unit, resource, by_instance, &room),
-                        name_for(unit, other, by_instance, &other_room), advice.message,
+                        name_for(unit, other, by_instance, &other_room),
+                        advise(unit, other, by_instance).message,
                         kind == QUADLET_VOLUME
                                 ? ", or Data=shared if the volume is on NFS or the like"
                                 : "");

@@ -5,6 +5,7 @@
 
 #include "fleetctl/apply/changes.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include "fleetctl/client/secrets.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
@@ -24,6 +26,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-name.h"
 
 /* The comparison in progress. */
 typedef struct Comparison {
@@ -35,10 +38,8 @@ typedef struct Comparison {
         size_t n_pruned;               /* those of them that are pruned */
 } Comparison;
 
-static void add_fault(StrList *faults, const char *format, ...)
-        __attribute__((format(printf, 2, 3)));
-
-static void add_fault(StrList *faults, const char *format, ...) {
+__attribute__((format(printf, 2, 3))) static void add_fault(StrList *faults, const char *format,
+                                                            ...) {
         _cleanup_(freep) char *fault = NULL;
         va_list args;
 
@@ -53,6 +54,8 @@ static int compare_name(const void *name, const void *change) {
 }
 
 Change *changes_get(const Changes *changes, const char *name) {
+        if (changes->n_items == 0)
+                return NULL;
         return bsearch(name, changes->items, changes->n_items, sizeof(Change), compare_name);
 }
 
@@ -149,8 +152,7 @@ static void decide_states(const Comparison *comparison) {
         Changes *changes = comparison->changes;
 
         changes_examine(changes, comparison->cluster);
-        for (Change *change = changes->items; change && change < changes->items + changes->n_items;
-             change++) {
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 if (change->kind == CHANGE_NONE)
                         change->kind = decide_state(comparison, change);
                 if (comparison->options->has_gates && change->kind >= CHANGE_STATE &&
@@ -166,6 +168,9 @@ static void split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
         const UnitState *states = states_of_unit(&cluster->states, changes->items[i].name,
                                                  &n_states);
 
+        if (changes->items[i].kind != CHANGE_RESTART || !changes->items[i].is_global ||
+            changes->items[i].machine)
+                return;
         FOREACH_IN_ARRAY (const UnitState, state, states, n_states) {
                 Change *change = &changes->items[i];
 
@@ -180,13 +185,6 @@ static void split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
                 change->machine = state->machine_id;
                 change->health = change_health(change, state);
         }
-}
-
-static void split_restarts(Changes *changes, const Snapshot *cluster) {
-        for (size_t i = 0; i < changes->n_items; i++)
-                if (changes->items[i].kind == CHANGE_RESTART && changes->items[i].is_global &&
-                    !changes->items[i].machine)
-                        split_restart(changes, i, cluster);
 }
 
 /* --- units of the folder --- */
@@ -210,30 +208,30 @@ static void check_set(const Comparison *comparison, const Change *change) {
 
 /* Would the cluster refuse the content? It checks it without the unit's name, so instances share
  * their faults. */
-static int check_content(const Comparison *comparison, const FolderUnit *wanted) {
+static void check_content(const Comparison *comparison, const FolderUnit *wanted) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        const UnitFile *file = wanted->file;
         Diag diag = { 0 };
         int r;
 
-        must(requirements_new(&requirements, wanted->file, NULL));
-        r = requirements_check(requirements, wanted->file, &diag);
+        must(requirements_new(&requirements, file, NULL));
+        r = requirements_check(requirements, file, &diag);
         if (r == 0)
-                r = pins_check(wanted->file, &diag);
+                r = pins_check(file, &diag);
         if (r == 0)
-                r = quadlet_check(wanted->file, wanted->name, &diag);
+                r = quadlet_check(file, wanted->name, &diag);
         if (r == 0)
-                r = endpoint_check(wanted->file, wanted->name, &diag);
+                r = endpoint_check(file, wanted->name, &diag);
         if (r == 0)
-                r = health_check_validate(wanted->file, wanted->name, &diag);
+                r = health_check_validate(file, wanted->name, &diag);
         if (r == 0)
-                r = update_options_read(wanted->file, &(UpdateOptions){ 0 }, &diag);
-        if (r != -EINVAL)
-                return r;
-        add_fault(comparison->faults, "%s: %s", wanted->path, diag.message);
-        return 0;
+                r = update_options_read(file, &(UpdateOptions){ 0 }, &diag);
+        check_oom(r);
+        if (r < 0)
+                add_fault(comparison->faults, "%s: %s", wanted->path, diag.message);
 }
 
-static int compare(Comparison *comparison, const FolderUnit *wanted, const Unit *current) {
+static void compare(Comparison *comparison, const FolderUnit *wanted, const Unit *current) {
         const char *set = wanted->keeps_set ? NULL : comparison->options->set;
         const bool is_same = current && current->options && !current->former &&
                              unit_file_equals(current->options, wanted->file);
@@ -253,7 +251,8 @@ static int compare(Comparison *comparison, const FolderUnit *wanted, const Unit 
         changes_add(comparison->changes, &change);
         if (current && change.changes_set)
                 check_set(comparison, &change);
-        return is_same ? 0 : check_content(comparison, wanted);
+        if (!is_same)
+                check_content(comparison, wanted);
 }
 
 /* --- units that only the cluster has --- */
@@ -301,19 +300,15 @@ static void check_prune(const Comparison *comparison) {
 /* Is the unit that `name` refers to being pruned? A Quadlet unit may refer to a template, which is
  * installed with it. */
 static const Change *find_pruned(const Changes *changes, const char *name, bool may_be_template) {
-        _cleanup_(freep) char *template = NULL;
-        const Change *change = changes_get(changes, name), *other;
+        const Change *change = changes_get(changes, name);
         const char *other_name;
         QuadletName room;
 
         for (size_t i = 0; !change && (other_name = quadlet_other_name(name, i, &room)); i++)
                 change = changes_get(changes, other_name);
         if (may_be_template && unit_name_is_instance(name) &&
-            (!change || change->kind == CHANGE_PRUNE)) {
-                must(unit_name_template(name, &template));
-                other = changes_get(changes, template);
-                change = other ? other : change;
-        }
+            (!change || change->kind == CHANGE_PRUNE))
+                change = changes_get(changes, service_name(name).text) ?: change;
         return change && change->kind == CHANGE_PRUNE ? change : NULL;
 }
 
@@ -354,34 +349,21 @@ static void check_named_stay(const Comparison *comparison, const FolderUnit *wan
         check_names(comparison, wanted, &needs.to_start, false);
 }
 
-static int walk(Comparison *comparison, const Folder *folder) {
+static void walk(Comparison *comparison, const Folder *folder) {
         const Page *units = &comparison->cluster->units;
-        size_t i = 0, j = 0;
-        int r = 0;
 
-        while (r == 0 && (i < folder->n_units || j < units->n_units)) {
+        for (size_t i = 0, j = 0; i < folder->n_units || j < units->n_units;) {
                 const FolderUnit *wanted = i < folder->n_units ? &folder->units[i] : NULL;
                 const Unit *current = j < units->n_units ? &units->units[j] : NULL;
                 int order = !wanted ? 1 : !current ? -1 : strcmp(wanted->name, current->name);
 
-                if (order >= 0)
-                        comparison->n_members += is_member(comparison->options->set, current);
                 if (order > 0)
                         consider_stray(comparison, current);
                 else
-                        r = compare(comparison, wanted, order == 0 ? current : NULL);
+                        compare(comparison, wanted, order == 0 ? current : NULL);
                 i += order <= 0;
                 j += order >= 0;
         }
-        return r;
-}
-
-static size_t count_prunable(const Snapshot *cluster, const ChangesOptions *options) {
-        size_t n = options->gone ? options->gone->n_items : 0;
-
-        for (size_t i = 0; i < cluster->units.n_units; i++)
-                n += is_member(options->set, &cluster->units.units[i]);
-        return n;
 }
 
 int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
@@ -389,18 +371,123 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
         Comparison comparison = {
                 .cluster = cluster, .options = options, .changes = ret_changes, .faults = ret_faults
         };
-        int r;
+        const size_t n_gone = options->gone ? options->gone->n_items : 0;
 
-        changes_make(folder->n_units + count_prunable(cluster, options), ret_changes);
-        r = walk(&comparison, folder);
-        if (r < 0)
-                return r;
+        for (size_t i = 0; i < cluster->units.n_units; i++)
+                comparison.n_members += is_member(options->set, &cluster->units.units[i]);
+        changes_make(folder->n_units + comparison.n_members + n_gone, ret_changes);
+        walk(&comparison, folder);
 
         decide_states(&comparison);
-        split_restarts(ret_changes, cluster);
+        for (size_t i = 0; i < ret_changes->n_items; i++)
+                split_restart(ret_changes, i, cluster);
         check_prune(&comparison);
         wait_for_find_circle(folder, cluster, ret_changes, ret_faults);
         for (size_t i = 0; comparison.n_pruned > 0 && i < folder->n_units; i++)
                 check_named_stay(&comparison, &folder->units[i]);
         return ret_faults->n_items > 0 ? CHANGES_E_FAULTS : 0;
+}
+
+/* --- canaries --- */
+
+/* How suitable an instance is as a canary, best first. */
+typedef enum Merit {
+        MERIT_HAS_IT, /* it is one already */
+        MERIT_DOWN,   /* nothing is lost if it fails */
+        MERIT_UP,
+        MERIT_IDLE, /* it would show nothing */
+        MERIT_NEW,
+        _MERIT_MAX,
+} Merit;
+
+static Merit merit_of(const Change *change) {
+        if (change->kind == CHANGE_CREATE)
+                return MERIT_NEW;
+        if (change->kind != CHANGE_CONTENT)
+                return MERIT_HAS_IT;
+        if (!change->has_state || change->health == HEALTH_IDLE)
+                return MERIT_IDLE;
+        return health_is_up(change->health) ? MERIT_UP : MERIT_DOWN;
+}
+
+static bool is_instance(const Change *change) {
+        return change->kind != CHANGE_PRUNE && change->kind != CHANGE_LATER &&
+               change->desired != JOB_STATE_INACTIVE && !change->is_global;
+}
+
+/* An instance with content of its own may be up to date without having received anything new. */
+static bool has_new_content(Change *const *service, size_t n, const Change *instance) {
+        for (size_t i = 0; i < n; i++)
+                if (change_brings_content(service[i]) &&
+                    streq(service[i]->becomes, instance->becomes))
+                        return true;
+        return false;
+}
+
+/* A template that stays has a content that all instances have had. A canary that returns to it is no trial. */
+static bool is_withdrawn(Change *const *service, size_t n, const Change *instance) {
+        for (size_t i = 0; instance->kind == CHANGE_CONTENT && i < n; i++)
+                if (unit_name_is_template(service[i]->name) && !change_brings_content(service[i]) &&
+                    streq(service[i]->becomes, instance->becomes))
+                        return true;
+        return false;
+}
+
+/* The changes are those of one service. */
+static void choose_canaries(Change *const *service, size_t n, size_t n_canaries) {
+        bool is_changed = false;
+
+        for (size_t i = 0; i < n; i++)
+                is_changed |= service[i]->kind == CHANGE_CONTENT;
+
+        for (Merit merit = 0; is_changed && merit < _MERIT_MAX; merit++)
+                for (size_t i = 0; i < n; i++) {
+                        Change *change = service[i];
+
+                        if (!is_instance(change) || merit_of(change) != merit ||
+                            is_withdrawn(service, n, change))
+                                continue;
+                        if (merit == MERIT_HAS_IT)
+                                n_canaries -= n_canaries > 0 && has_new_content(service, n, change);
+                        else if (n_canaries > 0)
+                                n_canaries--;
+                        else
+                                change->kind = CHANGE_LATER;
+                }
+}
+
+/* Orders by template: the part of the name before the instance, then the type. */
+static int compare_templates(const Change *a, const Change *b) {
+        const size_t n_bytes = strcspn(a->name, "@") + 1;
+
+        return strncmp(a->name, b->name, n_bytes)
+                       ?: strcmp(strrchr(a->name, '.'), strrchr(b->name, '.'));
+}
+
+static int compare_changes(const void *left, const void *right) {
+        const Change *a = *(Change *const *)left, *b = *(Change *const *)right;
+
+        return compare_templates(a, b) ?: strcmp(a->name, b->name);
+}
+
+void canaries_choose(Changes *changes, size_t n_canaries) {
+        _cleanup_(freep) Change **sorted = xcalloc(changes->n_items + 1, sizeof(*sorted));
+
+        assert(n_canaries > 0);
+
+        for (size_t i = 0; i < changes->n_items; i++)
+                sorted[i] = &changes->items[i];
+        qsort(sorted, changes->n_items, sizeof(*sorted), compare_changes);
+
+        for (size_t i = 0, n; i < changes->n_items; i += n) {
+                for (n = 1;
+                     i + n < changes->n_items && compare_templates(sorted[i], sorted[i + n]) == 0;
+                     n++)
+                        continue;
+                choose_canaries(sorted + i, n, n_canaries);
+        }
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                if (change->kind == CHANGE_PRUNE || change->predecessors.n_items > 0 ||
+                    (change->kind == CHANGE_CONTENT && unit_name_is_template(change->name)))
+                        change->kind = CHANGE_LATER;
 }

@@ -19,28 +19,23 @@ void difference_done(Difference *difference) {
 }
 
 static int compare_names(const UnitOption *a, const UnitOption *b) {
-        int order = strcmp(a->section, b->section);
-
-        return order ? order : strcmp(a->name, b->name);
+        return strcmp(a->section, b->section) ?: strcmp(a->name, b->name);
 }
 
 static int compare_options(const void *a, const void *b) {
         const UnitOption *left = *(UnitOption *const *)a, *right = *(UnitOption *const *)b;
-        int order = compare_names(left, right);
 
-        return order ? order : strcmp(left->value, right->value);
+        return compare_names(left, right) ?: strcmp(left->value, right->value);
 }
 
 /* By directive; within a directive, old lines first. */
 static int compare_lines(const void *a, const void *b) {
         const DifferentLine *left = a, *right = b;
-        int order = compare_names(left->option, right->option);
 
-        if (order == 0)
-                order = left->is_new - right->is_new;
-        return order ? order : strcmp(left->option->value, right->option->value);
+        return compare_names(left->option, right->option) ?: (left->is_new - right->is_new) ?: strcmp(left->option->value, right->option->value);
 }
 
+/* The array ends in NULL. */
 static const UnitOption **sort_options(const UnitFile *file) {
         const UnitOption **options = xcalloc(file->n_options + 1, sizeof(*options));
 
@@ -50,37 +45,26 @@ static const UnitOption **sort_options(const UnitFile *file) {
         return options;
 }
 
-/* Both arrays end in NULL. */
-static void find_lines(const UnitOption **old_options, const UnitOption **new_options,
-                       Difference *difference) {
-        while (*old_options || *new_options) {
-                int order = !*old_options ? 1 : !*new_options ? -1 : 0;
-
-                if (order == 0)
-                        order = compare_options(old_options, new_options);
-                if (order != 0)
-                        difference->lines[difference->n_lines++] = (DifferentLine){
-                                .option = order < 0 ? *old_options : *new_options,
-                                .is_new = order > 0,
-                        };
-                old_options += order <= 0;
-                new_options += order >= 0;
-        }
-}
-
 void difference_find(const UnitFile *old_file, const UnitFile *new_file,
                      Difference *ret_difference) {
-        _cleanup_(freep) const UnitOption **old_options = NULL, **new_options = NULL;
-        Difference difference = { 0 };
+        _cleanup_(freep) const UnitOption **olds = sort_options(old_file);
+        _cleanup_(freep) const UnitOption **news = sort_options(new_file);
+        DifferentLine *lines = xcalloc(old_file->n_options + new_file->n_options, sizeof(*lines));
+        size_t n_lines = 0;
 
-        old_options = sort_options(old_file);
-        new_options = sort_options(new_file);
-        difference.lines = xcalloc(old_file->n_options + new_file->n_options + 1,
-                                   sizeof(*difference.lines));
+        for (size_t i = 0, j = 0; olds[i] || news[j];) {
+                int order = olds[i] ? -1 : 1;
 
-        find_lines(old_options, new_options, &difference);
-        qsort(difference.lines, difference.n_lines, sizeof(*difference.lines), compare_lines);
-        *ret_difference = difference;
+                if (olds[i] && news[j])
+                        order = compare_options(&olds[i], &news[j]);
+                if (order != 0)
+                        lines[n_lines++] = (DifferentLine){ order < 0 ? olds[i] : news[j],
+                                                            order > 0 };
+                i += order <= 0;
+                j += order >= 0;
+        }
+        qsort(lines, n_lines, sizeof(*lines), compare_lines);
+        *ret_difference = (Difference){ lines, n_lines };
 }
 
 bool difference_equals(const Difference *a, const Difference *b) {
@@ -100,19 +84,15 @@ static void append_directive(const UnitOption *option, Buf *out) {
         xbuf_append_string(out, "=");
 }
 
-static void append_line(const DifferentLine *line, Buf *out) {
-        _cleanup_(freep) char *value = NULL;
-
-        must(specifier_expand(line->option->value, NULL, &value));
-        xbuf_append_string(out, line->is_new ? "+ " : "- ");
-        append_directive(line->option, out);
-        text_append_flat(out, value);
-}
-
 void difference_print(const Difference *difference, const char *indent, Buf *out) {
         for (size_t i = 0; i < difference->n_lines; i++) {
-                xbuf_append_string(out, indent);
-                append_line(&difference->lines[i], out);
+                const DifferentLine *line = &difference->lines[i];
+                _cleanup_(freep) char *value = NULL;
+
+                must(specifier_expand(line->option->value, NULL, &value));
+                xbuf_printf(out, "%s%c ", indent, line->is_new ? '+' : '-');
+                append_directive(line->option, out);
+                text_append_flat(out, value);
                 xbuf_append_string(out, "\n");
         }
 }

@@ -61,6 +61,8 @@ static void sample_done(Sample *sample) {
 /* --- choosing machines --- */
 
 static const Machine *find_machine(const Sample *sample, const char *id) {
+        if (!id)
+                return NULL;
         return bsearch(&(Machine){ .id = id }, sample->machines->machines,
                        sample->machines->n_machines, sizeof(Machine), sort_machines);
 }
@@ -77,10 +79,8 @@ static void take(Sample *sample, const Machine *machine) {
 static void take_machine_of(Sample *sample, const char *name) {
         const Unit *unit = name ? snapshot_unit_meant(sample->part, name) : NULL;
         const UnitState *state = unit ? states_find(&sample->part->states, unit->name, NULL) : NULL;
-        const char *id = unit && unit->machine_id ? unit->machine_id
-                         : state                  ? state->machine_id
-                                                  : NULL;
-        const Machine *machine = id ? find_machine(sample, id) : NULL;
+        const char *id = state ? state->machine_id : NULL;
+        const Machine *machine = unit ? find_machine(sample, unit->machine_id ?: id) : NULL;
 
         if (machine)
                 take(sample, machine);
@@ -146,7 +146,7 @@ static int grow(Sample *sample, size_t n_first, size_t n_each) {
 
 /* A machine that is not listed is lost, and its units need others in any case. */
 static bool is_outside(const Sample *sample, const char *id) {
-        const Machine *machine = id ? find_machine(sample, id) : NULL;
+        const Machine *machine = find_machine(sample, id);
 
         return machine && !sample->is_taken[machine - sample->machines->machines];
 }
@@ -155,13 +155,11 @@ static bool is_outside(const Sample *sample, const char *id) {
 static void add_known(const Sample *sample, const Snapshot *from, bool has_outside, Page *known) {
         const bool is_second = from != sample->part;
 
-        for (size_t i = 0; i < from->units.n_units; i++) {
-                const Unit *unit = &from->units.units[i];
+        FOREACH_IN_ARRAY (const Unit, unit, from->units.units, from->units.n_units)
 
                 if ((has_outside || !is_outside(sample, unit->machine_id)) &&
                     !(is_second && snapshot_unit(sample->part, unit->name)))
                         known->units[known->n_units++] = *unit;
-        }
         for (size_t i = 0; i < from->states.n_states; i++)
                 if (has_outside || !is_outside(sample, from->states.states[i].machine_id))
                         known->states[known->n_states++] = from->states.states[i];
@@ -175,10 +173,10 @@ static void forget_predictions(const Sample *sample) {
 /* On the machines of the sample, or with `has_outside` on all. */
 static int predict_known(const Sample *sample, bool has_outside) {
         const Snapshot *part = sample->part, *beside = &sample->beside;
-        _cleanup_(freep) Unit *units = xcalloc(part->units.n_units + beside->units.n_units + 1,
-                                               sizeof(Unit));
-        _cleanup_(freep) UnitState *states = xcalloc(
-                part->states.n_states + beside->states.n_states + 1, sizeof(UnitState));
+        const size_t n_units = part->units.n_units + beside->units.n_units;
+        const size_t n_states = part->states.n_states + beside->states.n_states;
+        _cleanup_(freep) Unit *units = xcalloc(n_units, sizeof(Unit));
+        _cleanup_(freep) UnitState *states = xcalloc(n_states, sizeof(UnitState));
         _cleanup_(freep) Machine *machines = xcalloc(sample->machines->n_machines, sizeof(Machine));
         Page known = { .units = units, .states = states, .machines = machines };
 
@@ -192,7 +190,7 @@ static int predict_known(const Sample *sample, bool has_outside) {
         return predict_placement(&known, &known, &known, sample->items, sample->n_items);
 }
 
-/* Returns 1 if the items have their predictions, 0 if the sample is too small, or -ENOMEM. */
+/* Returns 1 if the items have their predictions, 0 if the sample is too small, or a negative errno. */
 static int judge(const Sample *sample, bool may_explain) {
         _cleanup_(freep) bool *misfits = xcalloc(sample->n_items, sizeof(bool));
         bool has_misfits = false;
@@ -219,11 +217,6 @@ static int judge(const Sample *sample, bool may_explain) {
         return 1;
 }
 
-static bool may_need_own_machine(const Requirements *requirements) {
-        return requirements &&
-               (requirements->conflicts.n_items > 0 || requirements->ports.n_ranges > 0);
-}
-
 /* Returns 0, SELECTION_E_WHOLE or a negative errno. */
 static int predict_by_samples(Sample *sample, size_t n_rounds) {
         size_t n_each[N_ROUNDS] = { FIRST_MACHINES, NAMED_MACHINES + sample->n_items,
@@ -233,8 +226,12 @@ static int predict_by_samples(Sample *sample, size_t n_rounds) {
         sample->requirements = xcalloc(sample->n_items, sizeof(Requirements *));
         sample->is_taken = xcalloc(sample->machines->n_machines, sizeof(bool));
         for (size_t i = 0; i < sample->n_items; i++) {
+                const Requirements *own;
+
                 take_own_machines(sample, i);
-                n_each[0] += may_need_own_machine(sample->requirements[i]);
+                own = sample->requirements[i];
+                /* It may need a machine to itself. */
+                n_each[0] += own && (own->conflicts.n_items > 0 || own->ports.n_ranges > 0);
         }
         for (size_t round = 0; r == 0 && round < n_rounds; round++) {
                 /* Without any machine, nothing would be predicted. */
@@ -322,9 +319,8 @@ static void warn_of_podman(const Page *machines, const Change *change, const Sna
         if (!need.version || change->why_unplaced)
                 return;
         must(requirements_new(&requirements, change->file, change->name));
-        for (size_t i = 0; i < machines->n_machines; i++) {
+        FOREACH_IN_ARRAY (const Machine, machine, machines->machines, machines->n_machines) {
                 _cleanup_(metadata_done) Metadata merged = { 0 };
-                const Machine *machine = &machines->machines[i];
                 const bool is_there = states_find(&cluster->states, change->name, machine->id);
                 char text[PODMAN_NEED_TEXT_BYTES];
                 const char *version;
@@ -344,24 +340,18 @@ static void warn_of_podman(const Page *machines, const Change *change, const Sna
         }
 }
 
-/* Returns how many there are. `items` has room for all changes. */
-static size_t make_items(const Changes *changes, Prediction *items) {
+/* The warnings about podman need all machines in any case. */
+static int predict(Client *client, Changes *changes, const Snapshot *cluster, bool needs_podman,
+                   Diag *diag) {
+        _cleanup_(freep) Prediction *items = xcalloc(changes->n_items, sizeof(*items));
+        _cleanup_(page_done) Page machines = { 0 };
         size_t n_items = 0;
+        int r = 0;
 
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (change->kind > CHANGE_SET && change->kind != CHANGE_RESTART)
                         items[n_items++] = (Prediction){ change->name, change->file,
                                                          change->desired };
-        return n_items;
-}
-
-/* The warnings about podman need all machines in any case. */
-static int predict(Client *client, Changes *changes, const Snapshot *cluster, bool needs_podman,
-                   Diag *diag) {
-        _cleanup_(freep) Prediction *items = xcalloc(changes->n_items, sizeof(*items));
-        const size_t n_items = make_items(changes, items);
-        _cleanup_(page_done) Page machines = { 0 };
-        int r = 0;
 
         if (cluster->is_part && !needs_podman)
                 r = sample_fits_all(client, cluster, items, n_items, diag);
@@ -385,25 +375,22 @@ static int predict(Client *client, Changes *changes, const Snapshot *cluster, bo
         return r;
 }
 
-static void add_swapped_out(const Changes *changes, Change *successor) {
-        for (size_t i = 0; i < changes->n_items; i++)
-                if (change_is_swapped_out(&changes->items[i]))
-                        xstrlist_add(&successor->predecessors, changes->items[i].name);
-}
-
 /* After an interrupted swap the successors fit, so the prediction does not find them. They are the
  * units whose update has no recorded result, or else those that have not been requested yet. */
 static void resume_swaps(Changes *changes) {
-        Change *const end = changes->items + changes->n_items;
         bool are_requested = false;
 
-        for (const Change *change = changes->items; change < end; change++)
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 are_requested |= change->is_unconfirmed && change->kind != CHANGE_PRUNE;
-        for (Change *change = changes->items; change < end; change++)
-                if (change->kind > CHANGE_SET && change->kind != CHANGE_PRUNE &&
-                    change->predecessors.n_items == 0 &&
-                    (are_requested ? change->is_unconfirmed : needs_machine(change)))
-                        add_swapped_out(changes, change);
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                if (change->kind <= CHANGE_SET || change->kind == CHANGE_PRUNE ||
+                    change->predecessors.n_items > 0 ||
+                    !(are_requested ? change->is_unconfirmed : needs_machine(change)))
+                        continue;
+                FOREACH_IN_ARRAY (const Change, old, changes->items, changes->n_items)
+                        if (change_is_swapped_out(old))
+                                xstrlist_add(&change->predecessors, old->name);
+        }
 }
 
 void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster) {

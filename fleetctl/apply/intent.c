@@ -35,8 +35,12 @@ void intent_done(Intent *intent) {
 
 /* --- folders --- */
 
-static bool wants_all_gone(const Cli *cli) {
-        return cli->options.prune && streq(cli->options.prune, "all");
+/* Returns -EINVAL. */
+static int report_faults(const StrList *faults) {
+        for (size_t i = 0; i < faults->n_items; i++)
+                (void)cli_fail("%s", faults->items[i]);
+        (void)cli_fail("Nothing was changed.");
+        return -EINVAL;
 }
 
 static int read_folder(Cli *cli, Intent *intent) {
@@ -45,21 +49,10 @@ static int read_folder(Cli *cli, Intent *intent) {
 
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);
-        for (size_t i = 0; i < faults.n_items; i++)
-                (void)cli_fail("%s", faults.items[i]);
-        if (r == 0 && intent->folder.n_units == 0 && !wants_all_gone(cli)) {
-                (void)cli_fail("There are no unit files in %s", intent->name);
-                r = FOLDER_E_FAULTS;
-        }
-        if (r == FOLDER_E_FAULTS)
-                (void)cli_fail("Nothing was changed.");
-        else if (r < 0)
-                (void)cli_fail_because("Error reading the folder", r, NULL);
-
-        intent->set = cli->options.set     ? cli->options.set
-                      : intent->folder.set ? intent->folder.set
-                                           : "";
-        return r > 0 ? -EINVAL : r;
+        if (r == 0 && intent->folder.n_units == 0 && !streq_optional(cli->options.prune, "all"))
+                xstrlist_addf(&faults, "There are no unit files in %s", intent->name);
+        intent->set = cli->options.set ?: intent->folder.set ?: "";
+        return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
 /* Reports what is accepted but has no effect. Instances share the findings of their file. */
@@ -105,40 +98,27 @@ static int compare(const Cli *cli, Intent *intent) {
                 .gone = &intent->gone,
                 .has_gates = true,
         };
-        int r = changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
-                             &faults);
 
-        if (r == 0) {
-                warn(&intent->changes);
-                warn_of_others(intent);
-        }
-        for (size_t i = 0; i < faults.n_items; i++)
-                (void)cli_fail("%s", faults.items[i]);
-        if (r == CHANGES_E_FAULTS)
-                (void)cli_fail("Nothing was changed.");
-        else if (r < 0)
-                (void)cli_fail_because("Error comparing", r, NULL);
-        return r > 0 ? -EINVAL : r;
+        (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes, &faults);
+        if (faults.n_items > 0)
+                return report_faults(&faults);
+        warn(&intent->changes);
+        warn_of_others(intent);
+        return 0;
 }
 
-static int check_flags(const Cli *cli, bool is_saved) {
-        const Options *options = &cli->options;
+/* Returns the exit code. */
+static int check_flags(const Options *options, bool is_saved) {
         Diag diag = { 0 };
 
-        if (options->prune && options->prune[0] && !streq(options->prune, "all")) {
-                (void)cli_fail("--prune takes no value but all");
-                return -EINVAL;
-        }
-        if (options->set && options->set[0] && set_name_check(options->set, &diag) < 0) {
-                (void)cli_fail("--set: %s", diag.message);
-                return -EINVAL;
-        }
-        if (is_saved && (options->prune || options->set || options->take_from)) {
-                (void)cli_fail(
+        if (options->prune && options->prune[0] && !streq(options->prune, "all"))
+                return cli_fail("--prune takes no value but all");
+        if (options->set && options->set[0] && set_name_check(options->set, &diag) < 0)
+                return cli_fail("--set: %s", diag.message);
+        if (is_saved && (options->prune || options->set || options->take_from))
+                return cli_fail(
                         "A saved plan already says what is pruned, and which set its units belong to: leave out --prune, --set and --take-from");
-                return -EINVAL;
-        }
-        return 0;
+        return EXIT_OK;
 }
 
 /* The 2.0.0 preview does not support sets: then the units are in none, and stay so. */
@@ -195,10 +175,20 @@ static bool report_unit_file(const char *path) {
         return true;
 }
 
-static int adopt_scaled(Client *client, Intent *intent, Diag *diag) {
+/* Reads the cluster, and completes the folder from it. */
+static int read_cluster(Client *client, Intent *intent, bool is_saved, Diag *diag) {
         _cleanup_(strlist_done) StrList scaled = { 0 };
-        int r = contents_find_scaled(client, intent->set, &intent->cluster, &scaled, diag);
+        int r = scope_read(client, &intent->folder, &intent->gone, intent->set, &intent->cluster,
+                           diag);
 
+        if (r == 0)
+                r = check_sets(client, intent, diag);
+        if (r == 0)
+                r = pin_secrets(client, &intent->folder, is_saved, diag);
+        if (r != 0 || is_saved)
+                return r;
+
+        r = contents_find_scaled(client, intent->set, &intent->cluster, &scaled, diag);
         if (r == 0)
                 scaled_adopt(&intent->folder, &intent->cluster, intent->set, &scaled);
         return r;
@@ -215,11 +205,9 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         ret_intent->name = cli->args.items[0];
         is_file = stat(ret_intent->name, &status) == 0 && S_ISREG(status.st_mode);
         is_saved = may_be_saved && is_file;
-        if (is_file && !is_saved && report_unit_file(ret_intent->name))
+        if ((is_file && !is_saved && report_unit_file(ret_intent->name)) ||
+            check_flags(&cli->options, is_saved) != EXIT_OK)
                 return -EINVAL;
-        r = check_flags(cli, is_saved);
-        if (r < 0)
-                return r;
 
         r = is_saved ? plan_file_read(ret_intent, &diag) : read_folder(cli, ret_intent);
         if (r < 0 && is_saved && !report_unit_file(ret_intent->name))
@@ -229,14 +217,7 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         if (r < 0)
                 return r;
 
-        r = scope_read(cli->client, &ret_intent->folder, &ret_intent->gone, ret_intent->set,
-                       &ret_intent->cluster, &diag);
-        if (r == 0)
-                r = check_sets(cli->client, ret_intent, &diag);
-        if (r == 0)
-                r = pin_secrets(cli->client, &ret_intent->folder, is_saved, &diag);
-        if (r == 0 && !is_saved)
-                r = adopt_scaled(cli->client, ret_intent, &diag);
+        r = read_cluster(cli->client, ret_intent, is_saved, &diag);
         if (r < 0) {
                 (void)cli_fail_because("Error reading the cluster", r, &diag);
                 return r;

@@ -43,13 +43,13 @@ typedef struct Intent {
 /* Free everything and zero the struct. */
 void intent_done(Intent *intent);
 
-/* Read the folder or, if `may_be_kept`, the saved plan that the command's argument names, and the
+/* Read the folder or, if `may_be_saved`, the saved plan that the command's argument names, and the
  * cluster, and compare them. Returns 0, or a negative errno after printing the error. The caller
  * calls intent_done(), even after an error. */
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
 
-/* Compare a folder that a command has made up, and sorted, with the cluster. Returns 0, or a negative
- * errno; -EINVAL has the first fault as its message. */
+/* Compare a folder that a command has made up, and sorted, with the cluster. Returns 0, or -EINVAL
+ * with the first fault as its message. */
 int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag);
 
 /* Print the changes as text. */

@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/options/attached.h"
@@ -85,9 +86,7 @@ static int save_unit(const Intent *intent, const Change *change, Unit *ret_unit,
 
         *ret_unit = (Unit){
                 .name = change->name,
-                .options = *ret_copy ? *ret_copy
-                           : wanted  ? wanted->file
-                                     : NULL,
+                .options = wanted && !*ret_copy ? wanted->file : *ret_copy,
                 .desired_state = wanted ? job_state_to_string(wanted->desired) : gone,
                 .set = wanted && wanted->keeps_set ? NULL : intent->set,
                 .by = intent->commit,
@@ -117,32 +116,19 @@ static int encode(const Intent *intent, Buf *out) {
         return r;
 }
 
-/* Makes the file private, then replaces its content. Returns 0 or a negative errno. */
-static int fill(int fd, const Buf *text) {
-        size_t n_written = 0;
-
-        if (fchmod(fd, 0600) < 0 || ftruncate(fd, 0) < 0)
-                return -errno;
-        while (n_written < text->n_bytes) {
-                ssize_t n = write(fd, text->data + n_written, text->n_bytes - n_written);
-
-                if (n < 0)
-                        return -errno;
-                n_written += (size_t)n;
-        }
-        return 0;
-}
-
 int plan_file_write(const Intent *intent, const char *path, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(PLAN_FILE_MAX_BYTES);
-        int fd, r;
+        int fd, r = encode(intent, &text);
 
-        r = encode(intent, &text);
         if (r < 0)
                 return r;
 
         fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-        r = fd < 0 ? -errno : fill(fd, &text);
+        /* A file that exists is made private before it gets the content. */
+        if (fd < 0 || fchmod(fd, 0600) < 0 || ftruncate(fd, 0) < 0)
+                r = -errno;
+        else
+                r = file_write_all(fd, text.data, text.n_bytes);
         if (fd >= 0 && close(fd) < 0 && r == 0)
                 r = -errno;
         return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path, strerror(-r)) : 0;
@@ -150,26 +136,22 @@ int plan_file_write(const Intent *intent, const char *path, Diag *diag) {
 
 /* Turns a saved unit into a unit of the folder, and takes its content. */
 static int take_saved(Unit *unit, Folder *folder, StrList *ret_gone, Diag *diag) {
-        FolderUnit *wanted = &folder->units[folder->n_units];
-        JobState desired;
+        const JobState desired = job_state_from_string(unit->desired_state ?: "");
+        const bool is_gone = streq_optional(unit->desired_state, gone);
 
-        if (!unit->name || !unit->desired_state || !unit->replaces)
+        if (!unit->name || !unit->replaces || (!is_gone && (desired < 0 || !unit->options)))
                 return diag_set(diag, -EBADMSG, "it is not a plan from 'fleetctl plan --out'");
-        if (streq(unit->desired_state, gone)) {
+        if (is_gone) {
                 xstrlist_add(ret_gone, unit->name);
                 return 0;
         }
-        desired = job_state_from_string(unit->desired_state);
-        if (desired < 0 || !unit->options)
-                return diag_set(diag, -EBADMSG, "it is not a plan from 'fleetctl plan --out'");
 
-        folder->n_units++;
-        *wanted = (FolderUnit){ .name = xstrdup(unit->name),
-                                .path = xstrdup(unit->name),
-                                .file = TAKE(unit->options),
-                                .desired = desired,
-                                .keeps_set = !unit->set };
-        take_sources(wanted->file);
+        take_sources(unit->options);
+        *XARRAY_APPEND(folder->units, folder->n_units) = (FolderUnit){ .name = xstrdup(unit->name),
+                                                                       .path = xstrdup(unit->name),
+                                                                       .file = TAKE(unit->options),
+                                                                       .desired = desired,
+                                                                       .keeps_set = !unit->set };
         return 0;
 }
 
@@ -177,23 +159,19 @@ int plan_file_read(Intent *intent, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
         Page *saved = &intent->saved;
         size_t n_bytes;
-        int r;
+        int r = file_read(intent->name, PLAN_FILE_MAX_BYTES, &text, &n_bytes);
 
-        r = file_read(intent->name, PLAN_FILE_MAX_BYTES, &text, &n_bytes);
         if (r == 0)
                 r = page_decode(text, n_bytes, saved, diag);
-        if (r < 0)
+        if (r < 0 || saved->n_units == 0)
                 return r;
 
-        intent->folder.units = xcalloc(saved->n_units + 1, sizeof(FolderUnit));
-        if (saved->n_units > 0)
-                qsort(saved->units, saved->n_units, sizeof(Unit), sort_units);
+        qsort(saved->units, saved->n_units, sizeof(Unit), sort_units);
         for (size_t i = 0; r == 0 && i < saved->n_units; i++)
                 r = take_saved(&saved->units[i], &intent->folder, &intent->gone, diag);
         for (size_t i = 0; !intent->set && i < saved->n_units; i++)
                 intent->set = saved->units[i].set;
-        if (saved->n_units > 0)
-                intent->commit = TAKE(saved->units->by);
+        intent->commit = TAKE(saved->units->by);
         return r;
 }
 
@@ -271,27 +249,17 @@ static int find_source(const Intent *intent, const char *unit, UnitOption *optio
         return 0;
 }
 
-static int find_sources(Intent *intent) {
+int plan_file_check(Intent *intent) {
+        const Changes *changes = &intent->changes;
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < intent->changes.n_items; i++) {
-                const Change *change = &intent->changes.items[i];
-
-                if (!change_brings_content(change))
-                        continue;
-                for (size_t k = 0; r == 0 && k < change->file->n_options; k++)
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                for (size_t k = 0;
+                     r == 0 && change_brings_content(change) && k < change->file->n_options; k++)
                         r = find_source(intent, change->name, &change->file->options[k]);
-        }
-        return r;
-}
-
-int plan_file_check(Intent *intent) {
-        int r = find_sources(intent);
-
-        for (size_t i = 0; i < intent->changes.n_items; i++)
-                if (!is_as_planned(intent, &intent->changes.items[i])) {
-                        (void)cli_fail("%s has changed since the plan was made",
-                                       intent->changes.items[i].name);
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (!is_as_planned(intent, change)) {
+                        (void)cli_fail("%s has changed since the plan was made", change->name);
                         r = -ESTALE;
                 }
         if (r < 0)

@@ -7,6 +7,7 @@
 #include "fleetctl/apply/release.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/instances.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
@@ -43,8 +44,7 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
 }
 
 void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents) {
-        for (const Unit *unit = cluster->units.units;
-             unit && unit < cluster->units.units + cluster->units.n_units; unit++)
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
                 if (unit->options && streq_optional(unit->set, set))
                         add(ret_contents, unit->name, unit->options);
 }
@@ -54,7 +54,7 @@ void contents_after(const Intent *intent, Folder *ret_contents) {
         const Page *units = &intent->cluster.units;
 
         add_all(ret_contents, &intent->folder);
-        for (const Unit *unit = units->units; unit && unit < units->units + units->n_units; unit++)
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (unit->options && streq_optional(unit->set, intent->set) &&
                     !changes_get(&intent->changes, unit->name))
                         add(ret_contents, unit->name, unit->options);
@@ -67,10 +67,10 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
         const Page *units = &intent->cluster.units;
         int r = *last->folder ? set_log_formers(client, last, &intent->cluster, &formers, diag) : 0;
 
-        if (r == 0)
-                add_all(ret_contents, &formers);
-        for (const Unit *unit = units->units;
-             r == 0 && unit && unit < units->units + units->n_units; unit++)
+        if (r < 0)
+                return r;
+        add_all(ret_contents, &formers);
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (unit->options && !folder_find(&formers, unit->name) &&
                     (streq_optional(unit->set, intent->set) ||
                      changes_get(&intent->changes, unit->name)))

@@ -51,7 +51,7 @@ static int put(Edit *edit) {
         return r;
 }
 
-/* Returns 0 if it has written. Older members cannot store releases, which doctor says. */
+/* Returns 0 if it has written. Older daemons cannot store releases, which doctor reports. */
 static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argument, bool warns) {
         Diag diag = { 0 };
         int r = -ESTALE;
@@ -141,6 +141,11 @@ static int on_wait(void *userdata, Diag *diag) {
         return 0;
 }
 
+static void keep_record(Edit *edit) {
+        releases_record_done(&edit->log->before);
+        must(releases_record_copy(&edit->record, &edit->log->before));
+}
+
 /* Makes this the latest update, and keeps the record as it was. */
 static void begin_update(Edit *edit, uint64_t number) {
         ReleaseLog *log = edit->log;
@@ -148,12 +153,10 @@ static void begin_update(Edit *edit, uint64_t number) {
         _cleanup_(strlist_done) StrList services = { 0 };
 
         log->number = number;
-        for (const Change *item = changes->items; item && item < changes->items + changes->n_items;
-             item++)
+        FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items)
                 if (item->kind != CHANGE_NONE && item->kind != CHANGE_SET)
                         xstrlist_add_once(&services, service_name(item->name).text);
-        releases_record_done(&log->before);
-        must(releases_record_copy(&edit->record, &log->before));
+        keep_record(edit);
         set_update(&edit->record, &(ReleasesRecord){ .to = number,
                                                      .outcome = RELEASE_IN_PROGRESS,
                                                      .command = log->command,
@@ -162,7 +165,7 @@ static void begin_update(Edit *edit, uint64_t number) {
 
 /* What to say if the update stops now. The caller frees it. */
 static char *advise(const ReleaseLog *log, const char *heading) {
-        _cleanup_(buf_done) Buf text = xbuf_make();
+        Buf text = xbuf_make();
         ReleasesRecord record = log->before; /* borrows */
         char *any = (char *)"";
         UpdateAdvice advice = { .how = "the same command finishes it" };
@@ -179,7 +182,7 @@ static char *advise(const ReleaseLog *log, const char *heading) {
                                log->command);
         xbuf_printf(&text, "%s; ", heading);
         text_append_flat(&text, advice.how);
-        return TAKE(text.data);
+        return text.data;
 }
 
 void release_note_unfinished(const ReleasesRecord *record, const char *set) {
@@ -275,8 +278,7 @@ static int edit_apply(Edit *edit) {
         int r = 0;
 
         if (!is_open && !has_news) {
-                releases_record_done(&log->before);
-                must(releases_record_copy(record, &log->before));
+                keep_record(edit);
                 return EDIT_NEEDLESS;
         }
         if (has_news && (record->n_releases == 0 || (last->at_s > 0 && last->release == 0)))
@@ -289,18 +291,17 @@ static int edit_apply(Edit *edit) {
         if (r < 0)
                 return r;
         if (log->is_new && (!has_news || edit->contents.n_units == 0)) {
-                must(releases_record_copy(record, &log->before));
+                keep_record(edit);
                 return EDIT_NEEDLESS;
         }
 
-        if (log->is_new && is_open)
-                record->releases->outcome = RELEASE_INTERRUPTED;
         if (log->is_new) {
+                const char *by = log->cli->options.by ?: client_author(log->cli->client);
+
+                if (is_open)
+                        record->releases->outcome = RELEASE_INTERRUPTED;
                 releases_trim(record, 0);
-                must(releases_add(
-                        record,
-                        &(Release){ .by = log->cli->options.by ?: client_author(log->cli->client),
-                                    .commit = intent->commit }));
+                must(releases_add(record, &(Release){ .by = by, .commit = intent->commit }));
         }
         begin_update(edit, record->releases->number);
         record->releases->outcome = RELEASE_IN_PROGRESS;
@@ -429,27 +430,27 @@ static int drop_returned(Edit *edit, const Folder *release, const Folder *presen
         return services->n_items < n_before ? 0 : EDIT_NEEDLESS;
 }
 
-/* Returns 1 if it has found the newest release that the units are as, and made that the present one. Only an
+/* Returns 1 if it has found the newest release that the units match, and made that the present one. Only an
  * apply has seen them all pass, so only that completes an update. */
 static int find_present(Edit *edit, const Folder *present) {
         ReleasesRecord *record = &edit->record;
-        int r = 0;
 
-        for (const Release *release = record->releases;
-             r == 0 && release && release < record->releases + record->n_releases; release++) {
+        FOREACH_IN_ARRAY (const Release, release, record->releases, record->n_releases) {
+                int r = 0;
+
                 if (release->outcome == RELEASE_COMPLETE ||
                     release->outcome == RELEASE_ROLLED_BACK ||
                     (release->number == record->to && edit->log->intent->name))
                         r = has_contents(edit, release, present, false);
-                if (r > 0) {
+                if (r > 0)
                         arrive(record, release->number);
-                        return 1;
-                }
+                if (r != 0)
+                        return r;
         }
-        return r;
+        return 0;
 }
 
-/* A global unit that has two contents is as no release says. */
+/* A global unit that has two contents matches no release. */
 static bool has_split_unit(const Snapshot *cluster, const char *set) {
         for (size_t i = 0; i < cluster->units.n_units; i++)
                 if (cluster->units.units[i].former &&

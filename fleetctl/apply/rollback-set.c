@@ -15,6 +15,7 @@
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
@@ -60,18 +61,15 @@ static void want_contents(const Folder *contents, const StrList *scaled, const c
         _cleanup_(strlist_done) StrList created = { 0 }, foreign = { 0 }, gone = { 0 };
         const Snapshot *cluster = &intent->cluster;
 
-        for (const Unit *unit = cluster->units.units;
-             unit && unit < cluster->units.units + cluster->units.n_units; unit++) {
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
                 const UnitFile *file = contents_get(contents, unit->name);
 
-                if (file) {
-                        if (follows(unit, contents, scaled, set, intent))
-                                rollback_want(intent, unit, file);
-                        else
-                                xstrlist_add(&foreign, unit->name);
-                } else if (streq_optional(unit->set, set)) {
+                if (file && follows(unit, contents, scaled, set, intent))
+                        rollback_want(intent, unit, file);
+                else if (file)
+                        xstrlist_add(&foreign, unit->name);
+                else if (streq_optional(unit->set, set))
                         xstrlist_add(&created, unit->name);
-                }
         }
         /* Instances that were scaled away are no loss. */
         for (size_t i = 0; i < contents->n_units; i++)
@@ -87,11 +85,9 @@ static int want_release(Client *client, const char *set, const Release *release,
                         Diag *diag) {
         _cleanup_(folder_done) Folder contents = { 0 };
         _cleanup_(strlist_done) StrList scaled = { 0 };
-        char what[UNIT_SET_MAX_BYTES + 64];
-        int r;
+        _cleanup_(freep) char *what = xformat("release %" PRIu64 " of %s", release->number, set);
+        int r = contents_read(client, set, release->number, &contents, diag);
 
-        (void)snprintf(what, sizeof(what), "release %" PRIu64 " of %s", release->number, set);
-        r = contents_read(client, set, release->number, &contents, diag);
         if (r == 0)
                 r = scope_read(client, &contents, &intent->gone, set, &intent->cluster, diag);
         if (r == 0)
@@ -106,22 +102,16 @@ static int want_release(Client *client, const char *set, const Release *release,
         return 0;
 }
 
-static const Release *choose(const ReleasesRecord *record, const Options *options, Diag *diag) {
-        const Release *release = options->release.is_given
-                                         ? releases_find(record, options->release.value)
-                                         : releases_complete(record, 1);
-
-        if (!release && options->release.is_given)
-                (void)diag_set(diag, 0,
-                               "the cluster keeps no release %" PRIu64
-                               " of the set %s; see: fleetctl history --set=%s",
-                               options->release.value, options->set, options->set);
-        else if (!release)
-                (void)diag_set(diag, 0,
-                               "the set %s has no complete release before release %" PRIu64
-                               "; see: fleetctl history --set=%s",
-                               options->set, record->releases->number, options->set);
-        return release;
+static int fail_without_release(const ReleasesRecord *record, const Options *options, Diag *diag) {
+        if (options->release.is_given)
+                return diag_set(diag, -ENOENT,
+                                "the cluster keeps no release %" PRIu64
+                                " of the set %s; see: fleetctl history --set=%s",
+                                options->release.value, options->set, options->set);
+        return diag_set(diag, -ENOENT,
+                        "the set %s has no complete release before release %" PRIu64
+                        "; see: fleetctl history --set=%s",
+                        options->set, record->releases->number, options->set);
 }
 
 /* --- the last apply, without releases --- */
@@ -143,10 +133,11 @@ static void print_untouched(const SetRecord *record, const Snapshot *cluster) {
                                 record->pruned.items[i]);
 }
 
-static bool has_sibling(const Folder *folder, size_t n_units, const char *name) {
-        for (size_t i = 0; i < n_units; i++)
-                if (strncmp(folder->units[i].name, name, strcspn(name, "@") + 1) == 0 &&
-                    streq(strrchr(folder->units[i].name, '.'), strrchr(name, '.')))
+static bool has_sibling(const Folder *folder, const char *name) {
+        const ServiceName service = service_name(name);
+
+        for (size_t i = 0; i < folder->n_units; i++)
+                if (streq(service_name(folder->units[i].name).text, service.text))
                         return true;
         return false;
 }
@@ -156,14 +147,13 @@ static void want_siblings(Intent *intent) {
         const Snapshot *cluster = &intent->cluster;
         const size_t n_listed = intent->folder.n_units;
 
-        for (size_t i = 0; i < cluster->units.n_units; i++) {
-                const Unit *unit = &cluster->units.units[i];
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
                 const UnitState *state = states_find(&cluster->states, unit->name, NULL);
                 const Folder listed = { .units = intent->folder.units, .n_units = n_listed };
 
                 if (state && unit->options && unit_name_is_instance(unit->name) &&
                     unit_desired(unit) == JOB_STATE_LAUNCHED && !folder_find(&listed, unit->name) &&
-                    has_sibling(&listed, n_listed, unit->name))
+                    has_sibling(&listed, unit->name))
                         rollback_want(intent, unit, unit->options);
         }
 }
@@ -173,11 +163,11 @@ static int want_formers(Client *client, const SetRecord *record, Intent *intent,
 
         if (r == 0)
                 r = set_log_formers(client, record, &intent->cluster, &intent->folder, diag);
-        if (r == 0)
-                print_destination("before the last apply",
-                                  &(Release){ .at_s = record->at_s, .by = record->by });
         if (r < 0)
                 return r;
+
+        print_destination("before the last apply",
+                          &(Release){ .at_s = record->at_s, .by = record->by });
         print_untouched(record, &intent->cluster);
         scaled_adopt(&intent->folder, &intent->cluster, "", &(StrList){ 0 });
         want_siblings(intent);
@@ -201,9 +191,10 @@ int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag
                         return r;
                 *diag = (Diag){ 0 };
         }
-        release = choose(&record, options, diag);
+        release = options->release.is_given ? releases_find(&record, options->release.value)
+                                            : releases_complete(&record, 1);
         if (!release)
-                return -ENOENT;
+                return fail_without_release(&record, options, diag);
         *ret_number = release->number;
         if (record.outcome == RELEASE_IN_PROGRESS && !options->dry_run)
                 release_log_stop_other(cli, options->set, release->number);

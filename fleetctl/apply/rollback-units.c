@@ -13,6 +13,8 @@
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
+#include "fleetctl/units/expand.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
@@ -155,7 +157,7 @@ static void find_canary(Candidate *candidate, const Unit *template, bool is_alon
 
 /* Instances that a rollback has reached before it was interrupted are no canaries. */
 static void find_arrived(Candidate *candidate, const Candidate *candidates, size_t n) {
-        for (const Candidate *template = candidates; template <candidates + n; template ++)
+        FOREACH_IN_ARRAY (const Candidate, template, candidates, n)
                 if (template != candidate && streq(template->unit->name, candidate->service.text) &&
                     template->former && !template->is_applied && candidate->unit->options &&
                     secret_equals_unpinned(template->former->options, candidate->unit->options)) {
@@ -166,9 +168,9 @@ static void find_arrived(Candidate *candidate, const Candidate *candidates, size
 
 /* An instance that was added after the last update has no history, and follows its siblings. */
 static void follow_sibling(Candidate *candidate, const Candidate *candidates, size_t n) {
-        for (const Candidate *other = candidates; !candidate->former && other < candidates + n;
-             other++)
-                if (other->former && streq(other->service.text, candidate->service.text) &&
+        FOREACH_IN_ARRAY (const Candidate, other, candidates, n)
+                if (!candidate->former && other->former &&
+                    streq(other->service.text, candidate->service.text) &&
                     candidate->unit->options && other->unit->options &&
                     secret_equals_unpinned(other->unit->options, candidate->unit->options)) {
                         candidate->former = other->former;
@@ -206,8 +208,7 @@ static void follow_template(Candidate *template, Candidate *candidates, size_t n
 
 /* Are there canaries of the service whose content this unit has never had? */
 static bool is_behind(const Candidate *candidate, const Candidate *candidates, size_t n) {
-        for (const Candidate *other = candidates; !candidate->is_canary && other < candidates + n;
-             other++)
+        FOREACH_IN_ARRAY (const Candidate, other, candidates, n)
                 if (other->is_canary && streq(other->service.text, candidate->service.text) &&
                     !secret_equals_unpinned(other->unit->options, candidate->unit->options))
                         return true;
@@ -255,7 +256,7 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
         for (Candidate *candidate = candidates; candidate < candidates + n; candidate++) {
                 const Unit *unit = candidate->unit;
 
-                if (is_behind(candidate, candidates, n))
+                if (!candidate->is_canary && is_behind(candidate, candidates, n))
                         candidate->former = NULL;
                 else if (!candidate->former)
                         return diag_set(diag, -ENOENT, "%s", candidate->why_not.message);
@@ -266,7 +267,7 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
             intent->cluster.units.n_units > 1)
                 (void)fprintf(
                         stderr, "That is only the template; for its instances too, write '%.*s*'\n",
-                        (int)strcspn(candidates->unit->name, "@") + 1, candidates->unit->name);
+                        (int)name_family_bytes(candidates->unit->name), candidates->unit->name);
         print_destinations(candidates, n);
         return 0;
 }
@@ -275,14 +276,11 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
 static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluster, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
 
-        for (const Unit *unit = found->units; unit && unit < found->units + found->n_units;
-             unit++) {
+        FOREACH_IN_ARRAY (const Unit, unit, found->units, found->n_units) {
                 if (unit_desired(unit) == JOB_STATE_LOADED ||
                     quadlet_kind(unit->name) == QUADLET_POD)
                         return snapshot_read(cli->client, NULL, ret_cluster, diag);
-                xstrlist_add_bytes(&prefixes, unit->name,
-                                   strchr(unit->name, '@') ? strcspn(unit->name, "@") + 1
-                                                           : strlen(unit->name));
+                xstrlist_add_bytes(&prefixes, unit->name, name_family_bytes(unit->name));
         }
         return snapshot_read(cli->client, &prefixes, ret_cluster, diag);
 }

@@ -4,6 +4,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/instances.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 static size_t count_wanted(const Folder *folder, const char *template) {
@@ -37,8 +38,7 @@ static void adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
         const bool has_number = strlist_has(&folder->counted, wanted.name) ||
                                 count_wanted(folder, wanted.name) > 0;
 
-        for (size_t i = 0; i < cluster->units.n_units; i++) {
-                const Unit *unit = &cluster->units.units[i];
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
                 const Folder listed = { .units = folder->units, .n_units = n_listed };
 
                 if (instances_number(wanted.name, unit->name) == 0 ||

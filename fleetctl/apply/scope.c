@@ -9,7 +9,10 @@
 #include "fleetctl/apply/intent.h"
 
 #include "fleetctl/client/selection.h"
+#include "fleetctl/units/expand.h"
 #include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/once.h"
@@ -71,26 +74,22 @@ static void want_name(Scope *scope, const char *name) {
 
 static void want_instances(Scope *scope, const char *name) {
         if (unit_name_check(name, NULL) == 0 && unit_name_is_template(name))
-                xstrlist_add_bytes(&scope->wanted, name, strcspn(name, "@") + 1);
-}
-
-static void read_named(const char *name, const UnitFile *file, StrList *ret_names) {
-        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
-
-        check_oom(quadlet_named(file, name, ret_names));
-        must(unit_needs(file, name, &needs));
-        for (size_t i = 0; i < needs.to_start.n_items; i++)
-                xstrlist_add(ret_names, needs.to_start.items[i]);
-        must(unit_needs_after(file, name, ret_names));
-        must(unit_read_words(file, "Unit", "OnFailure", name, ret_names));
-        must(unit_read_words(file, "Unit", "OnSuccess", name, ret_names));
+                xstrlist_add_bytes(&scope->wanted, name, name_family_bytes(name));
 }
 
 static void follow(Scope *scope, const char *name, const UnitFile *file, bool is_own) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(strlist_done) StrList names = { 0 }, awaited = { 0 };
+        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
 
-        read_named(name, file, &names);
+        check_oom(quadlet_named(file, name, &names));
+        must(unit_needs(file, name, &needs));
+        for (size_t i = 0; i < needs.to_start.n_items; i++)
+                xstrlist_add(&names, needs.to_start.items[i]);
+        must(unit_needs_after(file, name, &names));
+        must(unit_read_words(file, "Unit", "OnFailure", name, &names));
+        must(unit_read_words(file, "Unit", "OnSuccess", name, &names));
+
         must(wait_for_read(file, name, &awaited));
         for (size_t i = 0; i < awaited.n_items; i++)
                 want_instances(scope, awaited.items[i]);
@@ -111,14 +110,11 @@ static void follow_new_units(Scope *scope) {
         const Page *units = &scope->snapshot->units;
         const size_t n_sorted = scope->followed.n_items;
 
-        for (size_t i = 0; i < units->n_units; i++) {
-                const Unit *unit = &units->units[i];
-
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (unit->options && !is_among(&scope->followed, n_sorted, unit->name)) {
                         xstrlist_add(&scope->followed, unit->name);
                         follow(scope, unit->name, unit->options, false);
                 }
-        }
         strlist_sort(&scope->followed);
 }
 
@@ -132,7 +128,7 @@ static void take_wanted(Scope *scope, StrList *ret_prefixes) {
         strlist_sort(&scope->wanted);
         for (size_t i = 0; i < scope->wanted.n_items; i++) {
                 const char *prefix = scope->wanted.items[i];
-                _cleanup_(freep) char *family = xstrndup(prefix, strcspn(prefix, "@") + 1);
+                _cleanup_(freep) char *family = xstrndup(prefix, name_family_bytes(prefix));
 
                 if ((last && begins_with(prefix, last)) ||
                     is_among(&scope->asked, n_sorted, prefix) ||
@@ -160,69 +156,55 @@ static int read_wanted(Scope *scope, const char *set) {
                 if (prefixes.n_items == 0 && !set)
                         return 0;
                 r = select_into(scope, (Selection){ &prefixes, set }, scope->snapshot);
-                if (r == 0)
-                        follow_new_units(scope);
                 if (r != 0)
                         return r;
+                follow_new_units(scope);
         }
         return SELECTION_E_WHOLE;
 }
 
 /* --- global units --- */
 
-static bool needs_states(const Scope *scope, const Unit *unit) {
-        _cleanup_(freep) char *template = NULL;
+/* Is the unit in the folder, or an instance of one of its templates? */
+static bool is_own(const Scope *scope, const Unit *unit) {
+        return folder_find(scope->folder, unit->name) ||
+               folder_find(scope->folder, service_name(unit->name).text);
+}
 
-        if (folder_find(scope->folder, unit->name) || unit_runs_once(unit->options) ||
-            (scope->set && streq_optional(unit->set, scope->set)))
-                return true;
+static bool needs_states(const Scope *scope, const Unit *unit) {
         for (size_t i = 0; i < scope->awaited.n_items; i++)
                 if (wait_for_means(scope->awaited.items[i], unit->name))
                         return true;
-        return unit_name_is_instance(unit->name) &&
-               (unit_name_template(unit->name, &template) < 0 ||
-                folder_find(scope->folder, template));
+        return is_own(scope, unit) || unit_runs_once(unit->options) ||
+               (scope->set && streq_optional(unit->set, scope->set));
 }
 
 static int read_global_states(Scope *scope, const StrList *gone) {
         _cleanup_(strlist_done) StrList names = { 0 };
         const Page *units = &scope->snapshot->units;
 
-        for (size_t i = 0; i < units->n_units; i++) {
-                const Unit *unit = &units->units[i];
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
 
                 if (!unit->machine_id && !unit_name_is_template(unit->name) &&
                     found_is_global(unit) &&
                     (needs_states(scope, unit) || strlist_has(gone, unit->name)))
                         xstrlist_add(&names, unit->name);
-        }
         return select_into(scope, (Selection){ &names, .wants_globals = true }, scope->snapshot);
 }
 
 /* --- units on the same machines --- */
 
-/* Is the unit in the folder, or an instance of one of its templates? */
-static bool is_own(const Scope *scope, const Unit *unit, const FolderUnit **ret_wanted) {
-        _cleanup_(freep) char *template = NULL;
-
-        *ret_wanted = folder_find(scope->folder, unit->name);
-        return *ret_wanted || (unit_name_is_instance(unit->name) &&
-                               (unit_name_template(unit->name, &template) < 0 ||
-                                folder_find(scope->folder, template)));
-}
-
 /* The machines of units that others may activate, or join. Of a global service, one stands for all. */
 static int find_machines(const Scope *scope, StrList *ret_machines) {
         const Snapshot *snapshot = scope->snapshot;
 
-        for (size_t i = 0; i < snapshot->units.n_units; i++) {
-                const Unit *unit = &snapshot->units.units[i];
+        FOREACH_IN_ARRAY (const Unit, unit, snapshot->units.units, snapshot->units.n_units) {
                 const UnitState *state = states_find(&snapshot->states, unit->name, NULL);
                 const char *machine = unit->machine_id ?: state ? state->machine_id : NULL;
                 const bool is_pod = quadlet_kind(unit->name) == QUADLET_POD;
-                const FolderUnit *wanted;
+                const FolderUnit *wanted = folder_find(scope->folder, unit->name);
 
-                if (!machine || !is_own(scope, unit, &wanted))
+                if (!machine || !is_own(scope, unit))
                         continue;
                 if (is_pod && !unit->machine_id)
                         return SELECTION_E_WHOLE;
@@ -263,9 +245,7 @@ static int read_attached(Scope *scope) {
 static int read_part(Scope *scope, const StrList *gone) {
         int r;
 
-        for (size_t i = 0; i < scope->folder->n_units; i++) {
-                const FolderUnit *unit = &scope->folder->units[i];
-
+        FOREACH_IN_ARRAY (const FolderUnit, unit, scope->folder->units, scope->folder->n_units) {
                 want_name(scope, unit->name);
                 want_instances(scope, unit->name);
                 follow(scope, unit->name, unit->file, true);

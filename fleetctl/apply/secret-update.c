@@ -114,13 +114,10 @@ static int find_changes(Client *client, Target target, Intent *intent, Diag *dia
 
 /* Otherwise rollback would return to the failed value in the units that had worked with it. */
 static void mark_failed(Client *client, const Changes *changes) {
-        _cleanup_(freep)
-                VersionVerdict *verdicts = xcalloc(changes->n_items + 1, sizeof(*verdicts));
+        _cleanup_(freep) VersionVerdict *verdicts = xcalloc(changes->n_items, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
 
-        for (size_t i = 0; i < changes->n_items; i++) {
-                const Change *change = &changes->items[i];
-
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (change->kind != CHANGE_CONTENT || streq(change->replaces, change->becomes))
                         continue;
                 memcpy(verdicts[names.n_items].hash, change->replaces, UNIT_HASH_BYTES);
@@ -139,12 +136,11 @@ static int roll(const Cli *cli, Target target, RolloutResult *ret_result) {
         int r = find_changes(cli->client, target, &intent, &diag), code;
 
         *ret_result = (RolloutResult){ 0 };
-        if (r == 0 && !leave_settled(&intent.changes))
-                return EXIT_OK;
-        if (r == 0)
-                intent_print(cli, &intent);
         if (r < 0)
                 return cli_fail_because("Error updating the units", r, &diag);
+        if (!leave_settled(&intent.changes))
+                return EXIT_OK;
+        intent_print(cli, &intent);
 
         policy.runs = RUNS_ARE_LEFT;
         /* The way back must not end at the version that has failed. */

@@ -26,35 +26,32 @@ static void digest_folder(const Changes *changes, char ret_digest[UNIT_HASH_BYTE
 }
 
 static void add_changed(SetRecord *record, const char *unit, const char *former) {
-        SetChange *changed = &record->changed[record->n_changed++];
+        SetChange *changed = XARRAY_APPEND(record->changed, record->n_changed);
 
         memcpy(changed->former, former, UNIT_HASH_BYTES);
         changed->unit = xstrdup(unit);
 }
 
 static void add_change(SetRecord *record, const Change *change) {
-        if (change->kind == CHANGE_CREATE || change->kind == CHANGE_PRUNE) {
-                xstrlist_add(change->kind == CHANGE_CREATE ? &record->created : &record->pruned,
-                             change->name);
-                return;
-        }
-        if (change->kind != CHANGE_CONTENT || !change->current->options)
-                return;
-        /* Of a global unit with two contents, the one that all machines had. */
-        add_changed(record, change->name,
-                    change->current->former && unit_hash_is_valid(change->current->former)
-                            ? change->current->former
-                            : change->replaces);
-}
+        const Unit *current = change->current;
 
-static void add_names(const StrList *names, StrList *ret_names) {
-        for (size_t i = 0; i < names->n_items; i++)
-                xstrlist_add_once(ret_names, names->items[i]);
+        if (change->kind == CHANGE_CREATE)
+                xstrlist_add(&record->created, change->name);
+        else if (change->kind == CHANGE_PRUNE)
+                xstrlist_add(&record->pruned, change->name);
+        /* Of a global unit with two contents, the one that all machines had. */
+        else if (change->kind == CHANGE_CONTENT && current->options)
+                add_changed(record, change->name,
+                            current->former && unit_hash_is_valid(current->former)
+                                    ? current->former
+                                    : change->replaces);
 }
 
 static void add_unfinished(SetRecord *record, const SetRecord *unfinished, const Changes *changes) {
-        add_names(&unfinished->created, &record->created);
-        add_names(&unfinished->pruned, &record->pruned);
+        for (size_t i = 0; i < unfinished->created.n_items; i++)
+                xstrlist_add_once(&record->created, unfinished->created.items[i]);
+        for (size_t i = 0; i < unfinished->pruned.n_items; i++)
+                xstrlist_add_once(&record->pruned, unfinished->pruned.items[i]);
         for (size_t i = 0; i < unfinished->n_changed; i++) {
                 const SetChange *earlier = &unfinished->changed[i];
                 const Change *change = changes_get(changes, earlier->unit);
@@ -68,7 +65,6 @@ static void make_record(SetLog *log, const Changes *changes, const char *by) {
         SetRecord *record = &log->record;
 
         digest_folder(changes, record->folder);
-        record->changed = xcalloc(changes->n_items + log->former.n_changed + 1, sizeof(SetChange));
         record->by = xstrdup_optional(by);
         for (size_t i = 0; i < changes->n_items; i++)
                 add_change(record, &changes->items[i]);
@@ -83,14 +79,14 @@ static void warn(const char *set, int error, const Diag *diag) {
 }
 
 void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *changes) {
+        const size_t n_changed = changes_count(changes, CHANGE_CONTENT) +
+                                 changes_count(changes, CHANGE_CREATE) +
+                                 changes_count(changes, CHANGE_PRUNE) +
+                                 changes_count(changes, CHANGE_SET);
         Diag diag = { 0 };
         int r;
 
-        if (!set || !set[0] ||
-            changes_count(changes, CHANGE_CONTENT) + changes_count(changes, CHANGE_CREATE) +
-                            changes_count(changes, CHANGE_PRUNE) +
-                            changes_count(changes, CHANGE_SET) ==
-                    0)
+        if (!set || !set[0] || n_changed == 0)
                 return;
 
         log->client = cli->client;
@@ -98,10 +94,10 @@ void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *c
         log->has_former = r == 0;
         if (r == 0 || r == -ENOENT) {
                 make_record(log, changes, cli->options.by);
-                r = 0;
+                log->set = set;
+        } else {
+                warn(set, r, &diag);
         }
-        log->set = r == 0 ? set : NULL;
-        warn(set, r, &diag);
 }
 
 void set_log_begin(SetLog *log, uint64_t release) {

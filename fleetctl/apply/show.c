@@ -12,6 +12,7 @@
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/quadlet.h"
@@ -22,11 +23,11 @@ enum { LABEL_COLUMN = 40 }; /* longer names push the description to the right */
 /* Units that change alike. */
 typedef struct Row {
         const Change *change; /* borrowed; of the first */
-        char *family;         /* owned */
+        ServiceName service;
         Difference difference;
         const char **names; /* owned array; without the template, unless it is alone */
         size_t n_names;
-        char *label; /* owned */
+        Buf label;
 } Row;
 
 typedef struct Rows {
@@ -37,21 +38,18 @@ typedef struct Rows {
 static void rows_done(Rows *rows) {
         for (size_t i = 0; i < rows->n_items; i++) {
                 difference_done(&rows->items[i].difference);
-                free(rows->items[i].family);
                 free(rows->items[i].names);
-                free(rows->items[i].label);
+                buf_done(&rows->items[i].label);
         }
         free(rows->items);
 }
 
 /* --- rows --- */
 
-static bool is_alike(const Row *row, const Change *change, const char *family,
-                     const Difference *difference) {
+static bool is_alike(const Row *row, const Change *change, const Difference *difference) {
         const Change *other = row->change;
 
-        if (!streq(row->family, family) || other->kind != change->kind ||
-            other->changes_set != change->changes_set ||
+        if (other->kind != change->kind || other->changes_set != change->changes_set ||
             !difference_equals(&row->difference, difference))
                 return false;
         /* The template shares the row of its instances, although it does not run itself. */
@@ -64,52 +62,37 @@ static bool is_alike(const Row *row, const Change *change, const char *family,
                 other->desired == change->desired);
 }
 
-/* Finds the row of this change among those of its family, which are the last ones. */
-static Row *rows_find(const Rows *rows, const Change *change, const char *family,
+/* Finds the row of this change among those of its service, which are the last ones. */
+static Row *rows_find(const Rows *rows, const Change *change, const char *service,
                       const Difference *difference) {
-        for (size_t i = rows->n_items; i > 0 && streq(rows->items[i - 1].family, family); i--)
-                if (change->file && is_alike(&rows->items[i - 1], change, family, difference))
+        for (size_t i = rows->n_items; i > 0 && streq(rows->items[i - 1].service.text, service);
+             i--)
+                if (change->file && is_alike(&rows->items[i - 1], change, difference))
                         return &rows->items[i - 1];
         return NULL;
 }
 
 static void rows_add(Rows *rows, const Change *change) {
         _cleanup_(difference_done) Difference difference = { 0 };
-        _cleanup_(freep) char *family = NULL;
+        const ServiceName service = service_name(change->name);
         Row *row;
 
-        family = xstrdup(service_name(change->name).text);
         if (change->kind == CHANGE_CONTENT && change->current->options)
                 difference_find(change->current->options, change->file, &difference);
 
-        row = rows_find(rows, change, family, &difference);
+        row = rows_find(rows, change, service.text, &difference);
         if (row && unit_name_is_template(row->change->name)) {
                 row->change = change;
                 row->n_names = 0;
         }
         if (!row) {
-                row = &rows->items[rows->n_items++];
-                *row = (Row){ .change = change, .family = TAKE(family), .difference = difference };
+                row = XARRAY_APPEND(rows->items, rows->n_items);
+                *row = (Row){ change, service, difference, .label = xbuf_make() };
                 difference = (Difference){ 0 };
         }
         /* The copies of a global unit have one name. */
         if (row->n_names == 0 || !streq(row->names[row->n_names - 1], change->name))
                 *XARRAY_APPEND(row->names, row->n_names) = change->name;
-}
-
-static void rows_make(const Changes *changes, Rows *ret_rows) {
-        ret_rows->items = xcalloc(changes->n_items + 1, sizeof(*ret_rows->items));
-
-        for (size_t i = 0; i < changes->n_items; i++)
-                if (changes->items[i].kind != CHANGE_NONE)
-                        rows_add(ret_rows, &changes->items[i]);
-        for (size_t i = 0; i < ret_rows->n_items; i++) {
-                Row *row = &ret_rows->items[i];
-                _cleanup_(buf_done) Buf label = xbuf_make();
-
-                names_print(row->names, row->n_names, &label);
-                row->label = xbuf_take_string(&label);
-        }
 }
 
 /* --- words --- */
@@ -123,20 +106,6 @@ static const char *describe_new(const Change *change) {
                 return !change->is_state_given ? "new, loaded: another unit starts it"
                                                : "new, loaded";
         return change->is_global ? "new, started on every machine that fits" : "new, started";
-}
-
-static const char *describe_restart(const Change *change, size_t n_units) {
-        if (change->current->former)
-                return "changed on some machines: continues machine by machine";
-        if (change->is_global)
-                return "changed, restarted machine by machine";
-        return n_units > 1 ? "changed, restarted one after the other" : "changed, restarted";
-}
-
-static const char *describe_reload(const Change *change, size_t n_units) {
-        if (change->is_global)
-                return "changed, reloaded machine by machine";
-        return n_units > 1 ? "changed, reloaded one after the other" : "changed, reloaded";
 }
 
 static const char *describe_stored(const Change *change) {
@@ -165,10 +134,17 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
                                                  : "changed, stopped";
         if (!change->runs)
                 return "changed, started";
-        if (change->difference == UNIT_CHANGE_RESTART || change->current->former)
-                return describe_restart(change, n_units);
+        if (change->current->former)
+                return "changed on some machines: continues machine by machine";
+        if (change->difference == UNIT_CHANGE_RESTART && change->is_global)
+                return "changed, restarted machine by machine";
+        if (change->difference == UNIT_CHANGE_RESTART)
+                return n_units > 1 ? "changed, restarted one after the other"
+                                   : "changed, restarted";
+        if (change->difference == UNIT_CHANGE_RELOAD_UNIT && change->is_global)
+                return "changed, reloaded machine by machine";
         if (change->difference == UNIT_CHANGE_RELOAD_UNIT)
-                return describe_reload(change, n_units);
+                return n_units > 1 ? "changed, reloaded one after the other" : "changed, reloaded";
         return change->difference == UNIT_CHANGE_RELOAD
                        ? "changed, limits only: takes effect without a restart"
                        : "changed, takes effect without a restart";
@@ -270,15 +246,13 @@ static void print_obstacles(const Change *change, const char *indent, Buf *out) 
 static void row_print(const Row *row, size_t column, const ShowOptions *options, Buf *out) {
         static const char indent[] = "      ";
 
-        xbuf_printf(out, "%c %-*s  ", mark_of(row->change), (int)column, row->label);
+        xbuf_printf(out, "%c %-*s  ", mark_of(row->change), (int)column, row->label.data);
         describe(row->change, row->n_names, options, out);
         xbuf_append_string(out, "\n");
         print_obstacles(row->change, indent, out);
         if (row->change->kind != CHANGE_CONTENT)
                 return;
-        if (row->difference.n_lines == 0 && streq(row->change->replaces, row->change->becomes))
-                return;
-        if (row->difference.n_lines == 0)
+        if (row->difference.n_lines == 0 && !streq(row->change->replaces, row->change->becomes))
                 xbuf_printf(out, "%sthe same lines in another order\n", indent);
         else if (options->with_values)
                 difference_print(&row->difference, indent, out);
@@ -310,14 +284,16 @@ void show_changes(const Changes *changes, const ShowOptions *options, Buf *out) 
         _cleanup_(rows_done) Rows rows = { 0 };
         size_t column = 0;
 
-        rows_make(changes, &rows);
-        for (size_t i = 0; i < rows.n_items; i++) {
-                size_t n = strlen(rows.items[i].label);
-
-                column = n > column && n <= LABEL_COLUMN ? n : column;
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->kind != CHANGE_NONE)
+                        rows_add(&rows, change);
+        FOREACH_IN_ARRAY (Row, row, rows.items, rows.n_items) {
+                names_print(row->names, row->n_names, &row->label);
+                if (row->label.n_bytes > column && row->label.n_bytes <= LABEL_COLUMN)
+                        column = row->label.n_bytes;
         }
-        for (size_t i = 0; i < rows.n_items; i++)
-                row_print(&rows.items[i], column, options, out);
+        FOREACH_IN_ARRAY (const Row, row, rows.items, rows.n_items)
+                row_print(row, column, options, out);
         print_rest(changes, options, out);
 }
 
@@ -398,12 +374,11 @@ void plan_json(const Changes *changes, bool with_values, Buf *out) {
         const char *separator = "";
 
         xbuf_append_string(out, "[");
-        for (size_t i = 0; i < changes->n_items; i++) {
-                if (changes->items[i].kind == CHANGE_NONE)
-                        continue;
-                xbuf_append_string(out, separator);
-                append_change(&changes->items[i], with_values, out);
-                separator = ",";
-        }
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->kind != CHANGE_NONE) {
+                        xbuf_append_string(out, separator);
+                        append_change(change, with_values, out);
+                        separator = ",";
+                }
         xbuf_append_string(out, "]\n");
 }

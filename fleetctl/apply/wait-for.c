@@ -7,14 +7,11 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/faults.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/start-order.h"
 #include "lib/unit/unit-name.h"
-
-static const Change *find_change(const Changes *changes, const char *name) {
-        return changes->n_items > 0 ? changes_get(changes, name) : NULL;
-}
 
 void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,
                           StrList *ret_faults) {
@@ -25,12 +22,9 @@ void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const C
 
         for (size_t i = 0; i < folder->n_units; i++)
                 must(start_order_add(&order, folder->units[i].name, folder->units[i].file, true));
-        for (size_t i = 0; i < cluster->units.n_units; i++) {
-                const Unit *unit = &cluster->units.units[i];
-
-                if (!find_change(changes, unit->name))
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
+                if (!changes_get(changes, unit->name))
                         must(start_order_add(&order, unit->name, unit->options, false));
-        }
         r = start_order_check(&order, &name, &diag);
         check_oom(r);
         if (r == -ELOOP)
@@ -53,22 +47,18 @@ static Readiness judge_other(const Snapshot *cluster, const Unit *unit) {
 static Readiness foresee(const Changes *changes, const Snapshot *cluster, const char *awaited) {
         Readiness best = unit_name_is_template(awaited) ? READINESS_NO_INSTANCE : READINESS_MISSING;
 
-        for (size_t i = 0; i < changes->n_items; i++) {
-                const Change *change = &changes->items[i];
-
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (change->kind == CHANGE_PRUNE || !wait_for_means(awaited, change->name))
                         continue;
                 if (change->desired == JOB_STATE_LAUNCHED || health_is_up(change->health))
                         return READINESS_STARTING;
                 best = READINESS_STOPPED;
         }
-        for (size_t i = 0; i < cluster->units.n_units; i++) {
-                const Unit *unit = &cluster->units.units[i];
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
 
-                if (wait_for_means(awaited, unit->name) && !find_change(changes, unit->name) &&
+                if (wait_for_means(awaited, unit->name) && !changes_get(changes, unit->name) &&
                     judge_other(cluster, unit) > best)
                         best = judge_other(cluster, unit);
-        }
         return best;
 }
 
@@ -93,8 +83,7 @@ static void find_hint(const Changes *changes, const Snapshot *cluster, Change *c
 }
 
 void wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings) {
-        for (Change *change = changes->items; change && change < changes->items + changes->n_items;
-             change++)
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
                 if (change->file && change->desired != JOB_STATE_INACTIVE)
                         find_hint(changes, cluster, change, ret_warnings);
 }

@@ -287,6 +287,12 @@ bool unit_pattern_matches(const UnitPattern *pattern, const char *name) {
                (pattern->service && unit_glob_matches(pattern->service, name));
 }
 
+size_t name_family_bytes(const char *name) {
+        const size_t n = strcspn(name, "@");
+
+        return n + (name[n] == '@');
+}
+
 void unit_pattern_add_prefix(const char *word, StrList *prefixes) {
         _cleanup_(freep) char *name = NULL;
 

@@ -43,5 +43,8 @@ void unit_pattern_done(UnitPattern *pattern);
 /* Does the pattern match this unit? As in names, a final ".service" may be left out. */
 bool unit_pattern_matches(const UnitPattern *pattern, const char *name);
 
+/* The length of the prefix that a template and its instances share, "web@"; or of any other name. */
+size_t name_family_bytes(const char *name);
+
 /* Append what all names begin with that the word matches, as a name or as a pattern. */
 void unit_pattern_add_prefix(const char *word, StrList *prefixes);
