@@ -11,7 +11,7 @@
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/rollout/interrupt.h"
+#include "fleetctl/rollout/run.h"
 #include "fleetctl/ssh/argv.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"

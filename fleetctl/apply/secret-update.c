@@ -15,7 +15,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/rollout/interrupt.h"
 #include "fleetctl/rollout/run.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/secret.h"

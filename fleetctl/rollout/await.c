@@ -9,14 +9,16 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/selection.h"
-#include "fleetctl/rollout/copies.h"
-#include "fleetctl/rollout/observe.h"
+#include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/step.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 
 enum {
@@ -47,9 +49,12 @@ static const Copies *awaited_copies(const Step *step) {
         return step_has_ended(step) && step->state != STEP_DONE ? &none : step_awaited(step);
 }
 
+/* UINT64_MAX if the step has no deadline. */
 static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
         const uint64_t passed_ms = (at_us - copy->since_us) / US_PER_MS;
 
+        if (step->timeout_ms == 0)
+                return UINT64_MAX;
         return passed_ms < step->timeout_ms ? step->timeout_ms - passed_ms : 0;
 }
 
@@ -122,8 +127,7 @@ static bool report(const Run *run, const Page *states) {
         FOREACH_STEP (step, &run->rollout) {
                 const Copies *copies = awaited_copies(step);
 
-                for (const Copy *copy = copies->items;
-                     copy && copy < copies->items + copies->n_items; copy++)
+                FOREACH_IN_ARRAY (const Copy, copy, copies->items, copies->n_items)
                         if ((copy->stage == STAGE_AWAITED || copy->stage == STAGE_POLLED) &&
                             copy->wait.end == WAIT_END_NONE && copy->since_us > 0 &&
                             now_us() - copy->since_us >= FIRST_REPORT_US && n++ < REPORTED_MAX &&
@@ -161,14 +165,14 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
                              report(run, NULL);
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         _cleanup_(page_done) Page states = { 0 };
+        uint64_t end_us;
         int r = 0;
-        uint64_t pause_us;
 
         rollout_list_observed(&run->rollout, reports, &prefixes);
         if (prefixes.n_items > 0)
                 r = read_states(run, &prefixes, &states, diag);
-        pause_us = (now_us() - begin_us) * POLL_SHARE;
-        run->next_poll_us = now_us() + (pause_us > POLL_US ? pause_us : POLL_US);
+        end_us = now_us();
+        run->next_poll_us = end_us + MAX((end_us - begin_us) * POLL_SHARE, POLL_US);
         if (r < 0 || prefixes.n_items == 0)
                 return r;
 
@@ -204,13 +208,18 @@ int run_observe(Run *run, Diag *diag) {
 
 /* --- one wait --- */
 
+/* A copy in a wait. */
+typedef struct GroupEntry {
+        HashNode node; /* in Group.names */
+        const Step *step;
+        Copy *copy;
+} GroupEntry;
+
 /* Copies that are awaited together. */
 typedef struct Group {
-        Run *run;           /* borrowed */
-        Copy **copies;      /* owned array */
-        const Step **steps; /* owned array, parallel */
-        WaitItem **items;   /* owned array, parallel */
-        HashNode *nodes;    /* owned array, parallel */
+        Run *run;            /* borrowed */
+        GroupEntry *entries; /* owned array */
+        WaitItem **items;    /* owned array, parallel */
         HashMap names;
         size_t n_copies;
         uint64_t end_us; /* when other waits have their turn; 0 = none is due */
@@ -219,68 +228,58 @@ typedef struct Group {
 
 static void group_done(Group *group) {
         hash_map_done(&group->names);
-        free(group->copies);
-        free(group->steps);
+        free(group->entries);
         free(group->items);
-        free(group->nodes);
 }
 
-static size_t count_awaited(const Rollout *rollout, JobState goal, bool with_machine) {
+/* The copies of global units are those that name a machine. */
+static bool is_awaited(const Copy *copy, JobState goal, bool with_globals) {
+        return copy->stage == STAGE_AWAITED && copy->goal == goal &&
+               (with_globals || !copy->wait.unit.machine_id);
+}
+
+static size_t count_awaited(const Rollout *rollout, JobState goal, bool with_globals) {
         size_t n = 0;
 
         FOREACH_STEP (step, rollout) {
                 const Copies *copies = awaited_copies(step);
                 const char *last = NULL;
 
-                for (size_t i = 0; i < copies->n_items; i++) {
-                        const Copy *copy = &copies->items[i];
-
-                        if (copy->stage != STAGE_AWAITED || copy->goal != goal ||
-                            !copy->wait.unit.machine_id == with_machine ||
-                            copy->wait.unit.name == last)
-                                continue;
-                        last = copy->wait.unit.name;
-                        n++;
-                }
+                FOREACH_IN_ARRAY (const Copy, copy, copies->items, copies->n_items)
+                        if (is_awaited(copy, goal, with_globals) && copy->wait.unit.name != last) {
+                                last = copy->wait.unit.name;
+                                n++;
+                        }
         }
         return n;
 }
 
 static void group_add(Group *group, const Step *step, Copy *copy) {
-        const size_t i = group->n_copies;
+        GroupEntry *entry = &group->entries[group->n_copies];
 
+        *entry = (GroupEntry){ .step = step, .copy = copy };
         /* A wait names each unit once. */
-        if (!xhash_map_add(&group->names, &group->nodes[i], copy->wait.unit.name))
-                return;
-        group->copies[i] = copy;
-        group->steps[i] = step;
-        group->items[i] = &copy->wait;
-        group->n_copies++;
+        if (xhash_map_add(&group->names, &entry->node, copy->wait.unit.name))
+                group->items[group->n_copies++] = &copy->wait;
 }
 
 static void group_gather(Group *group, JobState goal) {
         const Rollout *rollout = &group->run->rollout;
         const size_t n_plain = count_awaited(rollout, goal, false);
-        const size_t n_all = n_plain + count_awaited(rollout, goal, true);
+        const size_t n_all = count_awaited(rollout, goal, true);
         /* In a wait for many units, a copy of a global unit counts as missing until its machine reports
          * it. So copies are awaited when few other units are, or none. */
         const bool has_copies = n_plain == 0 || n_all <= FEW_UNITS;
 
-        group->copies = xcalloc(n_all + 1, sizeof(Copy *));
-        group->steps = xcalloc(n_all + 1, sizeof(Step *));
-        group->items = xcalloc(n_all + 1, sizeof(WaitItem *));
-        group->nodes = xcalloc(n_all + 1, sizeof(HashNode));
+        group->entries = xcalloc(n_all + 1, sizeof(GroupEntry));
+        group->items = xcalloc(n_all, sizeof(WaitItem *));
 
         FOREACH_STEP (step, rollout) {
                 const Copies *copies = awaited_copies(step);
 
-                for (size_t i = 0; i < copies->n_items && group->n_copies < WAIT_MAX_UNITS; i++) {
-                        Copy *copy = &copies->items[i];
-
-                        if (copy->stage == STAGE_AWAITED && copy->goal == goal &&
-                            (has_copies || !copy->wait.unit.machine_id))
+                FOREACH_IN_ARRAY (Copy, copy, copies->items, copies->n_items)
+                        if (group->n_copies < WAIT_MAX_UNITS && is_awaited(copy, goal, has_copies))
                                 group_add(group, step, copy);
-                }
         }
 }
 
@@ -289,23 +288,14 @@ static uint64_t group_set_deadlines(const Group *group) {
         const uint64_t at_us = now_us();
         uint64_t first_ms = UINT64_MAX;
 
-        for (size_t i = 0; i < group->n_copies; i++) {
-                Copy *copy = group->copies[i];
-
-                copy->since_us = copy->since_us ?: at_us;
-                if (group->steps[i]->timeout_ms > 0 &&
-                    left_ms(group->steps[i], copy, at_us) < first_ms)
-                        first_ms = left_ms(group->steps[i], copy, at_us);
+        FOREACH_IN_ARRAY (const GroupEntry, entry, group->entries, group->n_copies) {
+                entry->copy->since_us = entry->copy->since_us ?: at_us;
+                first_ms = MIN(first_ms, left_ms(entry->step, entry->copy, at_us));
         }
-        first_ms = first_ms > LAST_CHANCE_MS ? first_ms : LAST_CHANCE_MS;
-        for (size_t i = 0; i < group->n_copies; i++) {
-                const Step *step = group->steps[i];
-                const uint64_t own_ms = step->timeout_ms > 0
-                                                ? left_ms(step, group->copies[i], at_us)
-                                                : UINT64_MAX;
-
-                group->items[i]->outlasts_wait = own_ms > first_ms;
-        }
+        first_ms = MAX(first_ms, LAST_CHANCE_MS);
+        FOREACH_IN_ARRAY (const GroupEntry, entry, group->entries, group->n_copies)
+                entry->copy->wait.outlasts_wait = left_ms(entry->step, entry->copy, at_us) >
+                                                  first_ms;
         return first_ms == UINT64_MAX ? 0 : first_ms;
 }
 
@@ -314,8 +304,8 @@ static uint64_t group_share_us(const Group *group) {
         uint64_t healthy_us = 0;
 
         for (size_t i = 0; i < group->n_copies; i++)
-                if ((uint64_t)group->items[i]->unit.healthy_ms * US_PER_MS > healthy_us)
-                        healthy_us = (uint64_t)group->items[i]->unit.healthy_ms * US_PER_MS;
+                healthy_us = MAX(healthy_us,
+                                 (uint64_t)group->items[i]->unit.healthy_ms * US_PER_MS);
         return healthy_us > 0 ? healthy_us + SILENCE_US : SHARE_US + WAIT_UNPLACED_MS * US_PER_MS;
 }
 
@@ -363,21 +353,21 @@ static WaitSpec wait_spec(const Run *run, JobState goal) {
 static void group_conclude(const Group *group, JobState goal) {
         Run *run = group->run;
 
-        for (size_t i = 0; i < group->n_copies; i++) {
-                const WaitItem *item = group->items[i];
+        FOREACH_IN_ARRAY (const GroupEntry, entry, group->entries, group->n_copies) {
+                const WaitItem *item = &entry->copy->wait;
 
                 /* A copy that is awaited again counts once. */
                 if (item->end != WAIT_END_NONE &&
                     (item->voice == WAIT_SAYS_ALL || item->end != WAIT_END_REACHED) &&
                     !(item->ends_unplaced && item->end == WAIT_END_UNPLACED) &&
-                    group->steps[i]->state == STEP_UNDER_WAY && !run->is_tally_final) {
+                    entry->step->state == STEP_UNDER_WAY && !run->is_tally_final) {
                         wait_tally_add(&run->tally, item);
                         run->tally_goal = item->end != WAIT_END_REACHED ? goal : run->tally_goal;
                 }
                 /* The time that it has waited for other units does not count. */
                 if (item->has_more_time)
-                        group->copies[i]->since_us = 0;
-                copy_conclude(group->copies[i]);
+                        entry->copy->since_us = 0;
+                copy_conclude(entry->copy);
         }
 }
 
@@ -415,7 +405,7 @@ static bool check_polled(Run *run) {
                         continue;
                 any = true;
                 copy->since_us = copy->since_us ?: now_us();
-                if (step->timeout_ms == 0 || left_ms(step, copy, now_us()) > 0)
+                if (left_ms(step, copy, now_us()) > 0)
                         continue;
                 (void)cli_fail(
                         "Error waiting for units: timed out waiting for the run of %s to end",
@@ -443,9 +433,7 @@ int run_await(Run *run, Diag *diag) {
         bool has_waited = false;
 
         for (size_t i = 0; i < ELEMENTSOF(goals); i++)
-                n_kinds += count_awaited(&run->rollout, goals[i], false) +
-                                   count_awaited(&run->rollout, goals[i], true) >
-                           0;
+                n_kinds += count_awaited(&run->rollout, goals[i], true) > 0;
         run->next_poll_us = now_us() + POLL_US;
         for (size_t i = 0; i < ELEMENTSOF(goals); i++) {
                 int r = await_goal(run, goals[i], n_kinds == 1, diag);
@@ -464,19 +452,17 @@ int run_await(Run *run, Diag *diag) {
 /* The snapshot predates the earlier turns, so the states are read again. */
 static int take_machines_as_they_are(Run *run, Step *step, const StrList *machines, Diag *diag) {
         const Deadline deadline = deadline_begin(POLL_RETRY_MS);
-        _cleanup_(strlist_done) StrList names = { 0 };
+        const StrList names = { &(char *){ (char *)step->change->name }, 1 };
         _cleanup_(page_done) Page states = { 0 };
-        int r = 0;
+        int r;
 
-        xstrlist_add(&names, step->change->name);
         do
                 r = client_list(run->cli->client, LIST_STATES, (ListScope){ .units = &names },
                                 &states, diag);
         while (deadline_retries(&deadline, r));
-        if (r < 0)
-                return r;
-        step_take_machines(step, run->rollout.policy, machines, &states);
-        return 0;
+        if (r == 0)
+                step_take_machines(step, run->rollout.policy, machines, &states);
+        return r;
 }
 
 int run_locate(Run *run, Step *step, Diag *diag) {

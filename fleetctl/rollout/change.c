@@ -6,6 +6,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/once.h"
@@ -55,12 +56,18 @@ size_t changes_count(const Changes *changes, ChangeKind kind) {
         return n;
 }
 
+const Change *changes_search(const Changes *changes, const char *name) {
+        for (size_t i = 0; i < changes->n_items; i++)
+                if (streq(changes->items[i].name, name))
+                        return &changes->items[i];
+        return NULL;
+}
+
 int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_snapshot,
                           Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
 
-        for (size_t i = 0; i < changes->n_items; i++) {
-                const Change *change = &changes->items[i];
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 const JobState desired = unit_desired(change->current);
 
                 if (desired == JOB_STATE_INACTIVE)
@@ -85,31 +92,31 @@ typedef struct Activated {
 } Activated;
 
 static void activations_done(HashMap *activations) {
-        for (HashNode *node = hash_map_first(activations), *next; node; node = next) {
-                Activated *activated = container_of(node, Activated, node);
-
-                next = hash_map_next(activations, node);
+        FOREACH_IN_MAP_SAFE (Activated, activated, activations, node) {
                 free(activated->name);
                 free(activated);
         }
         hash_map_done(activations);
 }
 
+static Activated *activations_get(const HashMap *activations, const char *name) {
+        HashNode *node = hash_map_get(activations, name);
+
+        return node ? container_of(node, Activated, node) : NULL;
+}
+
 static void activations_add(HashMap *activations, const char *name, const UnitFile *file,
                             const Unit *current) {
         _cleanup_(freep) char *other = NULL;
         Activated *activated;
-        HashNode *node;
 
         if (file)
                 must(unit_activates(file, name, &other));
         if (!other)
                 return;
 
-        node = hash_map_get(activations, other);
-        if (node) {
-                activated = container_of(node, Activated, node);
-        } else {
+        activated = activations_get(activations, other);
+        if (!activated) {
                 activated = xcalloc(1, sizeof(*activated));
                 activated->name = TAKE(other);
                 must(hash_map_put(activations, &activated->node, activated->name));
@@ -119,15 +126,6 @@ static void activations_add(HashMap *activations, const char *name, const UnitFi
                 activated->has_timer = true;
         else if (unit_desired(current) == JOB_STATE_LAUNCHED)
                 activated->activator = current;
-}
-
-static void activations_find(const Changes *changes, const Page *units, HashMap *ret_activations) {
-        for (size_t i = 0; i < units->n_units; i++)
-                activations_add(ret_activations, units->units[i].name, units->units[i].options,
-                                &units->units[i]);
-        for (size_t i = 0; i < changes->n_items; i++)
-                activations_add(ret_activations, changes->items[i].name, changes->items[i].file,
-                                NULL);
 }
 
 static Workload workload_of(const UnitFile *file, JobState desired, const Activated *activated) {
@@ -144,8 +142,8 @@ static Workload workload_of(const UnitFile *file, JobState desired, const Activa
 
 static void examine_workload(Change *change, const HashMap *activations) {
         QuadletName room;
-        HashNode *node = hash_map_get(activations, quadlet_service(change->name, &room));
-        const Activated *activated = node ? container_of(node, Activated, node) : NULL;
+        const Activated *activated = activations_get(activations,
+                                                     quadlet_service(change->name, &room));
 
         change->workload = workload_of(change->file, change->desired, activated);
         change->former_workload = workload_of(change->current ? change->current->options : NULL,
@@ -186,9 +184,10 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
                                    !streq_optional(states[i].hash, change->becomes);
                 change->is_stale |= states[i].is_stale;
         }
-        change->health = best                            ? change_health(change, best)
-                         : expectation == EXPECT_NOTHING ? HEALTH_IDLE
-                                                         : HEALTH_WAITING;
+        if (best)
+                change->health = change_health(change, best);
+        else
+                change->health = expectation == EXPECT_NOTHING ? HEALTH_IDLE : HEALTH_WAITING;
         for (size_t i = 0; !change->machine && i < n_states; i++)
                 change->has_failed |= health_is_failing(
                         unit_state_health(&states[i], expectation).health);
@@ -225,13 +224,6 @@ static void examine_content(Change *change) {
                                 change->desired == unit_desired(change->current);
 }
 
-static bool gets_content(const Changes *changes, const char *name) {
-        for (size_t i = 0; i < changes->n_items; i++)
-                if (streq(changes->items[i].name, name))
-                        return change_brings_content(&changes->items[i]);
-        return false;
-}
-
 Health change_pod_health(const Change *change, Health own, const Page *states) {
         Health health = own;
 
@@ -249,31 +241,34 @@ Health change_pod_health(const Change *change, Health own, const Page *states) {
 static void add_container(Changes *changes, const Snapshot *snapshot, const Unit *unit) {
         const UnitState *state = states_find(&snapshot->states, unit->name, NULL);
         _cleanup_(strlist_done) StrList named = { 0 };
+        const Change *own;
 
         if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !unit->options || !state ||
             unit_desired(unit) != JOB_STATE_LAUNCHED || unit_runs_once(unit->options))
                 return;
         check_oom(quadlet_named(unit->options, unit->name, &named));
 
-        for (size_t i = 0; i < changes->n_items; i++) {
-                Change *pod = &changes->items[i];
+        /* One that is down may need the new content that it gets after the pod. */
+        own = changes_search(changes, unit->name);
+        if (own && change_brings_content(own) &&
+            !health_is_up(unit_state_health(state, EXPECT_START).health))
+                return;
 
-                /* One that is down may need the new content that it gets after the pod. */
-                if (quadlet_kind(pod->name) == QUADLET_POD && strlist_has(&named, pod->name) &&
-                    (health_is_up(unit_state_health(state, EXPECT_START).health) ||
-                     !gets_content(changes, unit->name)))
+        FOREACH_IN_ARRAY (Change, pod, changes->items, changes->n_items)
+                if (quadlet_kind(pod->name) == QUADLET_POD && strlist_has(&named, pod->name))
                         xstrlist_add(&pod->containers, unit->name);
-        }
 }
 
 void changes_examine(Changes *changes, const Snapshot *snapshot) {
         _cleanup_(activations_done) HashMap activations = { 0 };
         bool has_pods = false;
 
-        activations_find(changes, &snapshot->units, &activations);
-        for (size_t i = 0; i < changes->n_items; i++) {
-                Change *change = &changes->items[i];
+        FOREACH_IN_ARRAY (const Unit, unit, snapshot->units.units, snapshot->units.n_units)
+                activations_add(&activations, unit->name, unit->options, unit);
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                activations_add(&activations, change->name, change->file, NULL);
 
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 examine_workload(change, &activations);
                 examine_health(change, snapshot);
                 if (change->current)
@@ -282,9 +277,8 @@ void changes_examine(Changes *changes, const Snapshot *snapshot) {
         }
         for (size_t i = 0; has_pods && i < snapshot->units.n_units; i++)
                 add_container(changes, snapshot, &snapshot->units.units[i]);
-        for (Change *pod = changes->items; has_pods && pod < changes->items + changes->n_items;
-             pod++)
-                if (!pod->is_global)
+        FOREACH_IN_ARRAY (Change, pod, changes->items, changes->n_items)
+                if (has_pods && !pod->is_global)
                         pod->health = change_pod_health(pod, pod->health, &snapshot->states);
 }
 

@@ -100,6 +100,9 @@ int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_
 /* How many changes are of this kind? */
 size_t changes_count(const Changes *changes, ChangeKind kind);
 
+/* Find a change in a list of any order. Returns NULL if there is none. */
+const Change *changes_search(const Changes *changes, const char *name);
+
 /* Does the unit get other content, or its first? */
 static inline bool change_brings_content(const Change *change) {
         return change->kind == CHANGE_CREATE || change->kind == CHANGE_CONTENT;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/rollout/copies.h"
+#include "fleetctl/rollout/step.h"
 
 #include <stdlib.h>
 

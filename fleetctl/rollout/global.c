@@ -14,18 +14,15 @@
  * A machine on which the unit had failed before says nothing about the new content. It is checked last;
  * otherwise it would block every new version on all the others. */
 
-#include "fleetctl/rollout/global.h"
+#include "fleetctl/rollout/step.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/copies.h"
-
-static size_t min_size(size_t a, size_t b) {
-        return a < b ? a : b;
-}
+#include "lib/base/collections/foreach.h"
 
 int global_init(Step *step) {
         const Change *change = step->change;
@@ -123,7 +120,7 @@ void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList
                         add_joined(step, policy, machine, states);
         }
 
-        /* No copy runs that could be spared. */
+        /* It is on no machine, so there is nothing to replace one by one. */
         if (step->global.phase == GLOBAL_NEW && sorted.n_items == 0)
                 step->global.phase = GLOBAL_NONE;
 }
@@ -212,7 +209,7 @@ static void move_back(Step *step, const RolloutPolicy *policy, size_t begin, Req
 static size_t last_turn(const Step *step, size_t n_kept) {
         const size_t n_reached = step->global.n_reached;
 
-        return n_reached - min_size(step->n_parallel, n_reached - n_kept);
+        return n_reached - MIN(step->n_parallel, n_reached - n_kept);
 }
 
 /* Is the step bringing back the former content, after all machines had the new one? */
@@ -285,7 +282,7 @@ static void note_failure(Step *step) {
                 global->n_failed = failed != NULL;
                 return;
         }
-        global->i_failed = min_size(i, global->i_turn);
+        global->i_failed = MIN(i, global->i_turn);
         global->n_failed = i < global->i_turn ? 1 : global->n_reached - global->i_turn;
 }
 
@@ -325,7 +322,7 @@ static void fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
                 return;
 
         global->n_kept = policy->on_failure == FAILURE_REVERTS
-                                 ? min_size(global->n_kept, global->i_failed)
+                                 ? MIN(global->n_kept, global->i_failed)
                                  : global->i_failed;
         global->phase = GLOBAL_GIVING_BACK;
         step->state = STEP_REVERTING;
@@ -346,9 +343,8 @@ static void advance_giving_back(Step *step, const RolloutPolicy *policy, Request
         }
 
         step->state = failed ? STEP_FAILED : STEP_REVERTED;
-        for (size_t i = 0; i < step->copies.n_items; i++)
-                if (step->copies.items[i].stage == STAGE_EXCUSED &&
-                    !step->copies.items[i].was_deferred)
+        FOREACH_IN_ARRAY (const Copy, copy, step->copies.items, step->copies.n_items)
+                if (copy->stage == STAGE_EXCUSED && !copy->was_deferred)
                         step->state = STEP_FAILED;
 }
 
@@ -357,14 +353,14 @@ static void advance_giving_back(Step *step, const RolloutPolicy *policy, Request
 static size_t count_wanted(const Step *step, const RolloutPolicy *policy) {
         const size_t n_machines = step_count_machines(step);
 
-        return policy->n_canaries > 0 && !is_revert(step) ? min_size(policy->n_canaries, n_machines)
+        return policy->n_canaries > 0 && !is_revert(step) ? MIN(policy->n_canaries, n_machines)
                                                           : n_machines;
 }
 
 /* The turn has the machines from `first` on, and at least those that have the new content. */
 static void take_turn(Step *step, const RolloutPolicy *policy, size_t first, Requests *requests) {
         Global *global = &step->global;
-        size_t end = min_size(first + step->n_parallel, count_wanted(step, policy));
+        size_t end = MIN(first + step->n_parallel, count_wanted(step, policy));
 
         if (end > global->n_reached)
                 move_to(step, policy, end, requests);
@@ -443,7 +439,7 @@ static void forget_turn(Step *step) {
 static void complete_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
         const size_t first = global->n_reached;
-        const size_t end = min_size(first + step->n_parallel, step_count_machines(step));
+        const size_t end = MIN(first + step->n_parallel, step_count_machines(step));
 
         if (first < end) {
                 global->phase = GLOBAL_COMPLETING;

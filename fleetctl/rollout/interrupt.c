@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/rollout/interrupt.h"
+#include "fleetctl/rollout/run.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -12,19 +12,19 @@
 enum { GRACE_S = 2 };
 
 static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGALRM };
-static struct sigaction formers[ELEMENTSOF(signals)];
+static struct sigaction saved_actions[ELEMENTSOF(signals)];
 static volatile sig_atomic_t caught;
 static bool is_catching;
 static char parting[2048];
 
 static void restore(void) {
         for (size_t i = 0; i < ELEMENTSOF(signals); i++)
-                (void)sigaction(signals[i], &formers[i], NULL);
+                (void)sigaction(signals[i], &saved_actions[i], NULL);
         if (caught != 0)
                 (void)raise(caught);
 }
 
-/* The second signal is the user's impatience, or the alarm. */
+/* A second signal, from the user or the alarm, ends the process at once. */
 static void on_signal(int number) {
         if (caught != 0) {
                 restore();
@@ -40,8 +40,8 @@ void interrupt_catch(const char *message) {
 
         (void)snprintf(parting, sizeof(parting), "\n%s\n", message);
         for (size_t i = 0; !is_catching && i < ELEMENTSOF(signals); i++)
-                if (sigaction(signals[i], NULL, &formers[i]) == 0 &&
-                    formers[i].sa_handler != SIG_IGN)
+                if (sigaction(signals[i], NULL, &saved_actions[i]) == 0 &&
+                    saved_actions[i].sa_handler != SIG_IGN)
                         (void)sigaction(signals[i], &action, NULL);
         is_catching = true;
 }

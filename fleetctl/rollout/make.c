@@ -5,9 +5,8 @@
 #include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/rollout.h"
-#include "lib/base/collections/foreach.h"
+#include "fleetctl/rollout/step.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
@@ -34,15 +33,15 @@ void rollout_done(Rollout *rollout) {
 
 /* Finds the service of a unit, or adds it. */
 static Service *find_service(Rollout *rollout, const char *unit) {
-        _cleanup_(freep) char *name = xstrdup(service_name(unit).text);
-        HashNode *node = hash_map_get(&rollout->services_by_name, name);
+        const ServiceName name = service_name(unit);
+        HashNode *node = hash_map_get(&rollout->services_by_name, name.text);
         Service *service;
 
         if (node)
                 return container_of(node, Service, node);
 
         service = &rollout->services[rollout->n_services++];
-        *service = (Service){ .name = TAKE(name), .group = service };
+        *service = (Service){ .name = xstrdup(name.text), .group = service };
         must(hash_map_put(&rollout->services_by_name, &service->node, service->name));
         return service;
 }
@@ -142,19 +141,17 @@ static void add_dependencies(const Rollout *rollout, Step *step, const StrList *
                 Step *other = find_step(rollout, names->items[i]);
 
                 if (other && other != step)
-                        step->dependencies[step->n_dependencies++] = (Dependency){
+                        *XARRAY_APPEND(step->dependencies, step->n_dependencies) = (Dependency){
                                 other, must_succeed || step_is_gate(other, rollout->policy)
                         };
         }
 }
 
 static void add_awaited(Step *step, Step *other) {
-        Dependency *dependency;
+        const Dependency dependency = { other, .must_succeed = true, .is_awaited = true };
 
-        if (!other || other == step)
-                return;
-        dependency = XARRAY_APPEND(step->dependencies, step->n_dependencies);
-        *dependency = (Dependency){ other, .must_succeed = true, .is_awaited = true };
+        if (other && other != step)
+                *XARRAY_APPEND(step->dependencies, step->n_dependencies) = dependency;
 }
 
 /* A timer or socket waits for what its service waits for. One instance is enough for the machine, but
@@ -174,9 +171,9 @@ static void find_awaited(const Rollout *rollout, Step *step) {
                         add_awaited(step, find_step(rollout, names.items[i]));
                         continue;
                 }
-                for (size_t k = 0; k < rollout->n_steps; k++)
-                        if (wait_for_means(names.items[i], rollout->steps[k].change->name))
-                                add_awaited(step, &rollout->steps[k]);
+                FOREACH_STEP (other, rollout)
+                        if (wait_for_means(names.items[i], other->change->name))
+                                add_awaited(step, other);
         }
 }
 
@@ -190,8 +187,6 @@ static void find_dependencies(const Rollout *rollout, Step *step) {
         must(unit_needs_templates(change->file, change->name, &after));
         check_oom(quadlet_named(change->file, change->name, &needs.to_start));
 
-        step->dependencies = xcalloc(after.n_items + needs.to_start.n_items + 1,
-                                     sizeof(Dependency));
         add_dependencies(rollout, step, &needs.to_start, true);
         add_dependencies(rollout, step, &after, false);
         find_awaited(rollout, step);
@@ -242,19 +237,16 @@ static bool must_be_staged(const Rollout *rollout, const Step *step) {
 static void find_staged(Rollout *rollout) {
         for (bool any = true; any;) {
                 any = false;
-                FOREACH_IN_ARRAY (Step, step, rollout->steps, rollout->n_steps) {
-                        if (step->is_staged || step->change->kind != CHANGE_CREATE ||
-                            step->change->desired == JOB_STATE_INACTIVE ||
-                            step->change->predecessors.n_items > 0 ||
-                            !must_be_staged(rollout, step))
-                                continue;
-                        any = step->is_staged = true;
-                }
+                FOREACH_STEP (step, rollout)
+                        if (!step->is_staged && step->change->kind == CHANGE_CREATE &&
+                            step->change->desired != JOB_STATE_INACTIVE &&
+                            step->change->predecessors.n_items == 0 &&
+                            must_be_staged(rollout, step))
+                                any = step->is_staged = true;
         }
 }
 
-int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *ret_rollout) {
-        Rollout *rollout = ret_rollout;
+int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *rollout) {
         bool has_stakes = policy->watches_always;
         int r = 0;
 
@@ -270,15 +262,15 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
         }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
                 r = add_step(rollout, &changes->items[i], has_stakes);
-        for (size_t i = 0; r == 0 && i < rollout->n_steps; i++) {
-                Step *step = &rollout->steps[i];
+        if (r < 0)
+                return r;
 
+        FOREACH_STEP (step, rollout) {
                 if (step->change->file)
                         find_group(rollout, step);
                 if (step->change->file && policy->order == ROLLOUT_BY_DEPENDENCIES)
                         find_dependencies(rollout, step);
         }
-        if (r == 0)
-                find_staged(rollout);
-        return r;
+        find_staged(rollout);
+        return 0;
 }

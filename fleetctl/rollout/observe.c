@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/rollout/observe.h"
+#include "fleetctl/rollout/rollout.h"
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/copies.h"
-#include "fleetctl/rollout/global.h"
+#include "fleetctl/rollout/step.h"
+#include "fleetctl/units/expand.h"
 
 /* One poll of the states. */
 typedef struct Observer {
@@ -59,7 +59,7 @@ static bool is_observed(const Step *step, const RolloutPolicy *policy) {
 
 /* One query has all instances of a template. */
 static void add_prefix(StrList *prefixes, const char *name) {
-        const size_t n_bytes = strchr(name, '@') ? strcspn(name, "@") + 1 : strlen(name);
+        const size_t n_bytes = name_family_bytes(name);
         const char *last = prefixes->n_items > 0 ? prefixes->items[prefixes->n_items - 1] : NULL;
 
         if (!last || strlen(last) != n_bytes || !begins_with(name, last))
@@ -143,11 +143,11 @@ static void observe_step(Observer *observer, Step *step) {
                 const UnitState *state = states_find(observer->states, change->name,
                                                      change->machine);
 
-                if (state || step->has_state)
-                        step->health = state ? change_pod_health(change,
-                                                                 change_health(change, state),
-                                                                 observer->states)
-                                             : HEALTH_WAITING;
+                if (state)
+                        step->health = change_pod_health(change, change_health(change, state),
+                                                         observer->states);
+                else if (step->has_state)
+                        step->health = HEALTH_WAITING;
                 step->has_state = state;
         }
         for (size_t i = 0; i < step->copies.n_items; i++)

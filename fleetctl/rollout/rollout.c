@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "fleetctl/rollout/copies.h"
+#include "fleetctl/rollout/step.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
@@ -118,12 +118,12 @@ static void skip_blocked(Rollout *rollout) {
                 const bool has_failures = any_step(rollout, has_gone_wrong);
 
                 any = false;
-                FOREACH_STEP (step, rollout) {
-                        if (step->state != STEP_WAITING || !is_blocked(rollout, step, has_failures))
-                                continue;
-                        step->state = STEP_LEFT;
-                        any = true;
-                }
+                FOREACH_STEP (step, rollout)
+                        if (step->state == STEP_WAITING &&
+                            is_blocked(rollout, step, has_failures)) {
+                                step->state = STEP_LEFT;
+                                any = true;
+                        }
         }
 }
 
@@ -237,12 +237,11 @@ static void begin_swaps(Turn *turn) {
 }
 
 static void resume_deferred(Turn *turn) {
-        FOREACH_STEP (step, turn->rollout) {
-                if (step->state != STEP_DEFERRED)
-                        continue;
-                step_resume(step);
-                turn->n_begun++;
-        }
+        FOREACH_STEP (step, turn->rollout)
+                if (step->state == STEP_DEFERRED) {
+                        step_resume(step);
+                        turn->n_begun++;
+                }
 }
 
 /* The waiting steps all wait for each other, so one has to begin: if possible, one that takes no second
@@ -383,17 +382,11 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
         return is_awaited || change->is_marked ? VERDICT_PASSED : VERDICT_NONE;
 }
 
-static bool is_open(const Step *step) {
-        return !step_has_ended(step);
-}
-
-static bool is_deferred(const Step *step) {
-        return step->state == STEP_DEFERRED;
-}
-
 bool rollout_is_over(const Rollout *rollout) {
-        return !any_step(rollout, is_open) &&
-               (rollout->is_stopped || !any_step(rollout, is_deferred));
+        FOREACH_STEP (step, rollout)
+                if (!step_has_ended(step) || (step->state == STEP_DEFERRED && !rollout->is_stopped))
+                        return false;
+        return true;
 }
 
 bool rollout_has_succeeded(const Rollout *rollout, bool or_excused) {

@@ -13,7 +13,9 @@
  * whether the new content works. So a rollout that has failed once breaks no further replica when it is
  * repeated. */
 
+#include "fleetctl/client/machines.h"
 #include "fleetctl/rollout/step.h"
+#include "lib/base/buf.h"
 
 /* A launched instance that is left for after the canaries. It has no step, but counts while it is
  * down. */
@@ -74,3 +76,29 @@ bool rollout_is_over(const Rollout *rollout);
 
 /* Have all steps succeeded? With `or_excused`, copies that were down before need not be up. */
 bool rollout_has_succeeded(const Rollout *rollout, bool or_excused);
+
+/* --- observe.c: what a rollout learns from the states that the machines report: which replicas are down
+ * before their turn, and whether those that have passed still run. */
+
+/* Append the name prefixes of the units whose states matter to the rollout now; with `and_awaited`,
+ * also of those that it waits for. */
+void rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes);
+
+/* Called for a copy that has failed after it had passed. The arguments are borrowed. */
+typedef void (*RolloutOnFailure)(const UnitState *state, const char *why, void *userdata);
+
+/* Process a sorted list with the states of these units. Returns whether rollout_decide() has something
+ * to do. */
+bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,
+                     void *userdata);
+
+/* --- summary.c: describes which version runs where after a rollout. These append to `out`. */
+
+/* A line for the units of each service that did not end as they should, and how many did. */
+void summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out);
+
+/* A line "<prefix> NAME: ..." for each global unit whose new content has failed on a machine. */
+void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out);
+
+/* The names of the units that were left alone, without a newline; nothing if there are none. */
+void summary_of_left(const Rollout *rollout, MachineNames *names, Buf *out);

@@ -2,21 +2,42 @@
 
 /* The loop that is drawn in rollout.h, and what follows it: the verdicts, pruning, and the summary. */
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/remote/tail.h"
-#include "fleetctl/rollout/global.h"
+#include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run-private.h"
-#include "fleetctl/rollout/summary.h"
-#include "fleetctl/rollout/trace.h"
+#include "fleetctl/rollout/step.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
+
+RolloutPolicy rollout_policy(const Options *options) {
+        return (RolloutPolicy){
+                .order = ROLLOUT_BY_DEPENDENCIES,
+                .on_failure = options->no_revert ? FAILURE_STOPS_SERVICE : FAILURE_REVERTS,
+                .runs = RUNS_GATE,
+                .is_update = true,
+                .no_block = options->no_block,
+                .parallel = options->parallel,
+                .healthy_for = options->healthy_for,
+                .block_attempts = options->block_attempts,
+                .by = options->by,
+        };
+}
+
+int rollout_check_flags(const Options *options, Diag *diag) {
+        if (options->parallel.value > 0)
+                return 0;
+        return diag_set(diag, -EINVAL, "--parallel must be at least 1");
+}
 
 /* --- the steps' questions --- */
 
@@ -39,7 +60,6 @@ static UnitFile *read_former(const Run *run, Step *step) {
         Diag diag = { 0 };
 
         unit_versions_done(versions);
-        *versions = (UnitVersions){ 0 };
         if (client_get_versions(run->cli->client, step->change->name, versions, &diag) < 0)
                 return NULL;
         for (size_t i = 1; i < versions->n_versions; i++) {
@@ -164,8 +184,7 @@ static void show_failures(Run *run) {
         while (run->n_failures_shown < run->n_failures) {
                 const Failure *failure = &run->failures[run->n_failures_shown++];
 
-                if (failure->unit && failure->machine_id &&
-                    !tail_print_failure(run->cli, failure->unit, failure->machine_id, run->began_us,
+                if (!tail_print_failure(run->cli, failure->unit, failure->machine_id, run->began_us,
                                         act_meanwhile, run))
                         run->n_failures_shown = RUN_FAILURES_MAX;
         }
@@ -210,8 +229,7 @@ static int prune(Run *run) {
                 units[n_units++] = (Unit){ .name = change->name,
                                            .machine_id = change->current->machine_id,
                                            .replaces = change->replaces };
-                if (change->options.timeout_ms > timeout_ms)
-                        timeout_ms = change->options.timeout_ms;
+                timeout_ms = MAX(timeout_ms, change->options.timeout_ms);
         }
         if (n_at_once > 0)
                 qsort(units, n_units, sizeof(*units), compare_last_first);
@@ -230,7 +248,6 @@ static bool has_changed(const Step *step) {
                                                                    : !step->former);
 }
 
-/* Without memory, the list only lacks names. */
 static void make_result(Run *run, bool is_pruned) {
         const Changes *changes = run->rollout.changes;
         RolloutResult *result = &run->result;

@@ -28,3 +28,15 @@ static inline void rollout_result_done(RolloutResult *result) {
  * `ret_result` may be NULL; else the caller calls rollout_result_done(). Returns the exit code. */
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result);
+
+/* --- interrupt.c: gives a rollout a moment between SIGINT, SIGTERM or SIGHUP and its end. */
+
+/* From now on, such a signal prints `message`, which is copied, and ends the process after two seconds at
+ * most. A signal that is ignored stays ignored. */
+void interrupt_catch(const char *message);
+
+/* Has one arrived? */
+bool interrupt_is_pending(void);
+
+/* Treat signals as before. If one has arrived, the process ends by it. */
+void interrupt_release(void);

@@ -26,10 +26,14 @@ enum {
 
 /* --- concurrent applies --- */
 
-/* Finds the finished steps of the services that the requests continue. */
-static void find_done(const Rollout *rollout, const Requests *requests, StrList *ret_names,
-                      const Step **ret_steps) {
-        _cleanup_(freep) bool *continues = xcalloc(rollout->n_services + 1, sizeof(bool));
+/* Checks that the finished steps of the services that the requests continue still have their content. */
+static int check_concurrent(const Run *run, const Requests *requests, Diag *diag) {
+        const Rollout *rollout = &run->rollout;
+        _cleanup_(freep) bool *continues = xcalloc(rollout->n_services, sizeof(bool));
+        _cleanup_(freep) const char **hashes = xcalloc(rollout->n_steps, sizeof(*hashes));
+        _cleanup_(freep) Unit *units = xcalloc(rollout->n_steps, sizeof(*units));
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r;
 
         for (size_t i = 0; i < requests->n_items; i++)
                 if (requests->items[i].kind == REQUEST_CHANGE)
@@ -39,33 +43,20 @@ static void find_done(const Rollout *rollout, const Requests *requests, StrList 
                     (step->is_requested && !step->is_accepted) ||
                     !continues[step->service - rollout->services])
                         continue;
-                ret_steps[ret_names->n_items] = step;
-                xstrlist_add(ret_names, step->change->name);
+                hashes[names.n_items] = step->change->becomes;
+                xstrlist_add(&names, step->change->name);
         }
-}
 
-static int check_unit(const Change *change, const Unit *unit, Diag *diag) {
-        char hash[UNIT_HASH_BYTES] = "none";
-
-        if (unit->options)
-                must(unit_file_hash(unit->options, hash));
-        if (streq(hash, change->becomes))
-                return 0;
-        return diag_set(diag, -ESTALE, "another command has changed %s and is rolling it out",
-                        change->name);
-}
-
-static int check_concurrent(const Run *run, const Requests *requests, Diag *diag) {
-        _cleanup_(freep) const Step **steps = xcalloc(run->rollout.n_steps + 1, sizeof(*steps));
-        _cleanup_(freep) Unit *units = xcalloc(run->rollout.n_steps + 1, sizeof(*units));
-        _cleanup_(strlist_done) StrList names = { 0 };
-        int r;
-
-        find_done(&run->rollout, requests, &names, steps);
         r = client_get_units(run->cli->client, &names, units, diag);
         for (size_t i = 0; i < names.n_items; i++) {
-                if (r == 0)
-                        r = check_unit(steps[i]->change, &units[i], diag);
+                char hash[UNIT_HASH_BYTES] = "none";
+
+                if (units[i].options)
+                        must(unit_file_hash(units[i].options, hash));
+                if (r == 0 && !streq(hash, hashes[i]))
+                        r = diag_set(diag, -ESTALE,
+                                     "another command has changed %s and is rolling it out",
+                                     names.items[i]);
                 unit_done(&units[i]);
         }
         return r;
@@ -194,7 +185,7 @@ static bool leaves_partial_version(const Change *change) {
 
 void run_mark_bad_versions(Run *run) {
         _cleanup_(freep)
-                VersionVerdict *verdicts = xcalloc(run->rollout.n_steps + 1, sizeof(*verdicts));
+                VersionVerdict *verdicts = xcalloc(run->rollout.n_steps, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
 
         FOREACH_STEP (step, &run->rollout) {
@@ -210,7 +201,7 @@ void run_mark_bad_versions(Run *run) {
 
 void run_send_verdicts(Run *run, bool is_final) {
         _cleanup_(freep)
-                VersionVerdict *verdicts = xcalloc(run->rollout.n_steps + 1, sizeof(*verdicts));
+                VersionVerdict *verdicts = xcalloc(run->rollout.n_steps, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
 
         FOREACH_STEP (step, &run->rollout) {

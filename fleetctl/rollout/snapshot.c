@@ -5,15 +5,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "lib/base/collections/sorted.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/quadlet.h"
 
 int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapshot, Diag *diag) {
         const ListScope scope = { .units = prefixes };
         Page *units = &ret_snapshot->units;
-        int r;
+        int r = client_list(client, LIST_UNITS_TO_CHANGE, scope, units, diag);
 
-        r = client_list(client, LIST_UNITS_TO_CHANGE, scope, units, diag);
         if (r == 0)
                 r = client_list(client, LIST_STATES, scope, &ret_snapshot->states, diag);
         if (r < 0)
@@ -48,20 +48,15 @@ const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name) {
         return unit;
 }
 
+static bool is_before(const void *state, const void *key) {
+        return sort_states(state, key) < 0;
+}
+
 /* The position of the first state that is not before this one. */
 static size_t lower_bound(const Page *states, const char *name, const char *machine) {
         const UnitState key = { .name = name, .machine_id = machine };
-        size_t low = 0, high = states->n_states;
 
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-
-                if (sort_states(&states->states[middle], &key) < 0)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-        return low;
+        return sorted_position(&key, states->states, states->n_states, sizeof(key), is_before);
 }
 
 static bool is_of_unit(const Page *states, size_t i, const char *name) {

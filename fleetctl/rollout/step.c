@@ -8,8 +8,6 @@
 #include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/rollout/copies.h"
-#include "fleetctl/rollout/global.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
@@ -202,13 +200,6 @@ static void carry_out(Step *step, const RolloutPolicy *policy, Requests *request
 
 /* --- preparing --- */
 
-static const Change *find_change(const Changes *changes, const char *name) {
-        for (size_t i = 0; i < changes->n_items; i++)
-                if (streq(changes->items[i].name, name))
-                        return &changes->items[i];
-        return NULL;
-}
-
 /* Unloads the step's predecessors, or gives them their desired states back, and awaits that. */
 static void request_predecessors(Step *step, const Changes *changes, bool is_return,
                                  Requests *requests) {
@@ -216,21 +207,21 @@ static void request_predecessors(Step *step, const Changes *changes, bool is_ret
 
         copies_done(&step->others);
         for (size_t i = 0; i < names->n_items; i++) {
-                const Change *old = find_change(changes, names->items[i]);
+                const Change *old = changes_search(changes, names->items[i]);
                 const JobState before = change_is_swapped_out(old) ? JOB_STATE_LAUNCHED
                                                                    : unit_desired(old->current);
                 const JobState goal = is_return ? before : JOB_STATE_INACTIVE;
+                /* A period, however short, marks the request as that of a swap: change_is_swapped_out(). */
                 const Unit unit = { .name = old->name,
                                     .desired_state = job_state_to_string(goal),
-                                    .healthy_ms = !is_return && before == JOB_STATE_LAUNCHED,
+                                    .healthy_ms = !is_return && before == JOB_STATE_LAUNCHED ? 1
+                                                                                             : 0,
                                     .replaces = old->replaces };
-                Copy *copy;
 
                 /* A job comes back without another run. */
                 if (is_return && old->former_workload == WORKLOAD_JOB)
                         continue;
-                copy = copies_add(&step->others, old->name, NULL, goal);
-                copy_await(copy, 0, false);
+                copy_await(copies_add(&step->others, old->name, NULL, goal), 0, false);
                 requests_add(requests, step, REQUEST_OTHER, &unit);
         }
 }
@@ -445,12 +436,14 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy) {
         }
 }
 
+/* Awaits the former content, and after a swap the predecessors. */
 static void advance_reverting(Step *step, const Changes *changes, Requests *requests) {
-        const CopiesOutcome outcome = copies_advance(&step->copies);
+        const bool is_restoring = step->state == STEP_RESTORING;
+        const CopiesOutcome outcome = copies_advance(is_restoring ? &step->others : &step->copies);
 
         if (outcome == COPIES_OPEN)
                 return;
-        if (is_swap(step))
+        if (is_swap(step) && !is_restoring)
                 restore(step, changes, requests);
         else
                 step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
@@ -473,8 +466,6 @@ static bool is_still_waiting(const Step *step) {
 
 void step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
                   Requests *requests) {
-        CopiesOutcome outcome;
-
         if (step->question != QUESTION_NONE)
                 return;
         /* That says nothing about its content. Its request stands, so no other replica may get one: they
@@ -485,40 +476,20 @@ void step_advance(Step *step, const RolloutPolicy *policy, const Changes *change
                 step->service->group->is_broken = true;
                 return;
         }
-        if (step->global.phase != GLOBAL_NONE && step->state != STEP_PREPARING) {
-                global_advance(step, policy, requests);
-                return;
-        }
-
-        switch (step->state) {
-        case STEP_PREPARING:
+        if (step->state == STEP_PREPARING)
                 advance_preparing(step, policy, changes, requests);
-                return;
-        case STEP_UNDER_WAY:
-                if (step->copies.n_items == 0 && step->change->is_by_machine &&
-                    !step->is_requested) {
-                        request_change(step, policy, requests);
-                        return;
-                }
-                __attribute__((fallthrough));
-        case STEP_DEFERRED:
-        case STEP_DONE:
+        else if (step->global.phase != GLOBAL_NONE)
+                global_advance(step, policy, requests);
+        else if (step->state == STEP_UNDER_WAY && step->copies.n_items == 0 &&
+                 step->change->is_by_machine && !step->is_requested)
+                request_change(step, policy, requests);
+        else if (step->state == STEP_UNDER_WAY || step->state == STEP_DEFERRED ||
+                 step->state == STEP_DONE)
                 advance_under_way(step, policy);
-                return;
-        case STEP_TO_REVERT:
+        else if (step->state == STEP_TO_REVERT)
                 request_revert(step, policy, requests);
-                return;
-        case STEP_REVERTING:
+        else if (step->state == STEP_REVERTING || step->state == STEP_RESTORING)
                 advance_reverting(step, changes, requests);
-                return;
-        case STEP_RESTORING:
-                outcome = copies_advance(&step->others);
-                if (outcome != COPIES_OPEN)
-                        step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
-                return;
-        default:
-                return;
-        }
 }
 
 void step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,

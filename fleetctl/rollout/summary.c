@@ -3,14 +3,14 @@
 /* Units of one service that ended alike share a line. Versions are identified by the first characters
  * of their hashes, as list-unit-files shows them. */
 
-#include "fleetctl/rollout/summary.h"
+#include "fleetctl/rollout/rollout.h"
 
 #include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
-#include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/names.h"
+#include "fleetctl/rollout/step.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -72,13 +72,13 @@ static void describe_left(const Step *step, const RolloutPolicy *policy, const c
                             UNIT_HASH_SHORT, change->replaces);
         if (step->failure == WAIT_END_TIMEOUT)
                 xbuf_append_string(out, ": a run of it has not ended");
-        else if (!gate && find_awaited(step))
-                xbuf_printf(out, ": WaitFor= names %s, which has not passed", find_awaited(step));
-        else if (!gate && !step->service->group->is_broken && step->service->group->down)
-                xbuf_printf(out, ": %s is down; apply again to update that one first",
-                            step->service->group->down);
         else if (gate)
                 xbuf_printf(out, ": the job %s has not succeeded", gate);
+        else if (find_awaited(step))
+                xbuf_printf(out, ": WaitFor= names %s, which has not passed", find_awaited(step));
+        else if (!step->service->group->is_broken && step->service->group->down)
+                xbuf_printf(out, ": %s is down; apply again to update that one first",
+                            step->service->group->down);
 }
 
 static void describe_reverted(const Step *step, bool is_one, Buf *out) {
@@ -157,7 +157,8 @@ static bool is_listed_before(const Rollout *rollout, const Step *step) {
         return false;
 }
 
-static void append_line(const Rollout *rollout, const Step *step, const char **names, Buf *out) {
+static void append_line(const Rollout *rollout, const Step *step, Buf *out) {
+        _cleanup_(freep) const char **names = xcalloc(rollout->n_steps, sizeof(*names));
         size_t n_names = 0;
 
         xbuf_append_string(out, "  ");
@@ -202,14 +203,13 @@ static void append_total(const Rollout *rollout, Buf *out) {
 }
 
 void summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out) {
-        _cleanup_(freep) const char **names = xcalloc(rollout->n_steps + 1, sizeof(*names));
         const size_t n_pruned = changes_count(rollout->changes, CHANGE_PRUNE);
 
         if (!rollout_has_succeeded(rollout, false))
                 xbuf_append_string(out, "Not everything could be changed:\n");
         FOREACH_STEP (step, rollout)
                 if (is_listed(step) && !is_listed_before(rollout, step))
-                        append_line(rollout, step, names, out);
+                        append_line(rollout, step, out);
         if (!is_pruned && n_pruned > 0)
                 xbuf_printf(out, "  %zu unit%s to be destroyed %s kept for now\n", n_pruned,
                             n_pruned == 1 ? "" : "s", n_pruned == 1 ? "was" : "were");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/rollout/trace.h"
+#include "fleetctl/rollout/run-private.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -71,13 +71,17 @@ static bool next_pair(const char **list, char **ret_key, char **ret_value) {
 
 /* --- spans --- */
 
+static void open_member(JsonOut *json, const char *key, char bracket) {
+        json_out_key(json, key);
+        json_out_open(json, bracket);
+}
+
 static void write_attribute(JsonOut *json, const char *key, const char *value) {
         if (!value)
                 return;
         json_out_open(json, '{');
         json_out_string(json, "key", key);
-        json_out_key(json, "value");
-        json_out_open(json, '{');
+        open_member(json, "value", '{');
         json_out_any_string(json, "stringValue", value);
         json_out_close(json, '}');
         json_out_close(json, '}');
@@ -97,8 +101,7 @@ static void write_span(Trace *trace, Span span) {
         if (!*span.id)
                 make_id(span.id, sizeof(span.id) - 1);
         json_out_open(json, '{');
-        json_out_key(json, "attributes");
-        json_out_open(json, '[');
+        open_member(json, "attributes", '[');
         if (span.event) {
                 write_attribute(json, "fleet.unit", span.event->unit);
                 write_attribute(json, "fleet.change", trace->is_revert ? "revert" : NULL);
@@ -114,8 +117,7 @@ static void write_span(Trace *trace, Span span) {
         json_out_string(json, "spanId", span.id);
         write_time(json, "startTimeUnixNano", span.begin_ms);
         if (span.error) {
-                json_out_key(json, "status");
-                json_out_open(json, '{');
+                open_member(json, "status", '{');
                 json_out_number(json, "code", STATUS_ERROR);
                 json_out_string(json, "message", span.error);
                 json_out_close(json, '}');
@@ -249,10 +251,8 @@ static void write_resource(JsonOut *json) {
         const char *list = variable("OTEL_RESOURCE_ATTRIBUTES");
         bool is_named = variable("OTEL_SERVICE_NAME");
 
-        json_out_key(json, "resource");
-        json_out_open(json, '{');
-        json_out_key(json, "attributes");
-        json_out_open(json, '[');
+        open_member(json, "resource", '{');
+        open_member(json, "attributes", '[');
         write_attribute(json, "service.name", variable("OTEL_SERVICE_NAME"));
         for (char *key, *value; next_pair(&list, &key, &value); free(key), free(value)) {
                 if (!is_named || !streq(key, "service.name"))
@@ -269,16 +269,14 @@ static int write_trace(Trace *trace, const TraceStart *start, const Rollout *rol
         JsonOut *json = &trace->json;
 
         json_out_open(json, '{');
-        json_out_key(json, "resourceSpans");
-        json_out_open(json, '[');
+        open_member(json, "resourceSpans", '[');
         json_out_open(json, '{');
         write_resource(json);
         json_out_members(
                 json,
                 "\"scopeSpans\":[{\"scope\":{\"name\":\"fleetctl\",\"version\":\"" FLEET_VERSION
                 "\"}");
-        json_out_key(json, "spans");
-        json_out_open(json, '[');
+        open_member(json, "spans", '[');
         if (page->n_events > 0)
                 write_units(trace, start, rollout, page);
         write_span(trace, trace->root);

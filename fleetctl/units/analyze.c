@@ -33,9 +33,7 @@ static int read_output(int fd, Buf *text) {
         int r = 0;
         ssize_t n;
 
-        while ((n = read(fd, chunk, sizeof(chunk))) != 0) {
-                if (n < 0 && errno == EINTR)
-                        continue;
+        while ((n = TEMP_FAILURE_RETRY(read(fd, chunk, sizeof(chunk)))) != 0) {
                 if (n < 0)
                         return -errno;
                 if (r == 0)
@@ -47,17 +45,15 @@ static int read_output(int fd, Buf *text) {
 
 /* Runs a program with empty input. Returns its code as in ChildWait, or a negative errno. */
 static int run(char *const *argv, char *const *environment, Buf *ret_text, Diag *diag) {
-        _cleanup_(closep) int reader = -1, nothing = -1;
-        int pipe_fds[2], r;
+        _cleanup_(closep) int reader = -1, nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+        ChildSpec spec = { .argv = argv, .environment = environment, .stdin_fd = nothing };
         ChildWait wait = { 0 };
-        ChildSpec spec = { .argv = argv, .environment = environment };
+        int pipe_fds[2], r;
 
-        nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
         if (nothing < 0 || pipe2(pipe_fds, O_CLOEXEC) < 0)
                 return diag_set(diag, -errno, "cannot run %s: %s", argv[0], strerror(errno));
         reader = pipe_fds[0];
 
-        spec.stdin_fd = nothing;
         spec.stdout_fd = spec.stderr_fd = pipe_fds[1];
         r = child_start(&spec, &wait.pid, diag);
         (void)close(pipe_fds[1]);
@@ -91,13 +87,6 @@ static int analyze(const StrList *paths, bool knows_option, char *const *environ
         if (r < 0)
                 return r == -ENOENT ? ANALYZE_E_ABSENT : r;
         return ret_text->n_bytes > 0 || r > 0 ? ANALYZE_E_FINDINGS : 0;
-}
-
-/* The final colon stands for the usual folders. */
-static void make_search_path(const StrList *places, Buf *ret_path) {
-        xbuf_append_string(ret_path, "SYSTEMD_UNIT_PATH=");
-        for (size_t i = 0; i < places->n_items; i++)
-                xbuf_printf(ret_path, "%s:", places->items[i]);
 }
 
 bool analyze_is_warning(const char *line) {
@@ -183,26 +172,16 @@ static int append_line(const char *line, bool *in_value, Buf *out) {
         return *in_value || !*line ? 0 : buf_printf(out, "%s\n", line);
 }
 
-static int append_without_values(char *text, Buf *out) {
-        bool in_value = false;
-        const char *line;
-        int r = 0;
-
-        while (r == 0 && (line = strsep(&text, "\n")))
-                r = append_line(line, &in_value, out);
-        check_oom(r);
-        return ANALYZE_E_FINDINGS;
-}
-
 int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Diag *diag) {
         _cleanup_(buf_done) Buf path = xbuf_make(), said = buf_make(ret_text->max_bytes);
         char *environment[] = { NULL, NULL };
-        int r;
+        bool in_value = false;
+        int r, error = 0;
 
-        if (places->n_items > 0) {
-                make_search_path(places, &path);
-                environment[0] = path.data;
-        }
+        /* The final colon stands for the usual folders. */
+        for (size_t i = 0; i < places->n_items; i++)
+                xbuf_printf(&path, "%s%s:", i == 0 ? "SYSTEMD_UNIT_PATH=" : "", places->items[i]);
+        environment[0] = path.data;
 
         r = analyze(paths, true, environment, &said, diag);
         if (r == ANALYZE_E_FINDINGS && said.n_bytes > 0 &&
@@ -210,5 +189,12 @@ int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Di
                 buf_clear(&said);
                 r = analyze(paths, false, environment, &said, diag);
         }
-        return r == ANALYZE_E_FINDINGS ? append_without_values(said.data, ret_text) : r;
+        if (r != ANALYZE_E_FINDINGS)
+                return r;
+
+        /* Lines beyond the limit of `ret_text` are dropped. */
+        for (char *rest = said.data, *line; error == 0 && (line = strsep(&rest, "\n"));)
+                error = append_line(line, &in_value, ret_text);
+        check_oom(error);
+        return r;
 }

@@ -25,50 +25,42 @@ char *unit_args_path(const char *word, const char *name) {
         return xformat("%.*s%s", n_directory, word, name);
 }
 
-static void add_word(const char *word, HashMap *seen, HashNode *node, StrList *names,
-                     StrList *paths) {
-        bool is_pattern = unit_pattern_is_one(word);
-        _cleanup_(freep) char *name = NULL, *path = NULL;
-
-        if (!is_pattern)
-                must(unit_name_mangle(word, &name));
-        if (hash_map_get(seen, is_pattern ? word : name))
-                return;
-
-        xstrlist_add(names, is_pattern ? word : name);
-        must(hash_map_put(seen, node, names->items[names->n_items - 1]));
-        if (!paths)
-                return;
-        path = is_pattern ? xstrdup(word) : unit_args_path(word, name);
-        xstrlist_add(paths, path);
-}
-
-static void add_words(const StrList *words, StrList *names, StrList *paths) {
-        _cleanup_(hash_map_done) HashMap seen = { 0 };
-        _cleanup_(freep) HashNode *nodes = xcalloc(words->n_items, sizeof(*nodes));
-
-        for (size_t i = 0; i < words->n_items; i++)
-                add_word(words->items[i], &seen, &nodes[i], names, paths);
-}
-
 int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths, Diag *diag) {
         _cleanup_(strlist_done) StrList expanded = { 0 };
+        _cleanup_(freep) HashNode *nodes = NULL;
+        _cleanup_(hash_map_done) HashMap seen = { 0 };
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
                 r = expand_braces(words->items[i], &expanded, diag);
         if (r < 0)
                 return r;
-        add_words(&expanded, ret_names, ret_paths);
+
+        nodes = xcalloc(expanded.n_items, sizeof(*nodes));
+        for (size_t i = 0; i < expanded.n_items; i++) {
+                const char *word = expanded.items[i];
+                _cleanup_(freep) char *name = NULL; /* stays NULL for a pattern */
+                _cleanup_(freep) char *path = NULL;
+
+                if (!unit_pattern_is_one(word))
+                        must(unit_name_mangle(word, &name));
+                if (hash_map_get(&seen, name ?: word))
+                        continue;
+
+                xstrlist_add(ret_names, name ?: word);
+                must(hash_map_put(&seen, &nodes[i], ret_names->items[ret_names->n_items - 1]));
+                path = name ? unit_args_path(word, name) : NULL;
+                if (ret_paths)
+                        xstrlist_add(ret_paths, path ?: word);
+        }
         return 0;
 }
 
 int unit_args_template_path(const char *path, char **ret_path) {
         const char *slash = strrchr(path, '/');
         _cleanup_(freep) char *name = NULL;
-        int r;
+        int r = unit_name_template(slash ? slash + 1 : path, &name);
 
-        r = unit_name_template(slash ? slash + 1 : path, &name);
         if (r == 0)
                 *ret_path = unit_args_path(path, name);
         return r;

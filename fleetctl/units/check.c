@@ -9,6 +9,7 @@
 #include "fleetctl/units/check.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -45,18 +46,15 @@ static const char *const sections[] = {
 };
 
 /* Drops repeated findings, and any beyond the limit. */
-static void add(StrList *findings, const Diag *finding) {
-        if (findings->n_items < UNIT_CHECK_MAX_FINDINGS && !strlist_has(findings, finding->message))
-                xstrlist_add(findings, finding->message);
-}
+__attribute__((format(printf, 2, 3))) static void add(StrList *findings, const char *format, ...) {
+        Diag finding;
+        va_list args;
 
-static void append_meant(Diag *finding, const char *prefix, const Suggestions *near,
-                         const char *suffix) {
-        size_t used = strlen(finding->message);
-
-        if (near->n_names > 0)
-                (void)snprintf(finding->message + used, sizeof(finding->message) - used,
-                               "; did you mean %s%s%s?", prefix, near->names[0], suffix);
+        va_start(args, format);
+        (void)vsnprintf(finding.message, sizeof(finding.message), format, args);
+        va_end(args);
+        if (findings->n_items < UNIT_CHECK_MAX_FINDINGS)
+                xstrlist_add_once(findings, finding.message);
 }
 
 /* --- spelling --- */
@@ -64,7 +62,6 @@ static void append_meant(Diag *finding, const char *prefix, const Suggestions *n
 static void check_section(const char *name, const char *section, StrList *ret_findings) {
         const char *own = quadlet_section(quadlet_kind(name));
         Suggestions near = { .typed = section, .n_typed = strlen(section) };
-        Diag finding = { 0 };
 
         if (streq(own, section))
                 return;
@@ -75,27 +72,25 @@ static void check_section(const char *name, const char *section, StrList *ret_fi
                         return;
                 suggestions_offer(&near, sections[i]);
         }
-        if (near.n_names == 0)
-                return;
-
-        (void)diag_set(&finding, 0, "unknown section [%.100s]", section);
-        append_meant(&finding, "[", &near, "]");
-        add(ret_findings, &finding);
+        if (near.n_names > 0)
+                add(ret_findings, "unknown section [%.100s]; did you mean [%s]?", section,
+                    near.names[0]);
 }
 
 static void check_key(const char *name, const char *key, StrList *ret_findings) {
         Suggestions near = { .typed = key, .n_typed = strlen(key) };
-        Diag finding = { 0 };
 
         for (size_t i = 0; requirements_key(i); i++)
                 suggestions_offer(&near, requirements_key(i));
         if (strchr(name, '@')) /* an instance repeats its template's typos */
                 suggestions_offer(&near, instances_option);
 
-        (void)diag_set(&finding, 0, "unrecognized requirement in [X-Fleet] section: \"%.200s\"",
-                       key);
-        append_meant(&finding, "", &near, "");
-        add(ret_findings, &finding);
+        if (near.n_names > 0)
+                add(ret_findings,
+                    "unrecognized requirement in [X-Fleet] section: \"%.200s\"; did you mean %s?",
+                    key, near.names[0]);
+        else
+                add(ret_findings, "unrecognized requirement in [X-Fleet] section: \"%.200s\"", key);
 }
 
 /* A template is enabled under the name of a template, a socket under that of a socket. */
@@ -108,21 +103,19 @@ static void check_install_name(const char *name, const UnitOption *option, const
                                StrList *ret_findings) {
         QuadletName room;
         const char *service = quadlet_service(name, &room);
-        Diag finding = { 0 };
 
         /* podman makes a link of any relative path. */
         if (strchr(other, '%') || streq(other, "\\") ||
             (service != name && streq(option->name, "Alias") && strchr(other, '/')))
                 return;
         if (unit_name_check(other, NULL) < 0)
-                (void)diag_set(&finding, 0, "a word is not the full name of a unit");
+                add(ret_findings,
+                    "the unit can be started, but systemd cannot enable it: %s=: a word is not the full name of a unit",
+                    option->name);
         else if (streq(option->name, "Alias") && !is_alike(other, service))
-                (void)diag_set(&finding, 0, "%.256s is a unit of another kind", service);
-        else
-                return;
-        (void)diag_wrap(&finding, 0,
-                        "the unit can be started, but systemd cannot enable it: %s=", option->name);
-        add(ret_findings, &finding);
+                add(ret_findings,
+                    "the unit can be started, but systemd cannot enable it: Alias=: %.256s is a unit of another kind",
+                    service);
 }
 
 /* Checks the names for which systemd refuses to enable a unit. */
@@ -145,16 +138,6 @@ static void check_install(const char *name, const UnitOption *option, StrList *r
         }
 }
 
-static void check_ignored_line(const UnitFile *file, StrList *ret_findings) {
-        Diag finding = { 0 };
-
-        if (file->ignored_line == 0)
-                return;
-        (void)diag_set(&finding, 0, "line %u has no effect: it is not NAME=VALUE in a section",
-                       file->ignored_line);
-        add(ret_findings, &finding);
-}
-
 void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings) {
         _cleanup_(strlist_done) StrList keys = { 0 };
 
@@ -165,7 +148,9 @@ void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_fi
                 check_section(name, file->options[i].section, ret_findings);
         for (size_t i = 0; i < file->n_options; i++)
                 check_install(name, &file->options[i], ret_findings);
-        check_ignored_line(file, ret_findings);
+        if (file->ignored_line > 0)
+                add(ret_findings, "line %u has no effect: it is not NAME=VALUE in a section",
+                    file->ignored_line);
 }
 
 /* --- warnings --- */
@@ -181,6 +166,8 @@ static bool has_specifier(const char *value, const char *letters) {
 static const char *find_rootless_sign(const UnitOption *option) {
         const char *value = option->value;
 
+        if (streq(option->section, fleet_section) || streq(option->name, "Description"))
+                return NULL;
         if (has_specifier(value, "h"))
                 return "%h is /root: write the path out";
         if (has_specifier(value, "uUgG"))
@@ -193,19 +180,6 @@ static const char *find_rootless_sign(const UnitOption *option) {
         if (strstr(value, "podman-user-wait-network-online"))
                 return "podman's user units do not exist: use network-online.target";
         return NULL;
-}
-
-static void check_origin(const UnitOption *option, StrList *ret_warnings) {
-        const char *sign = find_rootless_sign(option);
-        Diag warning = { 0 };
-
-        if (!sign || streq(option->section, fleet_section) || streq(option->name, "Description"))
-                return;
-        (void)diag_set(
-                &warning, 0,
-                "%.100s= looks written for rootless podman, but fleet runs podman as root, where %s",
-                option->name, sign);
-        add(ret_warnings, &warning);
 }
 
 /* Would the machine take the right file for this path (programs/quadlet/files.c)? */
@@ -229,18 +203,17 @@ static void check_relative(const UnitFile *file, const char *key, const char *pa
                 return;
 
         if (*name && !attached_name_is_valid(name, strlen(name)))
-                (void)diag_set(&warning, 0,
-                               "rename it to letters, digits and \"-_.+@\", and name it with File= "
-                               "in [X-Fleet]");
+                (void)diag_set(
+                        &warning, 0,
+                        "rename it to letters, digits and \"-_.+@\", and name it with File= in [X-Fleet]");
         else
                 (void)diag_set(
                         &warning, 0, "add File=%s to [X-Fleet]%s", path,
                         streq(key, "EnvironmentFile")
                                 ? ""
                                 : "; for data that it writes, use a .volume or an absolute path instead");
-        (void)diag_wrap(&warning, 0, "%s= names %s%.150s, which its machine will not have", key,
-                        *name && !begins_with(path, "../") ? "./" : "", path);
-        add(ret_warnings, &warning);
+        add(ret_warnings, "%s= names %s%.150s, which its machine will not have: %s", key,
+            *name && !begins_with(path, "../") ? "./" : "", path, warning.message);
 }
 
 /* An empty value resets the list. The specifiers of a template stay. */
@@ -249,8 +222,7 @@ static void check_paths(const char *name, const UnitFile *file, const char *key,
         const char *section = quadlet_section(quadlet_kind(name));
         _cleanup_(strlist_done) StrList paths = { 0 };
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
                 _cleanup_(freep) char *value = NULL;
                 const char *path;
 
@@ -276,22 +248,18 @@ static void check_paths(const char *name, const UnitFile *file, const char *key,
 /* A container's secret without a pin is podman's. verify does not ask the cluster, so it has no pins. */
 static void check_secrets(const UnitFile *file, StrList *ret_warnings) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        Diag warning = { 0 };
 
         if (!unit_file_get_last(file, "Container", "Secret") ||
             unit_file_get_last(file, fleet_section, "MachineID"))
                 return;
         must(secret_names(file, &names));
-        for (size_t i = 0; i < names.n_items; i++) {
-                if (secret_pinned(file, names.items[i]) > 0)
-                        continue;
-                (void)diag_set(
-                        &warning, 0,
-                        "Secret=%s must exist: use 'fleetctl secret set', or run 'podman secret create' as root on every machine that may get the unit",
-                        names.items[i]);
-                add(ret_warnings, &warning);
-                return;
-        }
+        for (size_t i = 0; i < names.n_items; i++)
+                if (secret_pinned(file, names.items[i]) == 0) {
+                        add(ret_warnings,
+                            "Secret=%s must exist: use 'fleetctl secret set', or run 'podman secret create' as root on every machine that may get the unit",
+                            names.items[i]);
+                        return;
+                }
 }
 
 /* systemd-analyze does not read dependencies when it leaves out the faults of other units. */
@@ -302,16 +270,13 @@ static void check_dependencies(const UnitFile *file, StrList *ret_warnings) {
 
         for (size_t k = 0; k < ELEMENTSOF(keys); k++) {
                 _cleanup_(strlist_done) StrList words = { 0 };
-                Diag warning = { 0 };
 
-                (void)diag_set(
-                        &warning, 0,
-                        "%s= has a name without a type, which systemd ignores: add .service or the like",
-                        keys[k]);
                 must(unit_read_words(file, "Unit", keys[k], NULL, &words));
                 for (size_t i = 0; i < words.n_items; i++)
                         if (!strpbrk(words.items[i], ".%\\"))
-                                add(ret_warnings, &warning);
+                                add(ret_warnings,
+                                    "%s= has a name without a type, which systemd ignores: add .service or the like",
+                                    keys[k]);
         }
 }
 
@@ -336,7 +301,6 @@ static void check_labels(const char *name, const UnitFile *file, StrList *ret_wa
 static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
         const char *user = unit_file_get_last(file, "Service", "User");
         const char *dynamic = unit_file_get_last(file, "Service", "DynamicUser");
-        Diag warning = { 0 };
 
         if (user && *user ? streq(user, "root") || streq(user, "0")
                           : boolean_parse(dynamic ?: "") <= 0)
@@ -346,99 +310,76 @@ static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
                     strspn(option->value, "-@:+!") > strspn(option->value, "-@:") ||
                     !strstr(option->value, "/run/fleet/files/"))
                         continue;
-                (void)diag_set(
-                        &warning, 0,
-                        "%.100s= names a file in /run/fleet/files, which only root can read: add LoadCredential=NAME:/run/fleet/files/%%n/NAME, and write %%d/NAME",
-                        option->name);
-                add(ret_warnings, &warning);
+                add(ret_warnings,
+                    "%.100s= names a file in /run/fleet/files, which only root can read: add LoadCredential=NAME:/run/fleet/files/%%n/NAME, and write %%d/NAME",
+                    option->name);
                 return;
         }
-}
-
-static void check_health(const char *name, const UnitFile *file, StrList *ret_warnings) {
-        _cleanup_(health_check_done) HealthCheck check = { 0 };
-        Diag warning = { 0 };
-
-        if (ports_find_unreachable(file, name, &warning) ||
-            (health_check_read(file, name, &check, NULL) == 0 &&
-             health_check_find_obstacle(file, &check, &warning)))
-                add(ret_warnings, &warning);
 }
 
 void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
         static const char *const with_paths[] = { "EnvironmentFile", "Volume", "Mount" };
         QuadletKind kind = quadlet_kind(name);
+        _cleanup_(health_check_done) HealthCheck check = { 0 };
         _cleanup_(freep) char *image = NULL;
         Diag warning = { 0 };
 
         check_dependencies(file, ret_warnings);
         check_labels(name, file, ret_warnings);
-        check_health(name, file, ret_warnings);
+        if (ports_find_unreachable(file, name, &warning) ||
+            (health_check_read(file, name, &check, NULL) == 0 &&
+             health_check_find_obstacle(file, &check, &warning)))
+                add(ret_warnings, "%s", warning.message);
         if (kind == QUADLET_NONE)
                 check_file_access(file, ret_warnings);
         if (names_hide_credentials(file, &warning))
-                add(ret_warnings, &warning);
+                add(ret_warnings, "%s", warning.message);
         if (names_are_missed(file, &warning))
-                add(ret_warnings, &warning);
+                add(ret_warnings, "%s", warning.message);
         if (kind == QUADLET_NONE)
                 return;
 
         must(quadlet_get(file, quadlet_section(kind), "Image", &image));
-        if (image && !strpbrk(image, "/:") && quadlet_check_supported(image, &warning) < 0) {
-                (void)diag_wrap(&warning, 0, "it will not start, because of its Image=");
-                add(ret_warnings, &warning);
-        }
+        if (image && !strpbrk(image, "/:") && quadlet_check_supported(image, &warning) < 0)
+                add(ret_warnings, "it will not start, because of its Image=: %s", warning.message);
         check_secrets(file, ret_warnings);
-        for (size_t i = 0; i < file->n_options; i++)
-                check_origin(&file->options[i], ret_warnings);
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
+                const char *sign = find_rootless_sign(option);
+
+                if (sign)
+                        add(ret_warnings,
+                            "%.100s= looks written for rootless podman, but fleet runs podman as root, where %s",
+                            option->name, sign);
+        }
         for (size_t i = 0; i < ELEMENTSOF(with_paths); i++)
                 check_paths(name, file, with_paths[i], ret_warnings);
 }
 
 /* --- values --- */
 
-static int find_bad_glob(const StrList *globs, Diag *finding) {
+static bool are_globs(const StrList *globs) {
         for (size_t i = 0; i < globs->n_items; i++)
                 if (!unit_glob_is_valid(globs->items[i]))
-                        return diag_set(finding, -EINVAL, "it is not a pattern");
-        return 0;
+                        return false;
+        return true;
 }
 
-static int find_bad_peer(const StrList *peers, Diag *finding) {
-        for (size_t i = 0; i < peers->n_items; i++)
-                if (unit_name_check(peers->items[i], NULL) < 0)
-                        return diag_set(finding, -EINVAL, "it is not the full name of a unit");
-        return 0;
-}
+/* Why a value cannot mean anything, or NULL. `requirements` was read from this option alone. */
+static const char *find_fault(const UnitOption *option, const Requirements *requirements) {
+        const char *id = requirements->machine_id;
+        const size_t n_digits = id ? strspn(id, "0123456789abcdef") : 0;
 
-static int find_bad_machine_id(const char *id, Diag *finding) {
-        size_t n = strspn(id, "0123456789abcdef");
-
-        if (id[n] == '\0' && (n == MACHINE_ID_BYTES || n == MACHINE_ID_SHORT_BYTES))
-                return 0;
-        return diag_set(finding, -EINVAL,
-                        "it is not a machine ID: %d digits of 0-9a-f, or the first %d of them",
-                        MACHINE_ID_BYTES, MACHINE_ID_SHORT_BYTES);
-}
-
-/* Checks for a value that cannot mean anything. `requirements` was read from this option alone.
- * Returns 0 or -EINVAL. */
-static int find_fault(const UnitOption *option, const Requirements *requirements, Diag *finding) {
-        int r = 0;
-
-        if (requirements->machine_id)
-                r = find_bad_machine_id(requirements->machine_id, finding);
-        if (r == 0)
-                r = find_bad_peer(&requirements->machine_of, finding);
-        if (r == 0)
-                r = find_bad_glob(&requirements->conflicts, finding);
-        if (r == 0)
-                r = find_bad_glob(&requirements->replaces, finding);
-        if (r == 0 && strstr(option->name, "Metadata") && requirements->n_metadata == 0)
-                r = diag_set(
-                        finding, -EINVAL,
-                        "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=");
-        return r;
+        if (id &&
+            (id[n_digits] || (n_digits != MACHINE_ID_BYTES && n_digits != MACHINE_ID_SHORT_BYTES)))
+                return "it is not a machine ID: 32 digits of 0-9a-f, or the first 8 of them";
+        for (size_t i = 0; i < requirements->machine_of.n_items; i++)
+                if (unit_name_check(requirements->machine_of.items[i], NULL) < 0)
+                        return "it is not the full name of a unit";
+        if (!are_globs(&requirements->conflicts) || !are_globs(&requirements->replaces))
+                return "it is not a pattern";
+        if (strstr(option->name, "Metadata") && requirements->n_metadata == 0)
+                return "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=";
+        return NULL;
 }
 
 /* Values with specifiers are skipped: they are filled in later and may become anything. */
@@ -446,29 +387,19 @@ static void check_value(const UnitOption *option, StrList *ret_findings) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         UnitOption alone[] = { *option };
         const UnitFile file = { .options = alone, .n_options = 1 };
-        Diag finding = { 0 };
+        const char *fault;
 
         if (!streq(option->section, fleet_section) || strchr(option->value, '%'))
                 return;
 
         must(requirements_new(&requirements, &file, NULL));
-        if (find_fault(option, requirements, &finding) == 0)
-                return;
-        (void)diag_wrap(&finding, 0, "%.100s=", option->name);
-        add(ret_findings, &finding);
-}
-
-static void check_combination(const UnitFile *file, StrList *ret_findings) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        Diag finding = { 0 };
-
-        must(requirements_new(&requirements, file, NULL));
-        if (requirements_check(requirements, file, &finding) != 0 ||
-            update_options_read(file, &(UpdateOptions){ 0 }, &finding) != 0)
-                add(ret_findings, &finding);
+        fault = find_fault(option, requirements);
+        if (fault)
+                add(ret_findings, "%.100s=: %s", option->name, fault);
 }
 
 void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
         Diag finding = { 0 };
 
         if (unit_name_check(name, &finding) < 0 || quadlet_check(file, name, &finding) == -EINVAL ||
@@ -477,8 +408,13 @@ void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
             (health_check_validate(file, NULL, NULL) == 0 &&
              endpoint_check(file, name, NULL) == 0 &&
              health_check_validate(file, name, &finding) == -EINVAL))
-                add(ret_findings, &finding);
-        check_combination(file, ret_findings);
+                add(ret_findings, "%s", finding.message);
+
+        must(requirements_new(&requirements, file, NULL));
+        if (requirements_check(requirements, file, &finding) != 0 ||
+            update_options_read(file, &(UpdateOptions){ 0 }, &finding) != 0)
+                add(ret_findings, "%s", finding.message);
+
         unit_check_spelling(name, file, ret_findings);
         for (size_t i = 0; i < file->n_options; i++)
                 check_value(&file->options[i], ret_findings);

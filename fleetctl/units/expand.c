@@ -122,10 +122,9 @@ static bool group_read(const char *begin, Group *ret_group) {
         *ret_group = (Group){ .begin = begin, .end = c + 1 };
         if (has_comma)
                 return true;
-        ret_group->is_range = range_read_numbers(begin + 1, c, &ret_group->range);
-        if (!ret_group->is_range)
-                ret_group->is_range = range_read_letters(begin + 1, c, &ret_group->range);
-        return ret_group->is_range;
+        ret_group->is_range = true;
+        return range_read_numbers(begin + 1, c, &ret_group->range) ||
+               range_read_letters(begin + 1, c, &ret_group->range);
 }
 
 static bool group_find(const char *text, Group *ret_group) {
@@ -224,11 +223,7 @@ int expand_braces(const char *word, StrList *ret_words, Diag *diag) {
         Expansion expansion = { .original = word, .words = ret_words, .diag = diag };
         Group group;
 
-        if (!strchr(word, '{')) {
-                xstrlist_add(ret_words, word);
-                return 0;
-        }
-        if (strlen(word) > EXPAND_MAX_WORD_BYTES)
+        if (strchr(word, '{') && strlen(word) > EXPAND_MAX_WORD_BYTES)
                 return diag_set(diag, -E2BIG, "%.100s...: longer than %d bytes", word,
                                 EXPAND_MAX_WORD_BYTES);
         if (group_find(word, &group))
@@ -250,7 +245,7 @@ bool unit_pattern_is_one(const char *word) {
 }
 
 static char *to_glob(const char *name) {
-        _cleanup_(buf_done) Buf glob = xbuf_make();
+        Buf glob = xbuf_make();
 
         for (const char *c = name; *c; c++)
                 if (*c == '\\')

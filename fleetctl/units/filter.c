@@ -46,24 +46,17 @@ static int read_names(Filter *filter, const StrList *words, Diag *diag) {
 
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
                 r = expand_braces(words->items[i], &names, diag);
-        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
                 unit_pattern_add_prefix(names.items[i], &filter->prefixes);
-        if (r < 0 || names.n_items == 0)
-                return r;
-
-        filter->names = xcalloc(names.n_items, sizeof(*filter->names));
-        while (r == 0 && filter->n_names < names.n_items) {
-                UnitPattern *pattern = &filter->names[filter->n_names];
-
-                r = unit_pattern_init(pattern, names.items[filter->n_names++], diag);
+                r = unit_pattern_init(XARRAY_APPEND(filter->names, filter->n_names), names.items[i],
+                                      diag);
         }
         return r;
 }
 
 int filter_init_units(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
-        int r;
+        int r = read_names(filter, words, diag);
 
-        r = read_names(filter, words, diag);
         if (r == 0)
                 r = filter_read_list("state", options->state, &filter->states, diag);
         if (r == 0 && options->failed)
@@ -73,25 +66,20 @@ int filter_init_units(Filter *filter, const Options *options, const StrList *wor
         return r < 0 ? r : filter_read_list("machine", options->machine, &filter->machines, diag);
 }
 
-static int read_metadata(Filter *filter, const StrList *pairs, Diag *diag) {
-        for (size_t i = 0; i < pairs->n_items; i++) {
-                char *key = pairs->items[i], *equals = strchr(key, '=');
+int filter_init_machines(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
+        _cleanup_(strlist_done) StrList pairs = { 0 };
+        int r = filter_read_list("metadata", options->metadata, &pairs, diag);
+
+        must(strlist_copy(words, &filter->machines));
+        for (size_t i = 0; r == 0 && i < pairs.n_items; i++) {
+                char *key = pairs.items[i], *equals = strchr(key, '=');
 
                 if (!equals || equals == key || equals[1] == '\0')
                         return diag_set(diag, -EINVAL, "--metadata: %.100s is not KEY=VALUE", key);
                 *equals = '\0';
                 must(metadata_set(&filter->metadata, key, equals + 1));
         }
-        return 0;
-}
-
-int filter_init_machines(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
-        _cleanup_(strlist_done) StrList pairs = { 0 };
-        int r;
-
-        must(strlist_copy(words, &filter->machines));
-        r = filter_read_list("metadata", options->metadata, &pairs, diag);
-        return r < 0 ? r : read_metadata(filter, &pairs, diag);
+        return r;
 }
 
 /* --- applying filters --- */
@@ -125,11 +113,11 @@ bool filter_keeps_machine(const Filter *filter, const Machine *machine) {
         const Metadata *wanted = &filter->metadata;
 
         for (size_t i = 0; i < wanted->n_entries; i++) {
-                const char *value = metadata_get(&machine->metadata, wanted->entries[i].key);
+                const char *key = wanted->entries[i].key;
+                const char *value = metadata_get(&machine->metadata, key)
+                                            ?: metadata_get(&machine->facts, key);
 
-                if (!value)
-                        value = metadata_get(&machine->facts, wanted->entries[i].key);
-                if (!value || !streq(value, wanted->entries[i].value))
+                if (!streq_optional(value, wanted->entries[i].value))
                         return false;
         }
         return machines_include(&filter->machines, machine->id);

@@ -21,74 +21,43 @@ void found_done(Found *found) {
         *found = (Found){ 0 };
 }
 
-static void print_unmatched(const StrList *patterns) {
-        for (size_t i = 0; i < patterns->n_items; i++)
-                (void)cli_fail("No unit matches %s", patterns->items[i]);
-}
+/* Takes the units that the cluster has out of `resolved`. */
+static int take_known(const Cli *cli, Resolved *resolved, Found *ret_found, Diag *diag) {
+        const bool is_strict = cli->options.strict;
 
-/* Closes the gaps that unknown units leave in the arrays. */
-static void drop_unknown(Found *found) {
-        size_t n_known = 0;
-
-        for (size_t i = 0; i < found->n_units; i++)
-                if (found->units[i].name) {
-                        found->units[n_known] = found->units[i];
-                        found->is_match[n_known++] = found->is_match[i];
+        *ret_found = (Found){ TAKE(resolved->units), TAKE(resolved->is_match) };
+        for (size_t i = 0; i < resolved->names.n_items; i++) {
+                if (ret_found->units[i].name) {
+                        ret_found->units[ret_found->n_units] = ret_found->units[i];
+                        ret_found->is_match[ret_found->n_units++] = ret_found->is_match[i];
+                        continue;
                 }
-        found->n_units = n_known;
-}
-
-static int check_known(const Resolved *resolved, const Found *found, Diag *diag) {
-        bool are_known = resolved->unmatched.n_items == 0;
-
-        for (size_t i = 0; i < found->n_units; i++)
-                if (!found->units[i].name) {
-                        are_known = false;
+                service_name_note_miss(cli->client, resolved->names.items[i]);
+                if (is_strict)
                         (void)cli_fail("Unit %s does not exist.", resolved->names.items[i]);
-                }
-        return are_known ? 0
-                         : diag_set(diag, -ENOENT,
-                                    "not all were found, so nothing was changed (--strict)");
-}
-
-static int look_up(Client *client, const Cli *cli, bool takes_damaged, Found *ret_found,
-                   Diag *diag) {
-        _cleanup_(resolved_done) Resolved resolved = { 0 };
-        int r;
-
-        r = resolve_words(client, &cli->args, &resolved, diag);
-        if (r < 0)
-                return r;
-
-        print_unmatched(&resolved.unmatched);
-        r = resolved_read_units(&resolved, client, diag);
-        if (!resolved.units)
-                return r;
-        *ret_found = (Found){ TAKE(resolved.units), TAKE(resolved.is_match),
-                              resolved.names.n_items };
-        if (r == -ENODATA && takes_damaged) {
-                *diag = (Diag){ 0 };
-                r = 0;
         }
-        for (size_t i = 0; r == 0 && i < ret_found->n_units; i++)
-                if (!ret_found->units[i].name)
-                        service_name_note_miss(client, resolved.names.items[i]);
-        if (r == 0 && cli->options.strict)
-                r = check_known(&resolved, ret_found, diag);
-        if (r == 0)
-                drop_unknown(ret_found);
-        return r;
+        if (is_strict &&
+            (resolved->unmatched.n_items > 0 || ret_found->n_units < resolved->names.n_items))
+                return diag_set(diag, -ENOENT,
+                                "not all were found, so nothing was changed (--strict)");
+        return 0;
 }
 
-static int connect_and_look_up(Cli *cli, bool takes_damaged, Found *ret_found) {
+static int look_up(Cli *cli, bool takes_damaged, Found *ret_found) {
+        _cleanup_(resolved_done) Resolved resolved = { 0 };
         Diag diag = { 0 };
-        int r;
+        int r = cli_connect(cli);
 
-        r = cli_connect(cli);
         if (r < 0)
                 return r;
 
-        r = look_up(cli->client, cli, takes_damaged, ret_found, &diag);
+        r = resolve_words(cli->client, &cli->args, &resolved, &diag);
+        for (size_t i = 0; r == 0 && i < resolved.unmatched.n_items; i++)
+                (void)cli_fail("No unit matches %s", resolved.unmatched.items[i]);
+        if (r == 0)
+                r = resolved_read_units(&resolved, cli->client, &diag);
+        if (r == 0 || (r == -ENODATA && takes_damaged && resolved.units))
+                r = take_known(cli, &resolved, ret_found, &diag);
         if (r < 0) {
                 found_done(ret_found);
                 (void)cli_fail_because("Error retrieving units", r, &diag);
@@ -97,11 +66,11 @@ static int connect_and_look_up(Cli *cli, bool takes_damaged, Found *ret_found) {
 }
 
 int found_look_up(Cli *cli, Found *ret_found) {
-        return connect_and_look_up(cli, false, ret_found);
+        return look_up(cli, false, ret_found);
 }
 
 int found_look_up_even_damaged(Cli *cli, Found *ret_found) {
-        return connect_and_look_up(cli, true, ret_found);
+        return look_up(cli, true, ret_found);
 }
 
 int found_fail_empty(void) {

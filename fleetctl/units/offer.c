@@ -18,8 +18,7 @@
 enum { NAMES_MAX = 10 }; /* instances listed before the question; the commands name all of them */
 
 static const char *desired_of(const PlanInstance *instance) {
-        return instance->unit->desired_state ? instance->unit->desired_state
-                                             : job_state_to_string(JOB_STATE_INACTIVE);
+        return instance->unit->desired_state ?: job_state_to_string(JOB_STATE_INACTIVE);
 }
 
 static bool answer_is_yes(void) {

@@ -39,6 +39,9 @@
 #include "fleetctl/folder/source.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
+#include "fleetctl/units/expand.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/requirements.h"
@@ -47,9 +50,7 @@
 #include "lib/unit/unit-name.h"
 
 void plan_done(Plan *plan) {
-        for (size_t i = 0; i < plan->n_entries; i++) {
-                PlanEntry *entry = &plan->entries[i];
-
+        FOREACH_IN_ARRAY (PlanEntry, entry, plan->entries, plan->n_entries) {
                 unit_done(&entry->current);
                 unit_file_free(entry->local);
                 unit_file_free(entry->adapted);
@@ -75,22 +76,18 @@ void plan_done(Plan *plan) {
 
 /* --- gathering --- */
 
-static int check_count(size_t n_units, Diag *diag) {
-        if (n_units <= PLAN_MAX_UNITS)
-                return 0;
-        return diag_set(
-                diag, -E2BIG,
-                "%zu units are more than one request can hold, which is %d, and they are changed in one, all or none: name fewer at a time",
-                n_units, PLAN_MAX_UNITS);
+static PlanEntry *find_entry(const Plan *plan, const char *name) {
+        HashNode *node = hash_map_get(&plan->by_name, name);
+
+        return node ? container_of(node, PlanEntry, node) : NULL;
 }
 
 /* With skip_templates, a pattern does not select templates; only a template's own name does. */
 static int gather_names(Plan *plan, Client *client, const StrList *words,
                         const PlanOptions *options, Diag *diag) {
         Resolved *resolved = &plan->resolved;
-        int r;
+        int r = resolve_words(client, words, resolved, diag);
 
-        r = resolve_words(client, words, resolved, diag);
         if (r < 0)
                 return r;
         if (options->skip_templates)
@@ -106,23 +103,12 @@ static int gather_names(Plan *plan, Client *client, const StrList *words,
                 if (r < 0)
                         return name[0] ? diag_wrap(diag, r, "%.64s", name) : r;
         }
-        return check_count(resolved->names.n_items, diag);
-}
-
-static void gather_entries(Plan *plan) {
-        const StrList *names = &plan->resolved.names;
-
-        plan->entries = xcalloc(names->n_items + 1, sizeof(*plan->entries));
-        plan->n_entries = names->n_items;
-
-        for (size_t i = 0; i < plan->n_entries; i++) {
-                PlanEntry *entry = &plan->entries[i];
-
-                entry->name = names->items[i];
-                entry->path = plan->resolved.paths.items[i];
-                entry->is_template = unit_name_is_template(entry->name);
-                must(hash_map_put(&plan->by_name, &entry->node, entry->name));
-        }
+        if (resolved->names.n_items <= PLAN_MAX_UNITS)
+                return 0;
+        return diag_set(
+                diag, -E2BIG,
+                "%zu units are more than one request can hold, which is %d, and they are changed in one, all or none: name fewer at a time",
+                resolved->names.n_items, PLAN_MAX_UNITS);
 }
 
 /* Replacing is how a damaged unit is repaired. */
@@ -133,40 +119,41 @@ static int excuse_damage(int error, const PlanOptions *options, Diag *diag) {
         return 0;
 }
 
-static int gather_units(Plan *plan, const PlanOptions *options, Client *client, Diag *diag) {
-        int r = resolved_read_units(&plan->resolved, client, diag);
-        _cleanup_(freep) Unit *units = TAKE(plan->resolved.units);
+static int gather_entries(Plan *plan, const PlanOptions *options, Client *client, Diag *diag) {
+        Resolved *resolved = &plan->resolved;
+        const int r = resolved_read_units(resolved, client, diag);
+        _cleanup_(freep) Unit *units = TAKE(resolved->units);
 
-        for (size_t i = 0; units && i < plan->n_entries; i++)
-                plan->entries[i].current = units[i];
+        plan->n_entries = resolved->names.n_items;
+        plan->entries = xcalloc(plan->n_entries, sizeof(*plan->entries));
+        for (size_t i = 0; i < plan->n_entries; i++) {
+                PlanEntry *entry = &plan->entries[i];
+
+                entry->name = resolved->names.items[i];
+                entry->path = resolved->paths.items[i];
+                entry->current = units[i];
+                entry->is_template = unit_name_is_template(entry->name);
+                must(hash_map_put(&plan->by_name, &entry->node, entry->name));
+        }
         return excuse_damage(r, options, diag);
 }
 
-static int gather_local_template(PlanEntry *entry, Diag *diag) {
-        int r;
+static int gather_local(PlanEntry *entry, Diag *diag) {
+        int r = beside_read_unit(entry->path, entry->name, &entry->local, diag);
 
-        r = unit_args_template_path(entry->path, &entry->local_path);
         if (r < 0)
-                return r;
+                return diag_wrap(diag, r, "failed getting Unit(%s) from file", entry->path);
+        if (r == 0)
+                entry->local_path = xstrdup(entry->path);
+        if (r == 0 || !unit_name_is_instance(entry->name))
+                return 0;
 
+        entry->local_path = unit_args_path(entry->path, service_name(entry->name).text);
+        entry->is_local_template = true;
         r = beside_read_unit(entry->local_path, entry->name, &entry->local, diag);
         if (r < 0)
                 return diag_wrap(diag, r, "failed getting Unit(%s) from template: %s", entry->path,
                                  entry->local_path);
-        entry->is_local_template = true;
-        return 0;
-}
-
-static int gather_local(PlanEntry *entry, Diag *diag) {
-        int r;
-
-        r = beside_read_unit(entry->path, entry->name, &entry->local, diag);
-        if (r < 0)
-                return diag_wrap(diag, r, "failed getting Unit(%s) from file", entry->path);
-        if (r == SOURCE_E_NO_FILE)
-                return unit_name_is_instance(entry->name) ? gather_local_template(entry, diag) : 0;
-
-        entry->local_path = xstrdup(entry->path);
         return 0;
 }
 
@@ -196,17 +183,10 @@ static int gather_templates(Plan *plan, const PlanOptions *options, Client *clie
         _cleanup_(strlist_done) StrList wanted = { 0 };
         int r;
 
-        for (size_t i = 0; i < plan->n_entries; i++) {
-                _cleanup_(freep) char *name = NULL;
-
-                add_needed_beside(&plan->entries[i], &wanted);
-                if (!needs_template(&plan->entries[i], options))
-                        continue;
-                r = unit_name_template(plan->entries[i].name, &name);
-                if (r == 0)
-                        xstrlist_add(&wanted, name);
-                if (r < 0)
-                        return r;
+        FOREACH_IN_ARRAY (const PlanEntry, entry, plan->entries, plan->n_entries) {
+                add_needed_beside(entry, &wanted);
+                if (needs_template(entry, options))
+                        xstrlist_add(&wanted, service_name(entry->name).text);
         }
 
         r = unit_args_read(&wanted, &plan->templates, NULL, diag);
@@ -224,8 +204,7 @@ static int gather_templates(Plan *plan, const PlanOptions *options, Client *clie
  * instance, that is what was read for the instance, with the instance's own drop-ins. */
 static const UnitFile *template_in_plan(const Plan *plan, const char *template,
                                         const PlanEntry *instance) {
-        HashNode *node = hash_map_get(&plan->by_name, template);
-        PlanEntry *entry = node ? container_of(node, PlanEntry, node) : NULL;
+        const PlanEntry *entry = find_entry(plan, template);
 
         if (!entry || !entry->content)
                 return NULL;
@@ -238,20 +217,6 @@ static const UnitFile *template_in_cluster(const Plan *plan, const char *templat
                 if (streq(plan->templates.items[i], template))
                         return plan->cluster_templates[i].options;
         return NULL;
-}
-
-static int no_template(const PlanEntry *entry, const char *template, Diag *diag) {
-        return diag_set(
-                diag, -ENOENT,
-                "failed getting Unit(%s) from template: unable to find template Unit(%s) in Registry or on filesystem",
-                entry->path, template);
-}
-
-static void warn_template_differs(Plan *plan, const PlanEntry *entry, const char *template) {
-        xstrlist_addf(
-                &plan->warnings,
-                "WARNING: Unit %s in registry differs from local template unit file %s. Add --replace to override.",
-                template, entry->local_path);
 }
 
 /* Adds the instance's own drop-ins to its template's content, if there are any. */
@@ -268,18 +233,16 @@ static int adapt_template(Plan *plan, PlanEntry *entry, const UnitFile **io_file
 
 static int find_template(Plan *plan, PlanEntry *entry, bool replace, const UnitFile **ret_file,
                          Diag *diag) {
-        _cleanup_(freep) char *template = NULL;
-        const UnitFile *named, *elsewhere;
+        const ServiceName template = service_name(entry->name);
+        const UnitFile *named = template_in_plan(plan, template.text, entry);
+        const UnitFile *elsewhere = named ?: template_in_cluster(plan, template.text);
         int r;
 
-        r = unit_name_template(entry->name, &template);
-        if (r < 0)
-                return r;
-
-        named = template_in_plan(plan, template, entry);
-        elsewhere = named ? named : template_in_cluster(plan, template);
         if (!elsewhere && !entry->local)
-                return no_template(entry, template, diag);
+                return diag_set(
+                        diag, -ENOENT,
+                        "failed getting Unit(%s) from template: unable to find template Unit(%s) in Registry or on filesystem",
+                        entry->path, template.text);
 
         r = adapt_template(plan, entry, &elsewhere, diag);
         if (r < 0)
@@ -287,7 +250,10 @@ static int find_template(Plan *plan, PlanEntry *entry, bool replace, const UnitF
 
         if (!named && !replace && elsewhere && entry->local &&
             !unit_file_equals(elsewhere, entry->local))
-                warn_template_differs(plan, entry, template);
+                xstrlist_addf(
+                        &plan->warnings,
+                        "WARNING: Unit %s in registry differs from local template unit file %s. Add --replace to override.",
+                        template.text, entry->local_path);
 
         *ret_file = elsewhere && (named || !replace || !entry->local) ? elsewhere : entry->local;
         return 0;
@@ -314,34 +280,29 @@ static int find_source(Plan *plan, PlanEntry *entry, bool replace, const UnitFil
                 entry->name, entry->path);
 }
 
-/* Local drop-ins without the unit's file have no effect on a unit that is kept. */
-static int decide_keep_drop_ins(Plan *plan, const PlanEntry *entry, Diag *diag) {
-        _cleanup_(unit_file_freep) UnitFile *with_them = NULL;
-        int r;
-
-        r = beside_add_own(entry->path, entry->name, entry->current.options, &with_them, diag);
-        if (r < 0 || !with_them)
-                return r;
-        xstrlist_addf(
-                &plan->warnings,
-                "WARNING: Unit %s in registry lacks what the drop-ins in %s.d say. Add --replace to override.",
-                entry->name, entry->path);
-        return 0;
-}
-
 static int decide_keep(Plan *plan, const PlanEntry *entry, Diag *diag) {
+        _cleanup_(unit_file_freep) UnitFile *with_drop_ins = NULL;
+        int r = 0;
+
         if (!entry->current.options)
                 return 0;
-        if (!entry->local)
-                return decide_keep_drop_ins(plan, entry, diag);
-        if (unit_file_equals(entry->local, entry->current.options))
-                return 0;
+        if (entry->local && !unit_file_equals(entry->local, entry->current.options))
+                xstrlist_addf(
+                        &plan->warnings,
+                        "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to override.",
+                        entry->name, entry->is_local_template ? "template " : "",
+                        entry->local_path);
 
-        xstrlist_addf(
-                &plan->warnings,
-                "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to override.",
-                entry->name, entry->is_local_template ? "template " : "", entry->local_path);
-        return 0;
+        /* Local drop-ins without the unit's file have no effect on a unit that is kept. */
+        if (!entry->local)
+                r = beside_add_own(entry->path, entry->name, entry->current.options, &with_drop_ins,
+                                   diag);
+        if (with_drop_ins)
+                xstrlist_addf(
+                        &plan->warnings,
+                        "WARNING: Unit %s in registry lacks what the drop-ins in %s.d say. Add --replace to override.",
+                        entry->name, entry->path);
+        return r;
 }
 
 static bool may_run_unseen(const PlanEntry *entry) {
@@ -350,13 +311,11 @@ static bool may_run_unseen(const PlanEntry *entry) {
 }
 
 static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *options, Diag *diag) {
-        const char *desired = entry->current.desired_state ? entry->current.desired_state
-                                                           : "inactive";
+        const char *desired = entry->current.desired_state ?: "inactive";
         JobState state = job_state_from_string(desired);
         const UnitFile *source;
-        int r;
+        int r = find_source(plan, entry, true, &source, diag);
 
-        r = find_source(plan, entry, true, &source, diag);
         if (r < 0)
                 return r;
 
@@ -401,77 +360,49 @@ static int decide(Plan *plan, PlanEntry *entry, const PlanOptions *options, Diag
         return 0;
 }
 
+/* Instances come last, since they may get the new content of their template. */
 static int decide_all(Plan *plan, const PlanOptions *options, Diag *diag) {
-        int r;
+        int r = 0;
 
-        for (int instances = 0; instances <= 1; instances++)
-                for (size_t i = 0; i < plan->n_entries; i++) {
-                        PlanEntry *entry = &plan->entries[i];
-
-                        if (unit_name_is_instance(entry->name) != (bool)instances)
-                                continue;
+        FOREACH_IN_ARRAY (PlanEntry, entry, plan->entries, plan->n_entries)
+                if (r == 0 && !unit_name_is_instance(entry->name))
                         r = decide(plan, entry, options, diag);
-                        if (r < 0)
-                                return r;
-                }
-        return 0;
+        FOREACH_IN_ARRAY (PlanEntry, entry, plan->entries, plan->n_entries)
+                if (r == 0 && unit_name_is_instance(entry->name))
+                        r = decide(plan, entry, options, diag);
+        return r;
 }
 
 /* --- instances of replaced templates --- */
-
-static int list_instances_of_replaced(Plan *plan, Client *client, Diag *diag) {
-        _cleanup_(strlist_done) StrList prefixes = { 0 };
-
-        for (size_t i = 0; i < plan->n_entries; i++) {
-                const PlanEntry *entry = &plan->entries[i];
-
-                if (entry->is_template && entry->action == PLAN_REPLACE)
-                        xstrlist_add_bytes(&prefixes, entry->name, strcspn(entry->name, "@") + 1);
-        }
-        if (prefixes.n_items == 0)
-                return 0;
-        return client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes }, &plan->listed,
-                           diag);
-}
-
-/* Finds the plan's entry for the template of `unit`, if the plan replaces that template. */
-static const PlanEntry *find_replaced_template(const Plan *plan, const Unit *unit) {
-        _cleanup_(freep) char *name = NULL;
-        HashNode *node;
-
-        if (!unit->name || !unit_name_is_instance(unit->name))
-                return NULL;
-        must(unit_name_template(unit->name, &name));
-        node = hash_map_get(&plan->by_name, name);
-        if (!node || container_of(node, PlanEntry, node)->action != PLAN_REPLACE)
-                return NULL;
-        return container_of(node, PlanEntry, node);
-}
-
-static void consider(Plan *plan, const Unit *unit) {
-        const PlanEntry *template = find_replaced_template(plan, unit);
-
-        if (!template || hash_map_get(&plan->by_name, unit->name))
-                return;
-        if (unit->options && template->current.options &&
-            unit_file_equals(unit->options, template->current.options))
-                plan->instances[plan->n_instances++] = (PlanInstance){ unit, template };
-}
 
 /* Replacing a template does not change its instances, because each has its own content. Most users
  * want them to follow, so this finds the instances whose content equals what the template had
  * before. Instances that were given different content are left out. */
 static int find_instances(Plan *plan, Client *client, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
         int r;
 
-        r = list_instances_of_replaced(plan, client, diag);
-        if (r < 0 || plan->listed.n_units == 0)
+        FOREACH_IN_ARRAY (const PlanEntry, entry, plan->entries, plan->n_entries)
+                if (entry->is_template && entry->action == PLAN_REPLACE)
+                        xstrlist_add_bytes(&prefixes, entry->name, name_family_bytes(entry->name));
+        if (prefixes.n_items == 0)
+                return 0;
+        r = client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes }, &plan->listed, diag);
+        if (r < 0)
                 return r;
 
-        plan->instances = xcalloc(plan->listed.n_units, sizeof(*plan->instances));
-        for (size_t i = 0; r == 0 && i < plan->listed.n_units; i++)
-                consider(plan, &plan->listed.units[i]);
-        return r;
+        FOREACH_IN_ARRAY (const Unit, unit, plan->listed.units, plan->listed.n_units) {
+                const PlanEntry *template;
+
+                if (!unit->name || !unit->options || find_entry(plan, unit->name))
+                        continue;
+                template = find_entry(plan, service_name(unit->name).text);
+                if (template && template->action == PLAN_REPLACE && template->current.options &&
+                    unit_file_equals(unit->options, template->current.options))
+                        *XARRAY_APPEND(plan->instances,
+                                       plan->n_instances) = (PlanInstance){ unit, template };
+        }
+        return 0;
 }
 
 /* --- checking --- */
@@ -489,22 +420,12 @@ static int check_options(const UnitFile *file, Diag *diag) {
         return r < 0 ? r : update_options_read(file, &(UpdateOptions){ 0 }, diag);
 }
 
-static void note_spelling(Plan *plan, const PlanEntry *entry) {
-        _cleanup_(strlist_done) StrList findings = { 0 };
-
-        unit_check_spelling(entry->name, entry->content, &findings);
-        unit_check_warnings(entry->name, entry->content, &findings);
-        for (size_t i = 0; i < findings.n_items; i++)
-                xstrlist_addf(&plan->spelling, "Unit %s: %s", entry->name, findings.items[i]);
-}
-
 static void note_needed(Plan *plan, const PlanEntry *entry) {
         _cleanup_(strlist_done) StrList names = { 0 };
 
         add_needed_beside(entry, &names);
         for (size_t i = 0; i < names.n_items; i++)
-                if (!hash_map_get(&plan->by_name, names.items[i]) &&
-                    !template_in_cluster(plan, names.items[i]))
+                if (!find_entry(plan, names.items[i]) && !template_in_cluster(plan, names.items[i]))
                         xstrlist_addf(
                                 &plan->warnings,
                                 "WARNING: Unit %s needs the template %s beside it, which the cluster does not have: submit that, too.",
@@ -513,7 +434,8 @@ static void note_needed(Plan *plan, const PlanEntry *entry) {
 
 static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        const UnitFile *file = entry->content ? entry->content : entry->current.options;
+        _cleanup_(strlist_done) StrList findings = { 0 };
+        const UnitFile *file = entry->content ?: entry->current.options;
         int r;
 
         if (!file)
@@ -523,8 +445,11 @@ static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
                 r = check_options(entry->content, diag);
                 if (r < 0)
                         return diag_wrap(diag, r, "%s", entry->name);
-                note_spelling(plan, entry);
+                unit_check_spelling(entry->name, file, &findings);
+                unit_check_warnings(entry->name, file, &findings);
         }
+        for (size_t i = 0; i < findings.n_items; i++)
+                xstrlist_addf(&plan->spelling, "Unit %s: %s", entry->name, findings.items[i]);
 
         must(requirements_new(&requirements, file, entry->name));
         entry->is_global = requirements->global;
@@ -540,10 +465,8 @@ int plan_make(Client *client, const StrList *words, const PlanOptions *options, 
         assert(words->n_items > 0);
 
         r = gather_names(ret_plan, client, words, options, diag);
-        if (r == 0) {
-                gather_entries(ret_plan);
-                r = gather_units(ret_plan, options, client, diag);
-        }
+        if (r == 0)
+                r = gather_entries(ret_plan, options, client, diag);
         for (size_t i = 0; r == 0 && i < ret_plan->n_entries; i++)
                 r = gather_local(&ret_plan->entries[i], diag);
         ret_plan->pins.client = client;

@@ -34,7 +34,6 @@ typedef struct Resolution {
         Resolved *resolved; /* borrowed */
         HashNode *nodes;    /* owned, one for each unit that might be selected */
         HashMap seen;       /* names selected so far */
-        size_t n_allocated;
 } Resolution;
 
 static void resolution_done(Resolution *resolution) {
@@ -42,19 +41,16 @@ static void resolution_done(Resolution *resolution) {
         free(resolution->nodes);
 }
 
-/* Allocates room for the most units possible: one for each word, and every unit in the cluster. */
-static void resolution_begin(Resolution *resolution, size_t n_words) {
-        resolution->n_allocated = n_words + resolution->resolved->listed.n_units + 1;
-        resolution->nodes = xcalloc(resolution->n_allocated, sizeof(HashNode));
-        resolution->resolved->is_match = xcalloc(resolution->n_allocated, sizeof(bool));
-}
-
 static void add_unit(Resolution *resolution, const char *name, const char *path, bool is_match) {
         Resolved *resolved = resolution->resolved;
         size_t n = resolved->names.n_items;
+        const HashNode *seen = hash_map_get(&resolution->seen, name);
 
-        if (hash_map_get(&resolution->seen, name))
+        /* A unit that is both named and matched by a pattern counts as named, in either order. */
+        if (seen) {
+                resolved->is_match[seen - resolution->nodes] &= is_match;
                 return;
+        }
 
         xstrlist_add(&resolved->names, name);
         xstrlist_add(&resolved->paths, path);
@@ -62,31 +58,25 @@ static void add_unit(Resolution *resolution, const char *name, const char *path,
         must(hash_map_put(&resolution->seen, &resolution->nodes[n], resolved->names.items[n]));
 }
 
-static void add_match(Resolution *resolution, const char *word, const char *name) {
-        _cleanup_(freep) char *path = unit_args_path(word, name);
-
-        add_unit(resolution, name, path, true);
-}
-
 static int add_matches(Resolution *resolution, const char *word, Diag *diag) {
         _cleanup_(unit_pattern_done) UnitPattern pattern = { 0 };
         const Page *listed = &resolution->resolved->listed;
         bool any = false;
-        int r;
+        int r = unit_pattern_init(&pattern, word, diag);
 
-        r = unit_pattern_init(&pattern, word, diag);
         for (size_t i = 0; r == 0 && i < listed->n_units; i++) {
                 const char *name = listed->units[i].name;
+                _cleanup_(freep) char *path = NULL;
 
                 if (!name || !unit_pattern_matches(&pattern, name))
                         continue;
                 any = true;
-                add_match(resolution, word, name);
+                path = unit_args_path(word, name);
+                add_unit(resolution, name, path, true);
         }
-        if (r < 0 || any)
-                return r;
-        xstrlist_add(&resolution->resolved->unmatched, word);
-        return 0;
+        if (r == 0 && !any)
+                xstrlist_add(&resolution->resolved->unmatched, word);
+        return r;
 }
 
 static bool any_pattern(const StrList *names) {
@@ -108,34 +98,25 @@ static int list_units(Client *client, const StrList *words, Resolved *resolved, 
         return r;
 }
 
-/* A unit that is both named and matched by a pattern counts as named, in either order. */
-static void mark_named(const StrList *names, const Resolution *resolution) {
-        for (size_t i = 0; i < names->n_items; i++) {
-                HashNode *node = hash_map_get(&resolution->seen, names->items[i]);
-
-                if (node)
-                        resolution->resolved->is_match[node - resolution->nodes] = false;
-        }
-}
-
 int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 }, paths = { 0 };
         _cleanup_(resolution_done) Resolution resolution = { .resolved = ret_resolved };
-        int r;
+        int r = unit_args_read(words, &names, &paths, diag);
+        size_t n_max;
 
-        r = unit_args_read(words, &names, &paths, diag);
         if (r == 0 && any_pattern(&names))
                 r = list_units(client, &names, ret_resolved, diag);
-        if (r == 0)
-                resolution_begin(&resolution, names.n_items);
+
+        /* The most units possible: one for each word, and every unit in the cluster. */
+        n_max = names.n_items + ret_resolved->listed.n_units;
+        resolution.nodes = xcalloc(n_max, sizeof(HashNode));
+        ret_resolved->is_match = xcalloc(n_max, sizeof(bool));
 
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
                 if (unit_pattern_is_one(names.items[i]))
                         r = add_matches(&resolution, names.items[i], diag);
                 else
                         add_unit(&resolution, names.items[i], paths.items[i], false);
-        if (r == 0)
-                mark_named(&names, &resolution);
         return r;
 }
 
@@ -167,13 +148,9 @@ static void take_listed(Resolved *resolved, Unit *ret_units) {
         Page *listed = &resolved->listed;
         _cleanup_(freep) Unit **found = xcalloc(resolved->names.n_items, sizeof(*found));
 
-        for (size_t i = 0; i < resolved->names.n_items; i++) {
-                const Unit key = { .name = resolved->names.items[i] };
-
-                if (listed->n_units > 0)
-                        found[i] = bsearch(&key, listed->units, listed->n_units, sizeof(key),
-                                           sort_units);
-        }
+        for (size_t i = 0; listed->n_units > 0 && i < resolved->names.n_items; i++)
+                found[i] = bsearch(&(Unit){ .name = resolved->names.items[i] }, listed->units,
+                                   listed->n_units, sizeof(Unit), sort_units);
         for (size_t i = 0; i < resolved->names.n_items; i++)
                 if (found[i]) {
                         ret_units[i] = *found[i];
@@ -184,15 +161,13 @@ static void take_listed(Resolved *resolved, Unit *ret_units) {
 /* Requests the units whose names are valid; no cluster has the others. */
 static int ask(const StrList *names, Client *client, Unit *ret_units, Diag *diag) {
         _cleanup_(strlist_done) StrList valid = { 0 };
-        _cleanup_(freep) Unit *units = NULL;
+        _cleanup_(freep) Unit *units = xcalloc(names->n_items, sizeof(*units));
         size_t n_asked = 0;
         int r;
 
         for (size_t i = 0; i < names->n_items; i++)
                 if (unit_name_check(names->items[i], NULL) == 0)
                         xstrlist_add(&valid, names->items[i]);
-
-        units = xcalloc(valid.n_items + 1, sizeof(*units));
 
         r = client_get_units(client, &valid, units, diag);
         for (size_t i = 0; i < names->n_items; i++)

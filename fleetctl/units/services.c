@@ -18,6 +18,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
+#include "lib/model/entity/service.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
 
@@ -27,13 +28,11 @@ enum { SOURCES_E_UNUSABLE = 1 /* the generator need not be asked */ };
 
 /* A network, volume or image can be made from its template; a pod or container must be a unit. */
 static const FolderUnit *find_named(const Folder *folder, const char *name) {
-        _cleanup_(freep) char *template = NULL;
         const FolderUnit *unit = folder_find(folder, name);
 
-        if (unit || !quadlet_is_resource(quadlet_kind(name)) ||
-            unit_name_template(name, &template) < 0)
+        if (unit || !quadlet_is_resource(quadlet_kind(name)))
                 return unit;
-        return folder_find(folder, template);
+        return folder_find(folder, service_name(name).text);
 }
 
 /* A machine gets only instances, so the unit's own template becomes one. What it names by its
@@ -45,14 +44,11 @@ static int append_source(const char *name, const UnitFile *file, Buf *out, StrLi
         int r;
 
         must(unit_file_new(&known));
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options)
                 if (!is_template || !quadlet_option_can_name(option) || !strchr(option->value, '%'))
                         must(unit_file_add_option(known, option));
                 else if (streq(option->name, "Image"))
                         must(unit_file_add(known, option->section, "Image", "localhost/image"));
-        }
         r = buf_printf(out, "%.*s%s%s%c", (int)(suffix - name), name, is_template ? "i" : "",
                        suffix, '\0');
         if (r == 0)
@@ -230,12 +226,10 @@ void services_add(Services *services, const Folder *folder, const FolderUnit *un
                 r = task_parse(&task, sources.data, sources.n_bytes, &diag);
         if (r == 0)
                 r = generate(services, &task, &diag);
-        if (r == -EBADMSG) {
-                report_refusal(&task, unit, diag.message, ret_findings);
-                return;
-        }
         check_oom(r);
-        if (r < 0)
+        if (r == -EBADMSG)
+                report_refusal(&task, unit, diag.message, ret_findings);
+        else if (r < 0)
                 faults_add(ret_findings, unit->path, "cannot make its service: %s", strerror(-r));
 }
 

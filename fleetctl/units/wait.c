@@ -16,6 +16,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
@@ -125,14 +126,6 @@ static void print_reached(const Wait *wait, const WaitResult *result) {
         (void)fflush(stdout);
 }
 
-static void print_timeout(const Wait *wait, const WaitResult *result) {
-        text_print_line(
-                stderr,
-                "Error waiting for units: timed out waiting for unit %s to report state %s%s%s",
-                result->name, wait->goal->state, result->why ? ": " : "",
-                result->why ? result->why : "");
-}
-
 void wait_print_failed(const WaitResult *result) {
         _cleanup_(buf_done) Buf place = xbuf_make();
 
@@ -157,14 +150,6 @@ static void print_unplaced(WaitItem *item, const WaitResult *result) {
                 text_print_line(stderr, "Unit %s%s: %s", result->name,
                                 result->machine_id ? where(result, &place) : " cannot be placed",
                                 why);
-}
-
-static void print_waiting(WaitItem *item, const WaitResult *result) {
-        _cleanup_(buf_done) Buf place = xbuf_make();
-        const char *why = result->why ? result->why : "waits";
-
-        if (is_news(item, why))
-                text_print_line(stderr, "Unit %s%s %s", result->name, where(result, &place), why);
 }
 
 /* --- outcomes --- */
@@ -224,7 +209,10 @@ static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
                 settle(wait, unit, WAIT_END_NONE);
                 return;
         }
-        print_timeout(wait, result);
+        text_print_line(
+                stderr,
+                "Error waiting for units: timed out waiting for unit %s to report state %s%s%s",
+                result->name, wait->goal->state, result->why ? ": " : "", result->why ?: "");
         if (!waits)
                 pass_on_failure(wait, result);
         settle(wait, unit, waits ? WAIT_END_WAITING : WAIT_END_TIMEOUT);
@@ -255,7 +243,11 @@ static void on_unplaced(Wait *wait, Awaited *unit, const WaitResult *result) {
 }
 
 static void on_waiting(Wait *wait, Awaited *unit, const WaitResult *result) {
-        print_waiting(unit->item, result);
+        _cleanup_(buf_done) Buf place = xbuf_make();
+        const char *why = result->why ?: "waits";
+
+        if (is_news(unit->item, why))
+                text_print_line(stderr, "Unit %s%s %s", result->name, where(result, &place), why);
         unit->item->has_waited |= is_waiting_for_others(result->why);
         set_state(wait, unit, wait_for_is_blocked(result->why) ? AWAITED_BLOCKED : AWAITED_OPEN);
 }
@@ -287,12 +279,11 @@ static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
                 return 0;
 
         /* Outcomes that only later versions know are not final, so they are ignored. */
-        for (size_t i = 0; i < ELEMENTSOF(outcomes); i++) {
-                if (!streq(result->outcome, outcomes[i].outcome))
-                        continue;
-                progress_clear(&wait->progress);
-                outcomes[i].handle(wait, unit, result);
-        }
+        for (size_t i = 0; i < ELEMENTSOF(outcomes); i++)
+                if (streq(result->outcome, outcomes[i].outcome)) {
+                        progress_clear(&wait->progress);
+                        outcomes[i].handle(wait, unit, result);
+                }
 
         return wait->n_done == wait->n_units ? WAIT_OVER : 0;
 }
@@ -314,18 +305,18 @@ static bool is_still_blocked(const Wait *wait, const Awaited *unit, const Unit *
         return false;
 }
 
-/* Has any of the unplaced units found a machine by now? Such units no longer count as unplaced. */
-static int find_placed(Wait *wait, bool *ret_found) {
+/* Units that have found a machine by now no longer count as unplaced. Returns WAIT_OVER if there are
+ * none, 0, or a negative errno. */
+static int find_placed(Wait *wait) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(freep) Unit *units = xcalloc(wait->n_unplaced, sizeof(*units));
-        int r;
+        int r, result = WAIT_OVER;
 
         for (size_t i = 0; i < wait->n_units; i++)
                 if (is_stuck(&wait->all[i]))
                         xstrlist_add(&names, wait->all[i].node.key);
         r = client_get_units(wait->client, &names, units, wait->diag);
 
-        *ret_found = false;
         for (size_t i = 0; i < names.n_items; i++) {
                 Awaited *unit = container_of(hash_map_get(&wait->awaited, names.items[i]), Awaited,
                                              node);
@@ -336,11 +327,11 @@ static int find_placed(Wait *wait, bool *ret_found) {
                     (unit->state == AWAITED_BLOCKED ? !is_still_blocked(wait, unit, &units[i])
                                                     : units[i].machine_id && !units[i].why)) {
                         set_state(wait, unit, AWAITED_OPEN);
-                        *ret_found = true;
+                        result = 0;
                 }
                 unit_done(&units[i]);
         }
-        return r;
+        return r < 0 ? r : result;
 }
 
 /* Does the caller want to know at once what has happened so far? This is asked once per tick, so
@@ -355,8 +346,6 @@ static bool has_news(const Wait *wait, uint64_t now_us) {
 static int wait_on_tick(ClientWaiter *waiter) {
         Wait *wait = container_of(waiter, Wait, waiter);
         uint64_t now_us = env_now_us(env_system());
-        bool found;
-        int r;
 
         progress_show(&wait->progress, wait->spec->n_before + wait->n_done);
         wait->is_cut_short = has_news(wait, now_us) ||
@@ -376,10 +365,7 @@ static int wait_on_tick(ClientWaiter *waiter) {
         if (now_us - wait->only_unplaced_us < WAIT_UNPLACED_MS * (uint64_t)US_PER_MS)
                 return 0;
 
-        r = find_placed(wait, &found);
-        if (r < 0)
-                return r;
-        return found ? 0 : WAIT_OVER;
+        return find_placed(wait);
 }
 
 static void wait_on_break(ClientWaiter *waiter, const Diag *cause, uint64_t resume_ms) {
@@ -397,23 +383,6 @@ static void wait_on_break(ClientWaiter *waiter, const Diag *cause, uint64_t resu
 static void wait_done(Wait *wait) {
         hash_map_done(&wait->awaited);
         free(wait->all);
-}
-
-/* The request has the longest healthy period, which is all that fleetd 2.0.0 reads. */
-static void request_add_units(WaitRequest *request, WaitItem *const *items, size_t n_items) {
-        for (size_t i = 0; i < n_items; i++)
-                if (items[i]->unit.healthy_ms > request->healthy_ms)
-                        request->healthy_ms = items[i]->unit.healthy_ms;
-        for (size_t i = 0; i < n_items; i++) {
-                Unit *unit = &request->units[request->n_units++];
-
-                *unit = items[i]->unit;
-                /* 0 would stand for the request's. */
-                if (unit->healthy_ms == request->healthy_ms)
-                        unit->healthy_ms = 0;
-                else if (unit->healthy_ms == 0)
-                        unit->healthy_ms = 1;
-        }
 }
 
 int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items, size_t n_items,
@@ -434,6 +403,7 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
                 .timeout_ms = spec->timeout_ms ?: spec->block_attempts.value * WAIT_ATTEMPT_MS,
                 .wants_machines = spec->ret_machines != NULL,
                 .units = units,
+                .n_units = n_items,
         };
         int r = 0;
 
@@ -443,11 +413,19 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
                 wait.all[i].item = items[i];
                 items[i]->has_more_time = false;
                 r = hash_map_put(&wait.awaited, &wait.all[i].node, items[i]->unit.name);
+                /* The request has the longest healthy period, which is all that fleetd 2.0.0 reads. */
+                request.healthy_ms = MAX(request.healthy_ms, items[i]->unit.healthy_ms);
         }
         if (r < 0)
                 return r;
 
-        request_add_units(&request, items, n_items);
+        for (size_t i = 0; i < n_items; i++) {
+                units[i] = items[i]->unit;
+                /* 0 stands for the request's period. */
+                units[i].healthy_ms = units[i].healthy_ms == request.healthy_ms
+                                              ? 0
+                                              : MAX(units[i].healthy_ms, 1);
+        }
         r = client_wait_units(client, &request, &wait.waiter, diag);
         progress_clear(&wait.progress);
 

@@ -7,8 +7,7 @@
 #include <string.h>
 
 #include "fleetctl/apply/show.h"
-#include "fleetctl/rollout/copies.h"
-#include "fleetctl/rollout/summary.h"
+#include "fleetctl/rollout/step.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/world.h"
 
