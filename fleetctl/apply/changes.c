@@ -6,7 +6,6 @@
 #include "fleetctl/apply/changes.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -16,7 +16,6 @@
 
 #include <stdlib.h>
 
-#include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/selection.h"
 #include "fleetctl/predict/predict.h"

@@ -4,14 +4,12 @@
  * once, the later one owns the latest update; the other still gives its own release an outcome. */
 
 #include <errno.h>
-#include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/rollout/run.h"
 #include "fleetctl/ssh/argv.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"

@@ -4,7 +4,6 @@
 #include "fleetctl/apply/release.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 #include "fleetctl/client/sets.h"
 

@@ -82,29 +82,23 @@ static int move(const char *from, const char *to, const char *name) {
         return rename(old_path, new_path) < 0 ? -errno : 0;
 }
 
-static int list_all(const char *path, StrList *ret_names) {
+int disk_move_all(const char *from, const char *to, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
         struct dirent **entries;
-        int n = scandir(path, &entries, NULL, alphasort);
+        const int n_entries = scandir(from, &entries, NULL, alphasort);
 
-        if (n < 0)
-                return -errno;
-        for (int i = 0; i < n; i++) {
+        if (n_entries < 0)
+                return cannot_write(to, -errno, diag);
+        for (int i = 0; i < n_entries; i++) {
                 if (!streq(entries[i]->d_name, ".") && !streq(entries[i]->d_name, ".."))
-                        xstrlist_add(ret_names, entries[i]->d_name);
+                        xstrlist_add(&names, entries[i]->d_name);
                 free(entries[i]);
         }
         free(entries);
-        return 0;
-}
 
-int disk_move_all(const char *from, const char *to, Diag *diag) {
-        _cleanup_(strlist_done) StrList names = { 0 };
-        int r = list_all(from, &names);
-
-        if (r < 0)
-                return cannot_write(to, r, diag);
         for (size_t i = 0; i < names.n_items; i++) {
-                r = move(from, to, names.items[i]);
+                const int r = move(from, to, names.items[i]);
+
                 if (r == 0)
                         continue;
                 for (size_t k = 0; k < i; k++)

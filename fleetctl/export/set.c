@@ -10,9 +10,10 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/export/disk.h"
+#include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/folder/states.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/unit-name.h"
 
 /* A folder that is being written. */
@@ -27,12 +28,11 @@ typedef struct Writer {
 
 /* The template whose content this unit has, or NULL. */
 static const Unit *find_original(const Snapshot *cluster, const Unit *unit) {
-        _cleanup_(freep) char *name = NULL;
         const Unit *template;
 
-        if (!unit->options || unit_name_template(unit->name, &name) < 0)
+        if (!unit->options || !unit_name_is_instance(unit->name))
                 return NULL;
-        template = snapshot_unit(cluster, name);
+        template = snapshot_unit(cluster, service_name(unit->name).text);
         return template && template->options && unit_file_equals(template->options, unit->options)
                        ? template
                        : NULL;
@@ -143,27 +143,24 @@ static int write_units(Writer *writer) {
 
 /* Faults of the folder are reported later, with what plan finds. */
 static int write_states(const Writer *writer) {
-        _cleanup_(buf_done) Buf text = buf_make(STATES_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(strlist_done) StrList faults = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
-        int r = 0;
 
         (void)folder_read(writer->folder, &folder, &faults);
-        for (size_t i = 0; r == 0 && i < folder.n_units; i++) {
+        for (size_t i = 0; i < folder.n_units; i++) {
                 const Unit *unit = snapshot_unit(writer->cluster, folder.units[i].name);
 
                 if (!is_member(writer, unit) || unit_desired(unit) == folder.units[i].desired)
                         continue;
                 if (text.n_bytes == 0)
-                        r = buf_append_string(
+                        xbuf_append_string(
                                 &text,
                                 "# The states in which apply keeps these units. Remove a line to end that.\n");
-                if (r == 0)
-                        r = buf_printf(&text, "%s %s\n", unit->name,
-                                       job_state_to_string(unit_desired(unit)));
+                xbuf_printf(&text, "%s %s\n", unit->name, job_state_to_string(unit_desired(unit)));
         }
-        if (r < 0 || text.n_bytes == 0)
-                return r;
+        if (text.n_bytes == 0)
+                return 0;
         return disk_create(writer->folder, "fleet.states", &text, DISK_PUBLIC, writer->diag);
 }
 

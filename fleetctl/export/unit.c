@@ -3,7 +3,7 @@
 /* Reading a file changes it in many small ways, and the API accepts contents that no file gives. So
  * whatever is written is read again by the code that reads folders, and compared. */
 
-#include "fleetctl/export/unit.h"
+#include "fleetctl/export/set.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -12,12 +12,13 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/client.h"
 #include "fleetctl/export/disk.h"
-#include "fleetctl/export/paths.h"
 #include "fleetctl/folder/instances.h"
+#include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/tree.h"
+#include "lib/base/collections/strlist.h"
+#include "lib/base/macro.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
@@ -28,6 +29,107 @@ void export_done(Export *export) {
         strlist_done(&export->notes);
         strlist_done(&export->losses);
 }
+
+/* --- File= from the cluster's names and hashes back to paths ---
+ *
+ * A single file loses its folder on the way into the cluster, and a directory keeps it. So names with a
+ * slash are written as the largest directories that give them in this order. */
+
+enum { NAME_BYTES = ATTACHED_NAME_MAX_BYTES + 1 };
+
+/* Would the reader of a folder take this file, or a directory above it, for something of its own? */
+static bool has_meaning(const char *name) {
+        char copy[NAME_BYTES], *rest = copy;
+        const char *part;
+
+        (void)snprintf(copy, sizeof(copy), "%s", name);
+        while ((part = strsep(&rest, "/")) && *part != '.')
+                if (entry_kind(part, rest != NULL) != (rest ? ENTRY_FOLDER : ENTRY_OTHER))
+                        return true;
+        return false;
+}
+
+/* Where an attached file goes, relative to its unit's file. The caller frees it. */
+static char *place_of(const char *name) {
+        return xformat("%s%s", has_meaning(name) ? ".attached/" : "", name);
+}
+
+/* The order in which a directory is read: by the names at each level. */
+static bool is_read_before(const char *a, const char *b) {
+        for (; *a && *a == *b; a++)
+                b++;
+        return *a != *b && (*a == '/' || (*b != '/' && *a < *b));
+}
+
+/* How many names, from `first` on, does the directory of its first `n_bytes` give? 0 if it has other
+ * files, too. */
+static size_t count_directory(const StrList *names, size_t first, size_t n_bytes) {
+        StrList run = { .items = names->items + first, .n_items = 1 }; /* borrows */
+
+        while (first + run.n_items < names->n_items &&
+               strncmp(run.items[run.n_items], run.items[0], n_bytes) == 0 &&
+               is_read_before(run.items[run.n_items - 1], run.items[run.n_items]))
+                run.n_items++;
+        for (size_t i = 0; i < names->n_items; i++)
+                if (strncmp(names->items[i], run.items[0], n_bytes) == 0 &&
+                    !strlist_has(&run, names->items[i]))
+                        return 0;
+        return run.n_items;
+}
+
+/* Adds the File= for the name `first`. Returns the number of names that it stands for. */
+static size_t add_path(UnitFile *file, const StrList *names, size_t first) {
+        const char *name = names->items[first], *slash = name;
+        _cleanup_(freep) char *path = NULL;
+        size_t n_names = 0;
+
+        while (n_names == 0 && (slash = strchr(slash + 1, '/')))
+                n_names = count_directory(names, first, (size_t)(slash - name) + 1);
+        path = slash ? xstrndup(name, (size_t)(slash - name) + 1) : place_of(name);
+        must(unit_file_add(file, "X-Fleet", "File", path));
+        return slash ? n_names : 1;
+}
+
+static int read_names(const UnitFile *stored, StrList *ret_names, Diag *diag) {
+        int r = attached_check(stored, diag);
+
+        for (size_t i = 0; r == 0 && i < stored->n_options; i++) {
+                AttachedFile attached;
+                const char *name;
+
+                if (!attached_is_option(&stored->options[i]) ||
+                    attached_read(&stored->options[i], &attached, NULL) < 0)
+                        continue;
+                xstrlist_add_bytes(ret_names, attached.name, attached.n_name_bytes);
+                name = ret_names->items[ret_names->n_items - 1];
+                if (strchr(name, '/') && has_meaning(name))
+                        r = diag_set(diag, -EINVAL, "in a folder, %s would be read as a unit",
+                                     name);
+        }
+        return r;
+}
+
+/* Copy a content, with paths in File= that attach the same files in the same order, if each is at
+ * place_of(). Returns 0, or -EINVAL with the reason. */
+static int paths_restore(const UnitFile *stored, UnitFile **ret_file, Diag *diag) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList names = { 0 };
+        size_t n_seen = 0, n_covered = 0;
+        int r = read_names(stored, &names, diag);
+
+        if (r < 0)
+                return r;
+        must(unit_file_new(&file));
+        for (size_t i = 0; i < stored->n_options; i++)
+                if (!attached_is_option(&stored->options[i]))
+                        must(unit_file_add_option(file, &stored->options[i]));
+                else if (n_seen++ == n_covered && n_covered < names.n_items)
+                        n_covered += add_path(file, &names, n_covered);
+        *ret_file = TAKE(file);
+        return 0;
+}
+
+/* --- writing --- */
 
 static int compare_with_file(const char *path, const Unit *unit, const UnitFile *wanted,
                              Diag *diag) {
@@ -71,7 +173,8 @@ static int write_checked(const char *folder, const Unit *unit, const UnitFile *f
 static int write_attached(Export *export, const AttachedFile *file, const char *folder,
                           Diag *diag) {
         _cleanup_(buf_done) Buf content = { 0 };
-        _cleanup_(freep) char *path = paths_place(file);
+        _cleanup_(freep) char *name = xstrndup(file->name, file->n_name_bytes),
+                              *path = place_of(name);
         Diag why = { 0 };
         int r = attached_fetch(export->client, file->hash, &content, &why);
 

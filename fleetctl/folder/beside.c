@@ -15,27 +15,21 @@
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 
-/* Reads the drop-ins of one owner from the folder of `path`. */
-static int read_owner(const char *path, const char *owner, DropIns *ret_drop_ins,
-                      StrList *ret_faults) {
-        const char *slash = strrchr(path, '/');
-        int n_folder = slash ? (int)(slash - path + 1) : 0;
-        _cleanup_(freep) char *folder = xformat("%.*s%s.d", n_folder, path, owner);
-
-        return source_read_drop_ins(folder, owner, ret_drop_ins, ret_faults);
-}
-
-/* Reads the drop-ins of these owners. The first fault ends up in `diag`. */
+/* Reads the drop-ins of these owners from the folder of `path`. The first fault ends up in `diag`. */
 static int read_drop_ins(const char *path, const StrList *owners, DropIns *ret_drop_ins,
                          Diag *diag) {
         _cleanup_(strlist_done) StrList faults = { 0 };
-        int r = 0;
+        const char *slash = strrchr(path, '/');
+        const int n_folder = slash ? (int)(slash - path + 1) : 0;
 
-        for (size_t i = 0; r == 0 && i < owners->n_items; i++)
-                r = read_owner(path, owners->items[i], ret_drop_ins, &faults);
-        if (faults.n_items > 0)
-                return diag_set(diag, -EBADMSG, "%s", faults.items[0]);
+        for (size_t i = 0; i < owners->n_items; i++) {
+                _cleanup_(freep) char *folder = xformat("%.*s%s.d", n_folder, path,
+                                                        owners->items[i]);
 
+                (void)source_read_drop_ins(folder, owners->items[i], ret_drop_ins, &faults);
+                if (faults.n_items > 0)
+                        return diag_set(diag, -EBADMSG, "%s", faults.items[0]);
+        }
         drop_ins_sort(ret_drop_ins);
         return 0;
 }
@@ -44,20 +38,16 @@ int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Di
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(drop_ins_done) DropIns drop_ins = { 0 };
         _cleanup_(strlist_done) StrList owners = { 0 };
-        int r;
+        int r = source_read_unit(path, &file, diag);
 
-        r = source_read_unit(path, &file, diag);
+        if (r == 0)
+                r = drop_in_owners(name, &owners);
+        if (r == 0)
+                r = read_drop_ins(path, &owners, &drop_ins, diag);
         if (r != 0)
                 return r;
 
-        r = drop_in_owners(name, &owners);
-        if (r == 0)
-                r = read_drop_ins(path, &owners, &drop_ins, diag);
-        if (r == 0)
-                drop_ins_apply(&drop_ins, &owners, file);
-        if (r < 0)
-                return r;
-
+        drop_ins_apply(&drop_ins, &owners, file);
         (void)instances_strip(file, name);
         *ret_file = TAKE(file);
         return 0;
@@ -82,19 +72,15 @@ static bool has_all(const UnitFile *file, const DropIns *drop_ins) {
 
 int beside_add_own(const char *path, const char *name, const UnitFile *file, UnitFile **ret_file,
                    Diag *diag) {
-        _cleanup_(strlist_done) StrList owner = { 0 };
+        const StrList owner = { &(char *){ (char *)name }, 1 };
         _cleanup_(drop_ins_done) DropIns drop_ins = { 0 };
-        _cleanup_(unit_file_freep) UnitFile *own = NULL;
-        int r;
+        const int r = read_drop_ins(path, &owner, &drop_ins, diag);
 
-        xstrlist_add(&owner, name);
-        r = read_drop_ins(path, &owner, &drop_ins, diag);
+        *ret_file = NULL;
         if (r == 0 && !has_all(file, &drop_ins)) {
-                must(unit_file_copy(file, &own));
-                drop_ins_apply(&drop_ins, &owner, own);
+                must(unit_file_copy(file, ret_file));
+                drop_ins_apply(&drop_ins, &owner, *ret_file);
         }
-        if (r == 0)
-                *ret_file = TAKE(own);
         return r;
 }
 

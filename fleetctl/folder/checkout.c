@@ -85,10 +85,9 @@ bool checkout_stands_for_unit(const char *path, const char *text, size_t n_bytes
 int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes;
+        const int r = file_read(path, PATH_MAX, &text, &n_bytes);
         Link link;
-        int r;
 
-        r = file_read(path, PATH_MAX, &text, &n_bytes);
         check_oom(r);
         if (r < 0)
                 return 0;

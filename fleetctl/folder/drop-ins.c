@@ -11,7 +11,6 @@
 #include <assert.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "lib/base/collections/array.h"
 #include "lib/base/collections/sorted.h"
 #include "lib/base/macro.h"
 #include "lib/unit/options/requirements.h"
@@ -28,23 +27,17 @@ void drop_ins_done(DropIns *drop_ins) {
 }
 
 void drop_ins_add(DropIns *drop_ins, const char *owner, const char *path, UnitFile **file) {
-        DropIn drop_in = { .owner = xstrdup(owner), .path = xstrdup(path) };
+        DropIn *drop_in = XARRAY_APPEND(drop_ins->items, drop_ins->n_items);
 
-        must(ARRAY_RESERVE(drop_ins->items, drop_ins->n_items + 1));
-
-        drop_in.name = strrchr(drop_in.path, '/') ? strrchr(drop_in.path, '/') + 1 : drop_in.path;
-        drop_in.file = TAKE(*file);
-        drop_ins->n_bytes += unit_file_bytes(drop_in.file);
-        drop_ins->items[drop_ins->n_items++] = drop_in;
+        *drop_in = (DropIn){ .owner = xstrdup(owner), .path = xstrdup(path), .file = TAKE(*file) };
+        drop_in->name = basename(drop_in->path);
+        drop_ins->n_bytes += unit_file_bytes(drop_in->file);
 }
 
 static int compare(const void *a, const void *b) {
         const DropIn *x = a, *y = b;
-        int c = strcmp(x->owner, y->owner);
 
-        if (c == 0)
-                c = strcmp(x->name, y->name);
-        return c != 0 ? c : strcmp(x->path, y->path);
+        return strcmp(x->owner, y->owner) ?: strcmp(x->name, y->name) ?: strcmp(x->path, y->path);
 }
 
 void drop_ins_sort(DropIns *drop_ins) {
@@ -96,31 +89,26 @@ static int compare_candidates(const void *a, const void *b) {
         return c != 0 ? c : (x->rank > y->rank) - (x->rank < y->rank);
 }
 
-/* Gathers the drop-ins of all owners, in the order in which they apply. Without `candidates` it
- * only counts them. */
-static size_t gather(const DropIns *drop_ins, const StrList *owners, Candidate *candidates) {
-        size_t n = 0;
+/* Gathers the drop-ins of all owners, in the order in which they apply. The caller frees the array,
+ * which is NULL if there are none. */
+static Candidate *gather(const DropIns *drop_ins, const StrList *owners, size_t *ret_n) {
+        Candidate *all = NULL;
 
+        *ret_n = 0;
         for (size_t rank = 0; rank < owners->n_items; rank++)
                 for (size_t i = find_first(drop_ins, owners->items[rank]);
-                     is_of(drop_ins, i, owners->items[rank]); i++, n++)
-                        if (candidates)
-                                candidates[n] = (Candidate){ &drop_ins->items[i], rank };
-        if (candidates)
-                qsort(candidates, n, sizeof(*candidates), compare_candidates);
-        return n;
+                     is_of(drop_ins, i, owners->items[rank]); i++)
+                        *XARRAY_APPEND(all, *ret_n) = (Candidate){ &drop_ins->items[i], rank };
+        if (all)
+                qsort(all, *ret_n, sizeof(*all), compare_candidates);
+        return all;
 }
 
 void drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *file) {
-        size_t n_candidates = gather(drop_ins, owners, NULL);
-        _cleanup_(freep) Candidate *candidates = NULL;
+        size_t n_candidates;
+        _cleanup_(freep) Candidate *candidates = gather(drop_ins, owners, &n_candidates);
         const char *previous = "";
 
-        if (n_candidates == 0)
-                return;
-        candidates = xcalloc(n_candidates, sizeof(*candidates));
-
-        (void)gather(drop_ins, owners, candidates);
         for (size_t i = 0; i < n_candidates; i++) {
                 const DropIn *drop_in = candidates[i].drop_in;
                 size_t last = file->n_options - 1;
@@ -138,12 +126,11 @@ void drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *fi
 
 void drop_ins_missed(const DropIns *drop_ins, const StrList *owners, size_t n_own,
                      StrList *ret_paths) {
-        size_t n = gather(drop_ins, owners, NULL);
-        _cleanup_(freep) Candidate *all = xcalloc(n + 1, sizeof(*all));
+        size_t n;
+        _cleanup_(freep) Candidate *all = gather(drop_ins, owners, &n);
 
         assert(n_own <= owners->n_items);
 
-        (void)gather(drop_ins, owners, all);
         for (size_t i = 0; i < n; i++)
                 if (all[i].rank >= n_own && all[i].drop_in->file->n_options > 0 &&
                     (i == 0 || !streq(all[i].drop_in->name, all[i - 1].drop_in->name)))

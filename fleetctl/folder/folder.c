@@ -11,18 +11,15 @@
 
 #include "fleetctl/folder/folder.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
-#include "fleetctl/folder/states.h"
-#include "fleetctl/folder/tree-check.h"
 #include "fleetctl/folder/tree.h"
-#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -75,22 +72,12 @@ const FolderUnit *folder_find(const Folder *folder, const char *name) {
 
 /* --- units with their drop-ins --- */
 
-static void append_unit(Folder *folder, const char *name, const char *path, UnitFile **file,
-                        JobState desired) {
-        FolderUnit unit = { .name = xstrdup(name), .path = xstrdup(path), .desired = desired };
-
-        must(ARRAY_RESERVE(folder->units, folder->n_units + 1));
-
-        unit.file = TAKE(*file);
-        folder->units[folder->n_units++] = unit;
-}
-
 void folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
                 JobState desired) {
-        _cleanup_(unit_file_freep) UnitFile *copy = NULL;
+        FolderUnit unit = { .name = xstrdup(name), .path = xstrdup(path), .desired = desired };
 
-        must(unit_file_copy(file, &copy));
-        append_unit(folder, name, path, &copy, desired);
+        must(unit_file_copy(file, &unit.file));
+        *XARRAY_APPEND(folder->units, folder->n_units) = unit;
 }
 
 static int check_limits(Builder *builder, const UnitFile *file) {
@@ -117,21 +104,18 @@ static const char *finish_file(UnitFile *file, const char *name) {
 
 /* On one machine, systemd gives a Quadlet file's service the drop-ins of services. Merging them would
  * change the hashes of units that run. Appends to `owners`. */
-static int warn_missed(Builder *builder, const char *name, StrList *owners) {
+static void warn_missed(Builder *builder, const char *name, StrList *owners) {
         _cleanup_(strlist_done) StrList paths = { 0 };
         const size_t n_own = owners->n_items;
         QuadletName room;
-        int r = drop_in_owners(quadlet_service(name, &room), owners);
 
-        if (r < 0)
-                return r;
+        (void)drop_in_owners(quadlet_service(name, &room), owners);
         drop_ins_missed(&builder->tree.drop_ins, owners, n_own, &paths);
         for (size_t i = 0; i < paths.n_items; i++)
                 faults_add(
                         &builder->tree.warnings, paths.items[i],
                         "it does not reach the service of %s: move or copy it into %s.d/, or into %s.d/ for all such files",
                         name, name, owners->items[n_own - 1]);
-        return 0;
 }
 
 static int add_instances(Builder *builder, TreeFile *template, const UnitFile *file);
@@ -143,9 +127,7 @@ static int add_unit(Builder *builder, const char *name, TreeFile *source, JobSta
         const char *fault;
         int r;
 
-        r = drop_in_owners(name, &owners);
-        if (r < 0)
-                return r;
+        (void)drop_in_owners(name, &owners); /* the name is valid */
         drop_ins_claim(&builder->tree.drop_ins, &owners);
         if (!source->file)
                 return 0;
@@ -153,9 +135,8 @@ static int add_unit(Builder *builder, const char *name, TreeFile *source, JobSta
         must(unit_file_copy(source->file, &file));
         drop_ins_apply(&builder->tree.drop_ins, &owners, file);
         if (quadlet_kind(name) != QUADLET_NONE && streq(name, source->name))
-                r = warn_missed(builder, name, &owners);
-        if (r == 0 && unit_name_is_template(name))
-                r = add_instances(builder, source, file);
+                warn_missed(builder, name, &owners);
+        r = unit_name_is_template(name) ? add_instances(builder, source, file) : 0;
         if (r < 0)
                 return r;
 
@@ -165,24 +146,22 @@ static int add_unit(Builder *builder, const char *name, TreeFile *source, JobSta
                 return 0;
         }
         r = check_limits(builder, file);
-        if (r < 0)
-                return r;
-        append_unit(builder->folder, name, source->path, &file, desired);
-        return 0;
+        if (r == 0)
+                folder_add(builder->folder, name, source->path, file, desired);
+        return r;
 }
 
 /* Adds the instances that the template's Instances= names, unless they have files of their own. */
 static int add_instances(Builder *builder, TreeFile *template, const UnitFile *file) {
         _cleanup_(strlist_done) StrList names = { 0 };
         Diag diag = { 0 };
-        int r;
+        int r = instances_read(file, template->name, &names, &diag);
 
-        r = instances_read(file, template->name, &names, &diag);
-        if (r == -EINVAL) {
+        if (r < 0) {
                 faults_add(builder->faults, template->path, "%s", diag.message);
                 return 0;
         }
-        if (r == 0 && unit_file_get(file, "X-Fleet", instances_option))
+        if (unit_file_get(file, "X-Fleet", instances_option))
                 xstrlist_add(&builder->folder->counted, template->name);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
                 if (!tree_find(&builder->tree, names.items[i]))
@@ -273,13 +252,6 @@ static int add_activated(Builder *builder) {
 
 /* --- Quadlet files --- */
 
-/* A network, volume or image is installed wherever a unit names it, and needs no machine of its own. */
-static void settle_resource(FolderUnit *unit) {
-        if (quadlet_is_resource(quadlet_kind(unit->name)) &&
-            !unit_file_has_section(unit->file, "X-Fleet"))
-                unit->desired = JOB_STATE_INACTIVE;
-}
-
 static void check_name_conflicts(Builder *builder, const FolderUnit *unit) {
         const char *other_name;
         QuadletName room;
@@ -292,37 +264,70 @@ static void check_name_conflicts(Builder *builder, const FolderUnit *unit) {
                 }
 }
 
-/* A unit with a fault is not in the folder, and its line would seem to be wrong, too. */
-static void apply_states(Builder *builder) {
-        _cleanup_(freep) char *path = NULL;
+/* --- fleet.states --- */
 
-        if (!builder->tree.states || builder->faults->n_items > 0)
-                return;
-        path = source_join(builder->path, "fleet.states");
-        states_apply(builder->tree.states, path, builder->folder, builder->faults);
+/* Returns what is wrong with the line, or NULL. */
+static const char *apply_line(char *line, Folder *folder) {
+        const char *name = strsep(&line, " \t");
+        const JobState state = line ? job_state_from_string(text_trim(line)) : _JOB_STATE_INVALID;
+        FolderUnit *unit = find_unit(folder, name);
+
+        if (state < 0)
+                return "write a unit's name, and then inactive, loaded or launched";
+        if (!unit)
+                return "the folder has no such unit: correct or remove the line";
+        if (state != JOB_STATE_INACTIVE && unit_name_is_template(name))
+                return "a template is only stored: name its instances";
+        if (unit->is_state_given)
+                return "an earlier line names the same unit: remove one of them";
+
+        unit->is_state_given = true;
+        unit->desired = state;
+        return NULL;
 }
 
-static int build(Builder *builder) {
-        int r;
+void states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults) {
+        static const char byte_order_mark[] = "\xef\xbb\xbf";
+        _cleanup_(freep) char *copy = xstrdup(text);
+        char *rest = copy, *line;
 
-        r = tree_read(builder->path, &builder->tree, builder->faults);
-        if (r < 0)
-                return r;
+        if (begins_with(rest, byte_order_mark))
+                rest += strlen(byte_order_mark);
 
+        for (unsigned number = 1; (line = strsep(&rest, "\n")); number++) {
+                const char *fault;
+
+                line = text_trim(line);
+                fault = *line && *line != '#' ? apply_line(line, folder) : NULL;
+                if (fault)
+                        faults_add(ret_faults, path, "line %u: %s", number, fault);
+        }
+}
+
+/* A limit ends it early, and is among the faults. */
+static void build(Builder *builder) {
+        _cleanup_(freep) char *states_path = source_join(builder->path, "fleet.states");
+        Folder *folder = builder->folder;
+
+        if (tree_read(builder->path, &builder->tree, builder->faults) < 0)
+                return;
         drop_ins_sort(&builder->tree.drop_ins);
         tree_check_files(&builder->tree, builder->faults);
-        r = add_units(builder);
-        if (r == 0)
-                r = add_activated(builder);
-        if (r < 0)
-                return r;
-        for (size_t i = 0; i < builder->folder->n_units; i++) {
-                settle_resource(&builder->folder->units[i]);
-                check_name_conflicts(builder, &builder->folder->units[i]);
+        if (add_units(builder) < 0 || add_activated(builder) < 0)
+                return;
+
+        FOREACH_IN_ARRAY (FolderUnit, unit, folder->units, folder->n_units) {
+                /* A network, volume or image is installed wherever a unit names it, and needs no
+                 * machine of its own. */
+                if (quadlet_is_resource(quadlet_kind(unit->name)) &&
+                    !unit_file_has_section(unit->file, "X-Fleet"))
+                        unit->desired = JOB_STATE_INACTIVE;
+                check_name_conflicts(builder, unit);
         }
-        apply_states(builder);
+        /* A unit with a fault is not in the folder, and its line would seem to be wrong, too. */
+        if (builder->tree.states && builder->faults->n_items == 0)
+                states_apply(builder->tree.states, states_path, folder, builder->faults);
         tree_check_drop_ins(&builder->tree, builder->faults);
-        return 0;
 }
 
 int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults) {
@@ -334,7 +339,7 @@ int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults) {
         for (size_t n = strlen(trimmed); n > 1 && trimmed[n - 1] == '/'; n--)
                 trimmed[n - 1] = '\0';
 
-        (void)build(&builder); /* an error is among the faults */
+        build(&builder);
         ret_folder->set = TAKE(builder.tree.set);
         ret_folder->drop_in_places = builder.tree.drop_in_places;
         builder.tree.drop_in_places = (StrList){ 0 };

@@ -17,16 +17,11 @@ static const char section[] = "X-Fleet";
 
 static int add_instance(const char *template, const char *instance, StrList *ret_names,
                         Diag *diag) {
-        _cleanup_(freep) char *name = NULL;
-        UnitNameParts parts;
-        int r;
+        const char *suffix = strrchr(template, '.');
+        _cleanup_(freep) char *name = xformat("%.*s%s%s", (int)(suffix - template), template,
+                                              instance, suffix);
+        const int r = unit_name_check(name, diag);
 
-        r = unit_name_split(template, &parts);
-        if (r < 0)
-                return r;
-        name = xformat("%.*s@%s.%s", (int)parts.prefix_bytes, parts.prefix, instance, parts.suffix);
-
-        r = unit_name_check(name, diag);
         if (r < 0)
                 return diag_wrap(diag, r, "%s=", instances_option);
         xstrlist_add_once(ret_names, name);

@@ -21,21 +21,13 @@ static bool is_owner(const char *name, size_t n_bytes) {
 }
 
 static EntryKind folder_kind(const char *name) {
-        static const struct {
-                const char *suffix;
-                EntryKind kind;
-        } suffixes[] = {
-                { ".d", ENTRY_DROP_INS },
-                { ".wants", ENTRY_LINKS },
-                { ".requires", ENTRY_LINKS },
-                { ".upholds", ENTRY_LINKS },
-        };
         const char *dot = strrchr(name, '.');
 
-        for (size_t i = 0; dot && i < ELEMENTSOF(suffixes); i++)
-                if (streq(dot, suffixes[i].suffix) && is_owner(name, (size_t)(dot - name)))
-                        return suffixes[i].kind;
-        return ENTRY_FOLDER;
+        if (!dot || !is_owner(name, (size_t)(dot - name)))
+                return ENTRY_FOLDER;
+        if (streq(dot, ".wants") || streq(dot, ".requires") || streq(dot, ".upholds"))
+                return ENTRY_LINKS;
+        return streq(dot, ".d") ? ENTRY_DROP_INS : ENTRY_FOLDER;
 }
 
 EntryKind entry_kind(const char *name, bool is_folder) {
@@ -50,27 +42,19 @@ EntryKind entry_kind(const char *name, bool is_folder) {
         return dot && unit_suffix_is_valid(dot + 1) ? ENTRY_UNIT : ENTRY_OTHER;
 }
 
-/* A dash at either end of the prefix separates nothing. */
-static void add_prefixes(const UnitNameParts *parts, StrList *ret_owners) {
-        for (size_t n = parts->prefix_bytes; n > 2; n--)
-                if (parts->prefix[n - 2] == '-')
-                        xstrlist_addf(ret_owners, "%.*s.%s", (int)(n - 1), parts->prefix,
-                                      parts->suffix);
-}
-
 int drop_in_owners(const char *name, StrList *ret_owners) {
-        _cleanup_(freep) char *template = NULL;
         UnitNameParts parts;
         int r = unit_name_split(name, &parts);
 
         if (r < 0)
                 return r;
         xstrlist_add(ret_owners, name);
-        if (parts.instance_bytes > 0) {
-                must(unit_name_template(name, &template));
-                xstrlist_add(ret_owners, template);
-        }
-        add_prefixes(&parts, ret_owners);
+        if (parts.instance_bytes > 0)
+                xstrlist_addf(ret_owners, "%.*s@.%s", (int)parts.prefix_bytes, name, parts.suffix);
+        /* A dash at either end of the prefix separates nothing. */
+        for (size_t n = parts.prefix_bytes; n > 2; n--)
+                if (name[n - 2] == '-')
+                        xstrlist_addf(ret_owners, "%.*s.%s", (int)(n - 1), name, parts.suffix);
         xstrlist_add(ret_owners, parts.suffix);
         return 0;
 }

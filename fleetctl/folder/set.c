@@ -12,23 +12,21 @@
 int set_name_check(const char *name, Diag *diag) {
         if (unit_set_is_valid(name))
                 return 0;
-        return diag_set(diag, -EINVAL,
-                        "\"%.100s\" cannot be the name of a set: it takes 1 to %d letters, digits, "
-                        "\"-\", \"_\" and \".\", and does not begin with a dot",
-                        name, UNIT_SET_MAX_BYTES);
+        return diag_set(
+                diag, -EINVAL,
+                "\"%.100s\" cannot be the name of a set: it takes 1 to %d letters, digits, \"-\", \"_\" and \".\", and does not begin with a dot",
+                name, UNIT_SET_MAX_BYTES);
 }
 
 int set_name_read(const char *text, char **ret_name, Diag *diag) {
         static const char byte_order_mark[] = "\xef\xbb\xbf";
-        _cleanup_(freep) char *copy = NULL;
-        char *rest, *line, *name = NULL;
+        _cleanup_(freep) char *copy = xstrdup(text);
+        char *rest = copy, *line, *name = NULL;
         int r;
 
-        if (strncmp(text, byte_order_mark, strlen(byte_order_mark)) == 0)
-                text += strlen(byte_order_mark);
-        copy = xstrdup(text);
-
-        for (rest = copy; (line = strsep(&rest, "\r\n"));) {
+        if (begins_with(rest, byte_order_mark))
+                rest += strlen(byte_order_mark);
+        while ((line = strsep(&rest, "\r\n"))) {
                 line = text_trim(line);
                 if (!*line || *line == '#')
                         continue;
@@ -38,8 +36,7 @@ int set_name_read(const char *text, char **ret_name, Diag *diag) {
         }
 
         r = set_name_check(name ? name : "", diag);
-        if (r < 0)
-                return r;
-        *ret_name = xstrdup(name);
-        return 0;
+        if (r == 0)
+                *ret_name = xstrdup(name);
+        return r;
 }

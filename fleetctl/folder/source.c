@@ -5,16 +5,22 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/attached.h"
 #include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/base/buf.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/attached.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 
@@ -32,30 +38,221 @@ char *source_join(const char *folder, const char *name) {
         return streq(folder, ".") ? xstrdup(name) : xformat("%s/%s", folder, name);
 }
 
+static bool means_no_file(int error) {
+        return error == ENOENT || error == ENOTDIR || error == ENAMETOOLONG;
+}
+
 static int fail(int error, Diag *diag) {
         check_oom(error);
         return diag_set(diag, error, "%s", strerror(-error));
 }
 
-/* Opens a file. A link to /dev/null, by which people blank a file out, gives an empty one. */
+/* --- File=: from the path of a file to its name and the hash of its content, as the cluster has it
+ * (lib/unit/options/attached.h) --- */
+
+/* The unit file with its options rewritten, under construction. */
+typedef struct Naming {
+        UnitFile *file;
+        size_t n_files, n_bytes;
+        Diag *diag;
+} Naming;
+
+static const char *last_part(const char *path) {
+        return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+}
+
+/* The path of a file that is named relative to the folder of `path`. */
+static int join_beside(const char *path, const char *value, char ret_source[PATH_MAX]) {
+        int n_folder = *value == '/' ? 0 : (int)(last_part(path) - path);
+
+        return snprintf(ret_source, PATH_MAX, "%.*s%s", n_folder, path, value) < PATH_MAX
+                       ? 0
+                       : -ENAMETOOLONG;
+}
+
+/* For podman, "beside a linked file" means beside the link. Beside its target comes second. */
+static int find_source(const char *path, const char *value, char ret_source[PATH_MAX]) {
+        char target[PATH_MAX], other[PATH_MAX];
+        struct stat status;
+        int r = join_beside(path, value, ret_source);
+
+        if (r == 0 && lstat(ret_source, &status) < 0 && realpath(path, target) &&
+            join_beside(target, value, other) == 0 && access(other, F_OK) == 0)
+                memcpy(ret_source, other, strlen(other) + 1);
+        return r;
+}
+
+static int cannot_read(const Naming *naming, const char *source, int error) {
+        return diag_set(naming->diag, error, "cannot read %.300s: %s", source, strerror(-error));
+}
+
+static int add_file(Naming *naming, const char *source, const char *name) {
+        char hash[UNIT_HASH_BYTES], value[ATTACHED_NAME_MAX_BYTES + 1 + UNIT_HASH_BYTES];
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes;
+        int r;
+
+        if (!attached_name_is_valid(name, strlen(name)))
+                return diag_set(
+                        naming->diag, -EINVAL,
+                        "a name must have at most %d letters, digits and \"-_.+@\", its folders included: rename it",
+                        ATTACHED_NAME_MAX_BYTES);
+        r = file_read(source, ATTACHED_MAX_BYTES - naming->n_bytes, &text, &n_bytes);
+        if (r == -EFBIG)
+                return diag_set(naming->diag, r, "the files of a unit can have %d bytes together",
+                                ATTACHED_MAX_BYTES);
+        if (r < 0)
+                return cannot_read(naming, source, r);
+        r = checkout_check_file(source, text, n_bytes, naming->diag);
+        if (r < 0)
+                return r;
+
+        unit_text_hash(text, n_bytes, hash);
+        (void)snprintf(value, sizeof(value), "%s %s", name, hash);
+        naming->n_files++;
+        naming->n_bytes += n_bytes;
+        must(unit_file_add_option(naming->file, &(UnitOption){ (char *)"X-Fleet", (char *)"File",
+                                                               value, (char *)source }));
+        return 0;
+}
+
+static int is_content(const struct dirent *entry) {
+        return !streq(entry->d_name, ".") && !streq(entry->d_name, "..") &&
+               !streq(entry->d_name, ".git");
+}
+
+/* Not by the locale: the order is part of the unit's hash. */
+static int compare_entries(const struct dirent **a, const struct dirent **b) {
+        return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+static int add_directory(Naming *naming, const char *source, const char *name);
+
+/* Links are followed; a loop of links ends with ELOOP. */
+static int add_entry(Naming *naming, const char *folder, const char *prefix, const char *entry) {
+        _cleanup_(freep) char *source = source_join(folder, entry);
+        _cleanup_(freep) char *name = source_join(*prefix ? prefix : ".", entry);
+        struct stat status;
+        int r;
+
+        if (stat(source, &status) < 0)
+                return cannot_read(naming, source, -errno);
+        if (S_ISDIR(status.st_mode))
+                return add_directory(naming, source, name);
+        if (naming->n_files >= ATTACHED_MAX)
+                return diag_set(naming->diag, -E2BIG,
+                                "a unit can have %d files: put them into an image or an archive",
+                                ATTACHED_MAX);
+        r = S_ISREG(status.st_mode) ? add_file(naming, source, name)
+                                    : diag_set(naming->diag, -EINVAL, "it is not a regular file");
+        return r < 0 ? diag_wrap(naming->diag, r, "%.200s", name) : 0;
+}
+
+static int add_directory(Naming *naming, const char *source, const char *name) {
+        struct dirent **entries;
+        int n = scandir(source, &entries, is_content, compare_entries), r = 0;
+
+        if (n < 0)
+                return cannot_read(naming, source, -errno);
+        if (n == 0 && (r = checkout_check_empty(source, naming->diag)) < 0)
+                (void)diag_wrap(naming->diag, r, "%.200s", name);
+        for (int i = 0; i < n; i++) {
+                if (r == 0)
+                        r = add_entry(naming, source, name, entries[i]->d_name);
+                free(entries[i]);
+        }
+        free(entries);
+        return r;
+}
+
+/* Does another File= end in the same name, with no reset of the list between them? */
+static bool has_namesake(const UnitFile *file, const UnitOption *option) {
+        bool found = false;
+
+        FOREACH_IN_ARRAY (const UnitOption, other, file->options, file->n_options) {
+                if (!attached_is_option(other) || other == option)
+                        continue;
+                if (!*other->value && other > option)
+                        break;
+                found = *other->value &&
+                        (found || streq(last_part(other->value), last_part(option->value)));
+        }
+        return found;
+}
+
+static int add_option(Naming *naming, const UnitFile *file, const UnitOption *option,
+                      const char *path) {
+        const size_t n_before = naming->n_files;
+        char source[PATH_MAX], name[PATH_MAX];
+        const char *own = name;
+        struct stat status;
+        int r = find_source(path, option->value, source);
+
+        if (r < 0)
+                return cannot_read(naming, option->value, r);
+        (void)snprintf(name, sizeof(name), "%s", option->value);
+        attached_path_to_name(name);
+        if (*option->value == '/')
+                own = last_part(name);
+
+        if (stat(source, &status) < 0 || !S_ISDIR(status.st_mode))
+                return add_file(naming, source, has_namesake(file, option) ? own : last_part(name));
+        r = add_directory(naming, source, own);
+        if (r == 0 && naming->n_files == n_before)
+                return diag_set(naming->diag, -ENOENT,
+                                "it has no files; for data, use a .volume or an absolute path");
+        return r;
+}
+
+/* Read the files and directories that `file`, from `path`, names relative to its folder, and rewrite
+ * the options. Those that have a hash already, from `fleetctl cat` for instance, stay. The options'
+ * `source` says where the contents are. Returns 0, or a negative errno with what is wrong with which
+ * file. */
+static int attached_name(UnitFile *file, const char *path, Diag *diag) {
+        _cleanup_(unit_file_freep) UnitFile *named = NULL;
+        Naming naming = { .diag = diag };
+        UnitFile original = *file;
+
+        must(unit_file_new(&named));
+        naming.file = named;
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
+                size_t n_before = named->n_options;
+                AttachedFile attached;
+                int r;
+
+                /* An empty value resets the list, in a drop-in. */
+                if (!attached_is_option(option) || !*option->value ||
+                    attached_read(option, &attached, NULL) == 0)
+                        must(unit_file_add_option(named, option));
+                else if ((r = add_option(&naming, file, option, path)) < 0)
+                        return diag_wrap(diag, r, "line %u: File=%.200s", option->line,
+                                         option->value);
+                while (n_before < named->n_options)
+                        named->options[n_before++].line = option->line;
+        }
+        named->ignored_line = file->ignored_line;
+        *file = *named;
+        *named = original;
+        return 0;
+}
+
+/* --- unit files and drop-ins --- */
+
+/* The caller closes the descriptor, even after an error. A link to /dev/null, by which people blank a file out, gives an empty one. */
 static int open_file(const char *path, int *ret_fd, Diag *diag) {
         const dev_t null_device = makedev(1, 3);
-        _cleanup_(closep) int fd = -1;
         struct stat status;
 
         /* O_NONBLOCK: opening a FIFO could otherwise wait forever for a writer. */
-        fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-        if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ENAMETOOLONG))
+        *ret_fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        if (*ret_fd < 0 && means_no_file(errno))
                 return SOURCE_E_NO_FILE;
-        if (fd < 0 || fstat(fd, &status) < 0)
+        if (*ret_fd < 0 || fstat(*ret_fd, &status) < 0)
                 return fail(-errno, diag);
         if (S_ISDIR(status.st_mode))
                 return SOURCE_E_NO_FILE;
         if (!S_ISREG(status.st_mode) && !(S_ISCHR(status.st_mode) && status.st_rdev == null_device))
                 return diag_set(diag, -EINVAL, "it is not a regular file");
-
-        *ret_fd = fd;
-        fd = -1;
         return 0;
 }
 
@@ -83,9 +280,8 @@ static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Di
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(closep) int fd = -1;
-        int r;
+        int r = open_file(path, &fd, diag);
 
-        r = open_file(path, &fd, diag);
         if (r != 0)
                 return r;
 
@@ -110,28 +306,23 @@ static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Di
         return r;
 }
 
-/* For podman, a bare "[Volume]" is a whole file; the cluster stores only options. */
-static void keep_section(UnitFile *file, QuadletKind kind) {
-        size_t last = file->n_options - 1;
-
-        if (kind == QUADLET_NONE || unit_file_has_section(file, quadlet_section(kind)))
-                return;
-        must(unit_file_add(file, quadlet_section(kind), "PodmanArgs", ""));
-        quadlet_end_line(file, last);
-}
-
 int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        int r;
+        const QuadletKind kind = quadlet_kind(path);
+        int r = read_file(path, kind, &file, diag);
 
-        r = read_file(path, quadlet_kind(path), &file, diag);
-        if (r == 0)
-                keep_section(file, quadlet_kind(path));
         if (r != 0)
                 return r;
+
+        /* For podman, a bare "[Volume]" is a whole file; the cluster stores only options. */
+        if (kind != QUADLET_NONE && !unit_file_has_section(file, quadlet_section(kind))) {
+                const size_t last = file->n_options - 1;
+
+                must(unit_file_add(file, quadlet_section(kind), "PodmanArgs", ""));
+                quadlet_end_line(file, last);
+        }
         if (file->n_options == 0)
                 return diag_set(diag, -EBADMSG, "the file sets no options");
-
         *ret_file = TAKE(file);
         return 0;
 }
@@ -141,7 +332,7 @@ int source_list(const char *path, StrList *ret_names, Diag *diag) {
         struct dirent *entry;
         bool is_empty = true;
 
-        if (!folder && (errno == ENOENT || errno == ENOTDIR || errno == ENAMETOOLONG))
+        if (!folder && means_no_file(errno))
                 return SOURCE_E_NO_FILE;
         if (!folder)
                 return fail(-errno, diag);
@@ -150,9 +341,7 @@ int source_list(const char *path, StrList *ret_names, Diag *diag) {
                 if (ret_names->n_items >= SOURCE_MAX_ENTRIES)
                         return diag_set(diag, -E2BIG, "it has more than %d entries",
                                         SOURCE_MAX_ENTRIES);
-                if (!streq(entry->d_name, ".") && !streq(entry->d_name, "..") &&
-                    !streq(entry->d_name, ".git"))
-                        is_empty = false;
+                is_empty &= !is_content(entry);
                 if (entry->d_name[0] != '.')
                         xstrlist_add(ret_names, entry->d_name);
         }
@@ -189,33 +378,22 @@ static int read_drop_in(const char *path, const char *owner, DropIns *ret_drop_i
         return 0;
 }
 
-static bool is_drop_in(const char *name) {
-        const char *dot = strrchr(name, '.');
-
-        return dot && streq(dot, ".conf");
-}
-
 int source_read_drop_ins(const char *path, const char *owner, DropIns *ret_drop_ins,
                          StrList *ret_faults) {
         _cleanup_(strlist_done) StrList names = { 0 };
         Diag diag = { 0 };
-        int r;
+        int r = source_list(path, &names, &diag);
 
-        r = source_list(path, &names, &diag);
-        if (r == SOURCE_E_NO_FILE)
-                return 0;
-        if (r < 0) {
+        if (r < 0)
                 faults_add(ret_faults, path, "%s", diag.message);
+        if (r != 0)
                 return 0;
-        }
 
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
-                _cleanup_(freep) char *file = NULL;
+                _cleanup_(freep) char *file = source_join(path, names.items[i]);
 
-                if (!is_drop_in(names.items[i]))
-                        continue;
-                file = source_join(path, names.items[i]);
-                r = read_drop_in(file, owner, ret_drop_ins, ret_faults);
+                if (streq_optional(strrchr(names.items[i], '.'), ".conf"))
+                        r = read_drop_in(file, owner, ret_drop_ins, ret_faults);
         }
         return r;
 }

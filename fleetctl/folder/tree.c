@@ -7,18 +7,20 @@
 #include "fleetctl/folder/tree.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
+#include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
-#include "fleetctl/folder/states.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -41,7 +43,7 @@ typedef struct Walk {
         size_t n_bytes; /* of unit files */
 } Walk;
 
-void tree_file_done(TreeFile *file) {
+static void tree_file_done(TreeFile *file) {
         free(file->path);
         unit_file_free(file->file);
 }
@@ -85,48 +87,40 @@ static int read_unit(Walk *walk, const char *path, const char *name) {
                                             walk->faults);
 }
 
+/* Returns false after adding a fault. */
+static bool read_text(Walk *walk, const char *path, const struct stat *status, size_t max_bytes,
+                      char **ret_text, size_t *ret_n_bytes) {
+        const int r = S_ISREG(status->st_mode) ? file_read(path, max_bytes, ret_text, ret_n_bytes)
+                                               : -EINVAL;
+
+        check_oom(r);
+        if (r < 0)
+                faults_add(walk->faults, path, "%s", strerror(-r));
+        return r == 0;
+}
+
 static void read_set(Walk *walk, const char *path, const struct stat *status, const Level *level) {
         _cleanup_(freep) char *text = NULL;
         Diag diag = { 0 };
-        int r;
 
-        if (level->outer) {
+        if (level->outer)
                 faults_add(walk->faults, path,
                            "all units here are one set: its name belongs in the outermost folder");
-                return;
-        }
-
-        r = S_ISREG(status->st_mode) ? file_read(path, SET_FILE_MAX_BYTES, &text, NULL) : -EINVAL;
-        if (r < 0)
-                (void)diag_set(&diag, r, "%s", strerror(-r));
-        else
-                r = set_name_read(text, &walk->tree->set, &diag);
-        check_oom(r);
-        if (r < 0)
+        else if (read_text(walk, path, status, SET_FILE_MAX_BYTES, &text, NULL) &&
+                 set_name_read(text, &walk->tree->set, &diag) < 0)
                 faults_add(walk->faults, path, "%s", diag.message);
 }
 
 static void read_states(Walk *walk, const char *path, const struct stat *status,
                         const Level *level) {
-        Diag diag = { 0 };
+        char **text = &walk->tree->states;
         size_t n_bytes = 0;
-        int r;
 
-        if (level->outer) {
+        if (level->outer)
                 faults_add(walk->faults, path, "this file belongs in the outermost folder");
-                return;
-        }
-
-        r = S_ISREG(status->st_mode)
-                    ? file_read(path, STATES_MAX_BYTES, &walk->tree->states, &n_bytes)
-                    : -EINVAL;
-        if (r < 0)
-                (void)diag_set(&diag, r, "%s", strerror(-r));
-        else if (strlen(walk->tree->states) < n_bytes)
-                r = diag_set(&diag, -EBADMSG, "it has a NUL byte: save it as UTF-8");
-        check_oom(r);
-        if (r < 0)
-                faults_add(walk->faults, path, "%s", diag.message);
+        else if (read_text(walk, path, status, STATES_MAX_BYTES, text, &n_bytes) &&
+                 strlen(*text) < n_bytes)
+                faults_add(walk->faults, path, "it has a NUL byte: save it as UTF-8");
 }
 
 static int read_drop_ins(Walk *walk, const char *path, const char *name, const Level *level) {
@@ -172,28 +166,19 @@ static void warn_unsupported(Walk *walk, const char *path) {
         faults_add(&walk->tree->warnings, path, "it is left out, because %s", diag.message);
 }
 
-static int check_other(Walk *walk, const char *path, const char *name, const struct stat *status) {
+static void check_other(Walk *walk, const char *path, const char *name) {
         Diag diag = { 0 };
-        int r;
 
-        if (!S_ISREG(status->st_mode))
-                return 0;
-        r = checkout_check_other(path, entry_kind(name, true) == ENTRY_DROP_INS, &diag);
-        if (r == 0) {
+        if (checkout_check_other(path, entry_kind(name, true) == ENTRY_DROP_INS, &diag) < 0)
+                faults_add(walk->faults, path, "%s", diag.message);
+        else
                 warn_unsupported(walk, path);
-                return 0;
-        }
-        if (r != -EBADMSG)
-                return r;
-        faults_add(walk->faults, path, "%s", diag.message);
-        return 0;
 }
 
 static int read_entry(Walk *walk, const char *name, const Level *level) {
-        _cleanup_(freep) char *path = NULL;
+        _cleanup_(freep) char *path = source_join(level->path, name);
         struct stat status;
 
-        path = source_join(level->path, name);
         if (stat(path, &status) < 0) {
                 faults_add(walk->faults, path, "%s",
                            errno == ENOENT ? "it is a link to nowhere" : strerror(errno));
@@ -219,7 +204,9 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
                 read_states(walk, path, &status, level);
                 return 0;
         case ENTRY_OTHER:
-                return check_other(walk, path, name, &status);
+                if (S_ISREG(status.st_mode))
+                        check_other(walk, path, name);
+                return 0;
         }
         return 0;
 }
@@ -253,7 +240,7 @@ static int read_folder(Walk *walk, const char *path, const struct stat *status,
         }
 
         walk->n_entries += names.n_items;
-        if (r == 0 && walk->n_entries > TREE_MAX_ENTRIES)
+        if (walk->n_entries > TREE_MAX_ENTRIES)
                 return source_reach_limit(path, TREE_MAX_ENTRIES, "files and folders",
                                           walk->faults);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
@@ -270,4 +257,138 @@ int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults) {
                 return 0;
         }
         return read_folder(&walk, path, &status, NULL);
+}
+
+/* --- the files taken together --- */
+
+enum { LINKS_MAX = 40 /* in a chain, as in path_resolution(7) */ };
+
+static int compare_paths(const void *a, const void *b) {
+        const TreeFile *x = a, *y = b;
+
+        return strcmp(x->name, y->name) ?: strcmp(x->path, y->path);
+}
+
+static int compare_names(const void *a, const void *b) {
+        return strcmp(((const TreeFile *)a)->name, ((const TreeFile *)b)->name);
+}
+
+TreeFile *tree_find(const Tree *tree, const char *name) {
+        const TreeFile key = { .name = name };
+
+        if (tree->n_files == 0)
+                return NULL;
+        return bsearch(&key, tree->files, tree->n_files, sizeof(key), compare_names);
+}
+
+TreeFile *tree_find_template(const Tree *tree, const char *name) {
+        return unit_name_is_instance(name) ? tree_find(tree, service_name(name).text) : NULL;
+}
+
+static void drop_namesakes(Tree *tree, StrList *faults) {
+        size_t n_kept = 0;
+
+        if (tree->n_files == 0)
+                return;
+
+        qsort(tree->files, tree->n_files, sizeof(*tree->files), compare_paths);
+        for (size_t i = 0; i < tree->n_files; i++) {
+                TreeFile *file = &tree->files[i], *last = n_kept ? &tree->files[n_kept - 1] : NULL;
+
+                if (!last || !streq(last->name, file->name)) {
+                        tree->files[n_kept++] = *file;
+                        continue;
+                }
+                faults_add(faults, file->path, "%s has the same name, and there can be only one",
+                           last->path);
+                tree_file_done(file);
+        }
+        tree->n_files = n_kept;
+}
+
+/* Replaces the path of a link by that of its target. Returns false if it is no link. */
+static bool follow_link(char path[PATH_MAX]) {
+        const char *slash = strrchr(path, '/');
+        char target[PATH_MAX];
+        const ssize_t n_target = readlink(path, target, sizeof(target));
+        size_t n_folder;
+
+        if (n_target <= 0)
+                return false;
+        n_folder = slash && *target != '/' ? (size_t)(slash + 1 - path) : 0;
+        return snprintf(path + n_folder, PATH_MAX - n_folder, "%.*s", (int)n_target, target) <
+               (int)(PATH_MAX - n_folder);
+}
+
+static bool is_same_entry(const char *a, const char *b) {
+        struct stat x, y;
+
+        return lstat(a, &x) == 0 && lstat(b, &y) == 0 && x.st_dev == y.st_dev &&
+               x.st_ino == y.st_ino;
+}
+
+/* The last unit of the tree on the chain of links that begins at `file`, or NULL. A file that only has
+ * the name of one, in a hidden folder or outside, is not that unit. */
+static const TreeFile *find_target(const Tree *tree, const TreeFile *file) {
+        const TreeFile *target = NULL;
+        char path[PATH_MAX];
+
+        (void)snprintf(path, sizeof(path), "%s", file->path);
+        for (size_t i = 0; i < LINKS_MAX && follow_link(path); i++) {
+                const TreeFile *other = tree_find(tree, basename(path));
+
+                if (other && is_same_entry(other->path, path))
+                        target = other;
+        }
+        return target;
+}
+
+/* To systemd, a link from one unit to another is a second name of that unit. Here it would be a
+ * second unit. */
+static void check_links(Tree *tree, StrList *faults) {
+        for (size_t i = 0; i < tree->n_files; i++) {
+                TreeFile *file = &tree->files[i];
+                const TreeFile *target = find_target(tree, file);
+
+                if (!target || target == tree_find_template(tree, file->name))
+                        continue;
+                faults_add(
+                        faults, file->path,
+                        "this link gives %s a second name: write Alias=%s in its [Install] section instead",
+                        target->name, file->name);
+                file->file = unit_file_free(file->file);
+        }
+}
+
+void tree_check_files(Tree *tree, StrList *ret_faults) {
+        drop_namesakes(tree, ret_faults);
+        check_links(tree, ret_faults);
+}
+
+void tree_check_drop_ins(const Tree *tree, StrList *faults) {
+        const DropIns *drop_ins = &tree->drop_ins;
+
+        for (size_t i = 0; i < drop_ins->n_items; i++) {
+                const DropIn *drop_in = &drop_ins->items[i];
+                const char *dot = strrchr(drop_in->owner, '.');
+                int n_stem = dot ? (int)(dot - drop_in->owner) : 0;
+                bool is_pattern = n_stem == 0 || dot[-1] == '-';
+                const TreeFile *template = tree_find_template(tree, drop_in->owner);
+                _cleanup_(freep) char *path = NULL;
+
+                if (i > 0 && streq(drop_in->owner, drop_in[-1].owner) &&
+                    streq(drop_in->name, drop_in[-1].name))
+                        faults_add(faults, drop_in->path,
+                                   "%s is for the same units, and has the same name",
+                                   drop_in[-1].path);
+
+                /* Without its file, nobody knows which instances a template has. */
+                if (drop_in->is_claimed || (template && !template->file))
+                        continue;
+                /* The fault is that of the folder, so it is reported once. */
+                path = xstrndup(drop_in->path, (size_t)(drop_in->name - drop_in->path) - 1);
+                faults_add(faults, path, "these drop-ins have no effect: there is no %.*s%s.%s",
+                           n_stem, drop_in->owner, is_pattern ? "*" : "",
+                           dot ? dot + 1 : drop_in->owner);
+        }
 }

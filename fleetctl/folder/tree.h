@@ -36,9 +36,6 @@ typedef struct Tree {
 /* Free everything and zero the struct. */
 void tree_done(Tree *tree);
 
-/* Free the strings of one file. */
-void tree_file_done(TreeFile *file);
-
 /* Read the folder at `path`, with the folders in it. What cannot be read is appended to
  * `ret_faults`. Returns 0, or -E2BIG if a limit ended the search, which is one of the
  * faults. The caller calls tree_done(), even after an error. */
@@ -47,3 +44,19 @@ int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults);
 /* Is this file ignored in spite of its suffix? Others use podman's, too: eth0.network of
  * systemd-networkd, manual.pod, disk.image. */
 bool tree_is_namesake(const char *path, const struct stat *status);
+
+/* --- What is wrong with the files taken together. */
+
+/* Sort the files and keep one of each name. Faults are files of the same name, and links that give
+ * a unit a second name. */
+void tree_check_files(Tree *tree, StrList *ret_faults);
+
+/* The file of this name, or NULL. Call tree_check_files() first. */
+TreeFile *tree_find(const Tree *tree, const char *name);
+
+/* The file of the template of which this is an instance, or NULL. */
+TreeFile *tree_find_template(const Tree *tree, const char *name);
+
+/* Check the sorted drop-ins. Faults are those of the same name for the same units, and those that
+ * no unit has claimed. */
+void tree_check_drop_ins(const Tree *tree, StrList *ret_faults);

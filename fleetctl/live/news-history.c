@@ -11,7 +11,7 @@
 
 static const Picture empty;
 
-/* Text that remembers its first error. */
+/* The news that is being written. */
 typedef struct Words {
         Buf text;
         HealthGroup health;

@@ -21,16 +21,16 @@ void news_done(News *news) {
 __attribute__((format(printf, 3, 4))) static void set_text(News *news, HealthGroup health,
                                                            const char *format, ...) {
         va_list arguments;
-        char *text;
 
         va_start(arguments, format);
-        text = xvformat(format, arguments);
+        news->text = xvformat(format, arguments);
         va_end(arguments);
         news->health = health;
-        news->text = text;
 }
 
-static const char *request_words(const Event *before, const Event *event) {
+static const char *request_words(const Picture *picture, const Event *event) {
+        const Event *before = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
+
         if (before && !streq_optional(before->hash, event->hash))
                 return "given new content";
         if (streq(event->desired, "launched"))
@@ -39,13 +39,6 @@ static const char *request_words(const Event *before, const Event *event) {
                 return before && streq(before->desired, "launched") ? "asked to stop"
                                                                     : "asked to load";
         return before && !streq(before->desired, "inactive") ? "asked to unload" : "submitted";
-}
-
-static void describe_requested(const Picture *picture, const Event *event, News *news) {
-        const Event *before = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
-
-        set_text(news, GROUP_INACTIVE, "%s%s%s", request_words(before, event),
-                 event->by ? " by " : "", event->by ? event->by : "");
 }
 
 static const char *why_moved_from(const Picture *picture, const char *machine, const Event *event) {
@@ -103,13 +96,6 @@ static void describe_state(const Picture *picture, const Event *event, News *new
                  now.why ? now.why : "");
 }
 
-/* That the states of a lost machine vanish with it says nothing about its units. */
-static void describe_removed(const Picture *picture, const Event *event, News *news) {
-        if (picture_has_machine(picture, event->machine))
-                set_text(news, GROUP_INACTIVE, "removed from %s",
-                         picture_machine_name(picture, event->machine));
-}
-
 static void describe_machine(const Picture *picture, const Event *event, News *news) {
         const Event *before = picture_find(picture, PICTURE_MACHINES, NULL, event->machine);
         const bool is_same_kind = before && before->kind == event->kind;
@@ -146,7 +132,8 @@ static void describe_operation(const Picture *picture, const Event *event, News 
 static void describe(const Picture *picture, const Event *event, News *news) {
         switch (event->kind) {
         case EVENT_REQUESTED:
-                describe_requested(picture, event, news);
+                set_text(news, GROUP_INACTIVE, "%s%s%s", request_words(picture, event),
+                         event->by ? " by " : "", event->by ?: "");
                 return;
         case EVENT_DESTROYED:
                 set_text(news, GROUP_INACTIVE, "destroyed");
@@ -159,7 +146,10 @@ static void describe(const Picture *picture, const Event *event, News *news) {
                 describe_state(picture, event, news);
                 return;
         case EVENT_REMOVED:
-                describe_removed(picture, event, news);
+                /* That the states of a lost machine vanish with it says nothing about its units. */
+                if (picture_has_machine(picture, event->machine))
+                        set_text(news, GROUP_INACTIVE, "removed from %s",
+                                 picture_machine_name(picture, event->machine));
                 return;
         case EVENT_MEMBER:
         case EVENT_LEAVING:
@@ -179,14 +169,13 @@ static void describe(const Picture *picture, const Event *event, News *news) {
                         set_text(news, GROUP_UNSETTLED, "has no leader");
                 return;
         case EVENT_RETAINED:
-                if (event->n_machines == 0) {
+                if (event->n_machines == 0)
                         set_text(news, GROUP_ACTIVE, "moves the units of lost machines again");
-                        return;
-                }
-                set_text(news, GROUP_FAILING,
-                         "has lost too many machines at once: the units of %" PRIu64
-                         " stay where they are",
-                         event->n_machines);
+                else
+                        set_text(news, GROUP_FAILING,
+                                 "has lost too many machines at once: the units of %" PRIu64
+                                 " stay where they are",
+                                 event->n_machines);
                 return;
         default:
                 return;

@@ -3,7 +3,7 @@
 
 /* Describes events as text. */
 
-#include "fleetctl/live/verdict.h"
+#include "fleetctl/live/picture.h"
 
 /* What an event has changed. Strings are owned, and not yet safe to show; zeroed is no news. */
 typedef struct News {

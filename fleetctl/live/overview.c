@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/live/groups.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 void overview_done(Overview *overview) {
@@ -113,12 +113,9 @@ static void add_machines(Overview *overview, const Picture *picture) {
 }
 
 static void add_uses(Overview *overview, const Meter *meter) {
-        for (size_t i = 0; i < overview->n_units; i++) {
-                OverviewUnit *unit = &overview->units[i];
-
+        FOREACH_IN_ARRAY (OverviewUnit, unit, overview->units, overview->n_units)
                 if (unit->machine)
                         unit->use = meter_read(meter, unit->name, unit->machine);
-        }
         for (size_t i = 0; i < overview->n_machines; i++)
                 overview->machines[i].use = meter_read(meter, NULL, overview->machines[i].id);
         overview->measured_ms = meter->measured_ms;
@@ -145,9 +142,7 @@ static void count_on_machine(Overview *overview, const OverviewUnit *unit) {
 static void select_units(Overview *overview, const char *match) {
         size_t n = 0;
 
-        for (size_t i = 0; i < overview->n_units; i++) {
-                const OverviewUnit *unit = &overview->units[i];
-
+        FOREACH_IN_ARRAY (const OverviewUnit, unit, overview->units, overview->n_units) {
                 if (!matches(unit->name, &unit->verdict, match) &&
                     !strcasestr(unit->machine_name ?: "", match))
                         continue;
@@ -162,12 +157,9 @@ static void select_units(Overview *overview, const char *match) {
 static void select_machines(Overview *overview, const char *match) {
         size_t n = 0;
 
-        for (size_t i = 0; i < overview->n_machines; i++) {
-                const OverviewMachine *machine = &overview->machines[i];
-
+        FOREACH_IN_ARRAY (const OverviewMachine, machine, overview->machines, overview->n_machines)
                 if (machine->n_all_units > 0 || matches(machine->name, &machine->verdict, match))
                         overview->machines[n++] = *machine;
-        }
         overview->n_machines = n;
         qsort(overview->machines, n, sizeof(OverviewMachine), compare_machines);
 }
@@ -189,12 +181,11 @@ static const Event *find_unhealthy(const Picture *picture, size_t *ret_n) {
         const Event *event = NULL, *found = NULL;
 
         *ret_n = 0;
-        while ((event = picture_next(picture, PICTURE_MACHINES, event))) {
-                if (!event->why || !picture_has_machine(picture, event->machine))
-                        continue;
-                found = event;
-                (*ret_n)++;
-        }
+        while ((event = picture_next(picture, PICTURE_MACHINES, event)))
+                if (event->why && picture_has_machine(picture, event->machine)) {
+                        found = event;
+                        (*ret_n)++;
+                }
         return found;
 }
 
@@ -229,17 +220,164 @@ static void find_alarm(const Live *live, Diag *alarm) {
                                unhealthy->why);
 }
 
+/* --- groups --- */
+
+/* A name without a dot is all prefix. */
+static UnitNameParts parts_of(const char *name) {
+        UnitNameParts parts;
+
+        if (unit_name_split(name, &parts) < 0)
+                parts = (UnitNameParts){ .prefix = name,
+                                         .suffix = "",
+                                         .prefix_bytes = strlen(name) };
+        return parts;
+}
+
+/* The rows of a group are equal. */
+static int compare_templates(const void *first, const void *second) {
+        const UnitNameParts a = parts_of(((const OverviewUnit *)first)->name);
+        const UnitNameParts b = parts_of(((const OverviewUnit *)second)->name);
+
+        if (a.prefix_bytes != b.prefix_bytes)
+                return a.prefix_bytes < b.prefix_bytes ? -1 : 1;
+        return memcmp(a.prefix, b.prefix, a.prefix_bytes)
+                       ?: strcmp(a.suffix, b.suffix) ?: !a.instance - !b.instance;
+}
+
+/* The content that the latest update of one of these units has replaced, or "". */
+static const char *former_content(const Picture *picture, const OverviewUnit *units, size_t n) {
+        static const PictureUpdate none;
+        const PictureUpdate *latest = &none;
+
+        for (size_t i = 0; i < n; i++) {
+                const Event *request = picture_find(picture, PICTURE_UNITS, units[i].name, NULL);
+
+                if (request && picture_update(request)->revision > latest->revision)
+                        latest = picture_update(request);
+        }
+        return latest->former;
+}
+
+/* The machines that the rollout of a global unit has not reached answer an earlier request. */
+static bool is_outdated(const Picture *picture, const OverviewUnit *unit, const char *former) {
+        const Event *request = picture_find(picture, PICTURE_UNITS, unit->name, NULL);
+        const Event *state = unit->machine ? picture_find(picture, PICTURE_STATES, unit->name,
+                                                          unit->machine)
+                                           : NULL;
+
+        if (!request)
+                return false;
+        if (*former && streq_optional(request->hash, former))
+                return true;
+        if (!state || !streq(request->desired, "launched"))
+                return false;
+        return state->generation <
+               (unit->is_global ? request->generation : picture_update(request)->generation);
+}
+
+static void group_count(OverviewGroup *group, const Picture *picture, const OverviewUnit *unit) {
+        const Verdict *verdict = &unit->verdict;
+        const Event *state;
+
+        group->n_all++;
+        if (unit->machine &&
+            (state = picture_find(picture, PICTURE_STATES, unit->name, unit->machine)))
+                service_count(&group->count, state->active, verdict_health(picture, state).health);
+        group->counts[verdict->health]++;
+        group->n_restarts += unit->n_restarts;
+        group->use.memory_mib += unit->use.memory_mib;
+        group->use.cpu_permille += unit->use.cpu_permille;
+        group->use.has_cpu |= unit->use.has_cpu;
+}
+
+static void group_add(Overview *overview, const Picture *picture, OverviewUnit *units, size_t n) {
+        const char *former = former_content(picture, units, n);
+        const UnitNameParts parts = parts_of(units->name);
+        const bool shows_suffix = *parts.suffix && !streq(parts.suffix, "service");
+        OverviewGroup *group = &overview->groups[overview->n_groups++];
+
+        for (size_t i = 0; i < n; i++) {
+                units[i].group = overview->n_groups - 1;
+                group_count(group, picture, &units[i]);
+                group->n_outdated += is_outdated(picture, &units[i], former);
+        }
+        group->name = xstrdup(service_name(units->name).text);
+        group->label = xformat("%.*s%s%s %zu/%zu", (int)parts.prefix_bytes, parts.prefix,
+                               shows_suffix ? "." : "", shows_suffix ? parts.suffix : "",
+                               (size_t)group->count.n_healthy, group->n_all);
+}
+
+/* Make a group for each template and each other unit, from all rows. This reorders the rows. */
+static void groups_make(Overview *overview, const Picture *picture) {
+        OverviewUnit *units = overview->units;
+
+        overview->groups = xcalloc(overview->n_units + 1, sizeof(OverviewGroup));
+        qsort(units, overview->n_units, sizeof(*units), compare_templates);
+        for (size_t begin = 0, end = 0; begin < overview->n_units; begin = end) {
+                while (end < overview->n_units &&
+                       compare_templates(&units[begin], &units[end]) == 0)
+                        end++;
+                group_add(overview, picture, &units[begin], end - begin);
+        }
+}
+
+/* A group stays among the unsettled ones for the whole of a rollout, also between two steps. */
+static HealthGroup group_rank(const OverviewGroup *group) {
+        const HealthGroup worst = group->units[0]->verdict.health;
+
+        return group->n_outdated > 0 && worst > GROUP_UNSETTLED ? GROUP_UNSETTLED : worst;
+}
+
+static int compare_groups(const void *first, const void *second) {
+        const OverviewGroup *a = first, *b = second;
+
+        if (group_rank(a) != group_rank(b))
+                return group_rank(a) < group_rank(b) ? -1 : 1;
+        return strverscmp(a->name, b->name);
+}
+
+/* Give each group its rows, once those are selected and sorted. Drop the groups without any, and sort the
+ * others. */
+static void groups_select(Overview *overview) {
+        OverviewGroup *groups = overview->groups;
+        size_t n_kept = 0, n_given = 0;
+
+        overview->members = xcalloc(overview->n_units + 1, sizeof(const OverviewUnit *));
+        for (size_t i = 0; i < overview->n_units; i++)
+                groups[overview->units[i].group].n_units++;
+        for (size_t i = 0; i < overview->n_groups; i++) {
+                groups[i].units = overview->members + n_given;
+                n_given += groups[i].n_units;
+                groups[i].n_units = 0;
+        }
+        for (size_t i = 0; i < overview->n_units; i++) {
+                OverviewGroup *group = &groups[overview->units[i].group];
+
+                group->units[group->n_units++] = &overview->units[i];
+        }
+
+        for (size_t i = 0; i < overview->n_groups; i++)
+                if (groups[i].n_units > 0) {
+                        groups[n_kept++] = groups[i];
+                } else {
+                        free(groups[i].name);
+                        free(groups[i].label);
+                }
+        overview->n_groups = n_kept;
+        qsort(groups, n_kept, sizeof(*groups), compare_groups);
+}
+
+/* --- the overview --- */
+
 void overview_make(const Live *live, const char *match, Overview *ret_overview) {
         const HashMap *parts = live->picture.parts;
+        const size_t n_rows = parts[PICTURE_STATES].n_nodes + parts[PICTURE_UNITS].n_nodes;
 
         *ret_overview = (Overview){ 0 };
         if (live->feed.state == FEED_STARTING)
                 return;
-        ret_overview->units = xcalloc(parts[PICTURE_STATES].n_nodes + parts[PICTURE_UNITS].n_nodes +
-                                              1,
-                                      sizeof(OverviewUnit));
-        ret_overview->machines = xcalloc(parts[PICTURE_MACHINES].n_nodes + 1,
-                                         sizeof(OverviewMachine));
+        ret_overview->units = xcalloc(n_rows, sizeof(OverviewUnit));
+        ret_overview->machines = xcalloc(parts[PICTURE_MACHINES].n_nodes, sizeof(OverviewMachine));
 
         add_units(ret_overview, &live->picture);
         add_machines(ret_overview, &live->picture);

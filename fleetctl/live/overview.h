@@ -69,8 +69,7 @@ typedef struct Overview {
 } Overview;
 
 /* Make the overview of what has `match` in its name, its machine's name or its state, in any case; ""
- * matches all. It is empty while the feed is starting. The caller calls
- * overview_done(), even after an error. */
+ * matches all. It is empty while the feed is starting. The caller calls overview_done(). */
 void overview_make(const Live *live, const char *match, Overview *ret_overview);
 
 /* Would an overview with this `match` have that news? */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/unit-name.h"
 
@@ -55,10 +56,8 @@ static void entry_free(HashMap *map, Entry *entry) {
 
 void picture_done(Picture *picture) {
         for (HashMap *map = picture->parts; map < picture->parts + _PICTURE_PART_MAX; map++) {
-                for (HashNode *node = hash_map_first(map), *next; node; node = next) {
-                        next = hash_map_next(map, node);
-                        entry_free(map, container_of(node, Entry, node));
-                }
+                FOREACH_IN_MAP_SAFE (Entry, entry, map, node)
+                        entry_free(map, entry);
                 hash_map_done(map);
         }
 }
@@ -101,14 +100,13 @@ static void picture_set_request(Picture *picture, Event *event) {
 /* A host name that two machines have had stays shared: earlier news may be about either. */
 static void picture_note_hostname(Picture *picture, const char *hostname, const char *machine) {
         Entry *entry = entry_find(picture, PICTURE_HOSTNAMES, NULL, hostname);
-        _cleanup_(event_done) Event first = { 0 };
 
-        if (entry) {
+        if (entry)
                 entry->is_shared |= !streq(entry->event.why, machine);
-                return;
-        }
-        first = (Event){ .machine = xstrdup(hostname), .why = xstrdup(machine) };
-        picture_set(picture, PICTURE_HOSTNAMES, &first, true);
+        else
+                picture_set(picture, PICTURE_HOSTNAMES,
+                            &(Event){ .machine = xstrdup(hostname), .why = xstrdup(machine) },
+                            true);
 }
 
 static void picture_set_machine(Picture *picture, Event *event) {

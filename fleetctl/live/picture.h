@@ -5,6 +5,7 @@
 
 #include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/event.h"
+#include "lib/model/health.h"
 #include "lib/unit/unit-file.h"
 
 /* The kinds of objects in the picture. */
@@ -56,3 +57,37 @@ bool picture_has_machine(const Picture *picture, const char *machine);
 
 /* The machine's name (lib/model/machine-name.h), or `machine` itself if it was never seen. */
 const char *picture_machine_name(const Picture *picture, const char *machine);
+
+/* --- verdict.c: the health of units and machines, as a word and a reason. */
+
+/* Worst first. */
+typedef enum HealthGroup {
+        GROUP_FAILING,
+        GROUP_UNSETTLED, /* starting, restarted unexpectedly, or ended by itself */
+        GROUP_ACTIVE,
+        GROUP_INACTIVE,
+        _GROUP_MAX,
+} HealthGroup;
+
+/* "failing", "unsettled", "active" or "inactive". Static. */
+const char *health_group_to_string(HealthGroup health);
+
+/* Strings are static, or borrowed from the arguments. */
+typedef struct Verdict {
+        HealthGroup health;
+        const char *word;
+        const char *why; /* or NULL */
+} Verdict;
+
+/* The usual words for a health. `word` is for a unit that is up, starting or stopping. */
+Verdict verdict_of_health(HealthVerdict health, const char *word);
+
+/* Of a unit on a machine, by its EVENT_STATE: its health, and the words for it. */
+HealthVerdict verdict_health(const Picture *picture, const Event *state);
+Verdict verdict_of_state(const Picture *picture, const Event *state);
+
+/* Of a unit without a state, by its EVENT_REQUESTED. */
+Verdict verdict_of_request(const Picture *picture, const Event *request);
+
+/* Of one of PICTURE_MACHINES. */
+Verdict verdict_of_machine(const Picture *picture, const Event *machine);

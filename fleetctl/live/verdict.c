@@ -2,11 +2,10 @@
 
 /* Puts the health of units, and the state of machines, into groups and words. */
 
-#include "fleetctl/live/verdict.h"
+#include "fleetctl/live/picture.h"
 
 #include <assert.h>
 
-#include "lib/model/health.h"
 #include "lib/model/readiness.h"
 #include "lib/model/record/record.h"
 
@@ -19,6 +18,32 @@ const char *health_group_to_string(HealthGroup health) {
         return words[health];
 }
 
+Verdict verdict_of_health(HealthVerdict health, const char *word) {
+        switch (health.health) {
+        case HEALTH_FAILED:
+                return (Verdict){ GROUP_FAILING, "failed", health.why };
+        case HEALTH_RESTARTING:
+                return (Verdict){ GROUP_FAILING, "restarting", health.why };
+        case HEALTH_WAITING:
+                return (Verdict){ GROUP_UNSETTLED, "waiting", health.why };
+        case HEALTH_IDLE:
+                return (Verdict){ GROUP_INACTIVE, "stopped" };
+        case HEALTH_FINISHED:
+                return (Verdict){ GROUP_INACTIVE, "finished" };
+        case HEALTH_ENDED:
+                return (Verdict){ GROUP_UNSETTLED, "ended", health.why };
+        case HEALTH_RECOVERED:
+                return (Verdict){ GROUP_UNSETTLED, word, health.why };
+        case HEALTH_PROVISIONAL:
+        case HEALTH_UP:
+                return (Verdict){ GROUP_ACTIVE, word };
+        case HEALTH_STARTING:
+        case HEALTH_STOPPING:
+                break;
+        }
+        return (Verdict){ GROUP_UNSETTLED, word };
+}
+
 static Expectation expectation_of(const Picture *picture, const Event *request,
                                   const Event *state) {
         const Event *job = picture_find(picture, PICTURE_JOBS, state->unit, NULL);
@@ -28,18 +53,6 @@ static Expectation expectation_of(const Picture *picture, const Event *request,
         return job && job_run_is_of(job->generation, state->generation, request->keeps)
                        ? EXPECT_FINISH
                        : EXPECT_START;
-}
-
-static Verdict verdict_of_end(const Picture *picture, const Event *request, const Event *state,
-                              HealthVerdict health) {
-        if (state->generation < request->generation)
-                return (Verdict){ GROUP_UNSETTLED, "pending" };
-        if (health.health == HEALTH_FINISHED)
-                return (Verdict){ GROUP_INACTIVE, "finished" };
-        /* Global units have no placement, and the store does not know whether they are jobs. */
-        if (!picture_find(picture, PICTURE_PLACEMENTS, state->unit, NULL))
-                return (Verdict){ GROUP_INACTIVE, "ended" };
-        return (Verdict){ GROUP_UNSETTLED, "ended", health.why };
 }
 
 static Verdict verdict_of_up(const Event *state, HealthVerdict health) {
@@ -70,27 +83,18 @@ Verdict verdict_of_state(const Picture *picture, const Event *state) {
 
         if (state->is_differing && !health_is_failing(health.health))
                 return (Verdict){ GROUP_FAILING, "differs", health_why_differs };
-        switch (health.health) {
-        case HEALTH_FAILED:
-                return (Verdict){ GROUP_FAILING, "failed", state->why ?: health.why };
-        case HEALTH_RESTARTING:
-                return (Verdict){ GROUP_FAILING, "restarting", health.why };
-        case HEALTH_WAITING:
-                return (Verdict){ GROUP_UNSETTLED, "waiting", health.why };
-        case HEALTH_IDLE:
-                return (Verdict){ GROUP_INACTIVE, "stopped" };
-        case HEALTH_FINISHED:
-        case HEALTH_ENDED:
-                return verdict_of_end(picture, request, state, health);
-        case HEALTH_PROVISIONAL:
-        case HEALTH_UP:
-        case HEALTH_RECOVERED:
+        if (health.health == HEALTH_FAILED && state->why)
+                return (Verdict){ GROUP_FAILING, "failed", state->why };
+        if (health_is_up(health.health))
                 return verdict_of_up(state, health);
-        case HEALTH_STARTING:
-        case HEALTH_STOPPING:
-                break;
-        }
-        return (Verdict){ GROUP_UNSETTLED, state->active };
+        if ((health.health == HEALTH_FINISHED || health.health == HEALTH_ENDED) &&
+            state->generation < request->generation)
+                return (Verdict){ GROUP_UNSETTLED, "pending" };
+        /* Global units have no placement, and the store does not know whether they are jobs. */
+        if (health.health == HEALTH_ENDED &&
+            !picture_find(picture, PICTURE_PLACEMENTS, state->unit, NULL))
+                return (Verdict){ GROUP_INACTIVE, "ended" };
+        return verdict_of_health(health, state->active);
 }
 
 Verdict verdict_of_request(const Picture *picture, const Event *request) {

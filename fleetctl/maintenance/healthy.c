@@ -1,26 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/maintenance/healthy.h"
+#include "fleetctl/maintenance/maintenance.h"
 
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
-#include "fleetctl/client/deadline.h"
 #include "lib/model/health.h"
 
 enum { MS_PER_S = 1000 };
 
-static int read_list(Maintenance *maintenance, ListKind kind, ListScope scope, Page *page) {
-        const Deadline deadline = deadline_begin(maintenance->operations.timeout_ms);
-        int r;
+static int list_states(Maintenance *maintenance, const char *machine, Page *ret_states) {
+        const StrList ids = { &(char *){ (char *)machine }, 1 };
 
-        do {
-                page_done(page);
-                r = client_list(maintenance->operations.client, kind, scope, page,
-                                &maintenance->diag);
-        } while (deadline_retries(&deadline, r));
-        return r;
+        return maintenance_list(maintenance, LIST_STATES, (ListScope){ .machines = &ids },
+                                ret_states);
 }
 
 /* Without `why`: in GET state, that may just say what a unit that is up waits for. */
@@ -34,12 +28,9 @@ static bool is_up(const UnitState *state, Expectation expectation) {
 
 static int list_up(Maintenance *maintenance, const char *machine, Expectation expectation,
                    StrList *names) {
-        _cleanup_(strlist_done) StrList ids = { 0 };
         _cleanup_(page_done) Page page = { 0 };
-        int r;
+        const int r = list_states(maintenance, machine, &page);
 
-        xstrlist_add(&ids, machine);
-        r = read_list(maintenance, LIST_STATES, (ListScope){ .machines = &ids }, &page);
         for (size_t i = 0; r == 0 && i < page.n_states; i++) {
                 const UnitState *state = &page.states[i];
 
@@ -70,7 +61,8 @@ static int check_units(Maintenance *maintenance, const char *machine, const StrL
                 if (!strlist_has(&active, names->items[i]))
                         xstrlist_add(&missing, names->items[i]);
         if (r == 0 && missing.n_items > 0)
-                r = read_list(maintenance, LIST_UNITS, (ListScope){ .units = &missing }, &page);
+                r = maintenance_list(maintenance, LIST_UNITS, (ListScope){ .units = &missing },
+                                     &page);
         for (size_t i = 0; r == 0 && i < page.n_units; i++) {
                 const Unit *unit = &page.units[i];
 
@@ -125,17 +117,16 @@ static void add_remnant(Remnants *remnants, const UnitState *state, const Unit *
 }
 
 static int list_remnants(Maintenance *maintenance, const char *machine, Remnants *remnants) {
-        _cleanup_(strlist_done) StrList ids = { 0 }, names = { 0 };
+        _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page states = { 0 }, units = { 0 };
-        int r;
+        int r = list_states(maintenance, machine, &states);
 
-        xstrlist_add(&ids, machine);
-        r = read_list(maintenance, LIST_STATES, (ListScope){ .machines = &ids }, &states);
         for (size_t i = 0; r == 0 && i < states.n_states; i++)
                 if (runs_on(&states.states[i], machine))
                         xstrlist_add(&names, states.states[i].name);
         if (r == 0 && names.n_items > 0)
-                r = read_list(maintenance, LIST_UNITS, (ListScope){ .units = &names }, &units);
+                r = maintenance_list(maintenance, LIST_UNITS, (ListScope){ .units = &names },
+                                     &units);
         for (size_t i = 0; r == 0 && i < states.n_states; i++) {
                 const Unit key = { .name = states.states[i].name };
 

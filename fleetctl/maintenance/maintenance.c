@@ -48,23 +48,29 @@ static int choose_by_name(Maintenance *maintenance, const char *word) {
         return 0;
 }
 
-static int read_machines(Maintenance *maintenance, const char *route) {
-        _cleanup_(page_done) Page more = { 0 };
-        const Deadline deadline = deadline_begin(maintenance->answer_ms);
+int maintenance_list(Maintenance *maintenance, ListKind kind, ListScope scope, Page *page) {
+        const Deadline deadline = deadline_begin(maintenance->operations.timeout_ms);
         int r;
 
         /* These commands are often run just after a member of the store has restarted. */
         do {
-                page_done(&maintenance->machines);
-                r = client_list(maintenance->operations.client, LIST_MACHINES_AND_FACTS,
-                                (ListScope){ 0 }, &maintenance->machines, &maintenance->diag);
+                page_done(page);
+                r = client_list(maintenance->operations.client, kind, scope, page,
+                                &maintenance->diag);
         } while (deadline_retries(&deadline, r));
+        return r;
+}
+
+static int read_machines(Maintenance *maintenance, const char *route) {
+        _cleanup_(page_done) Page more = { 0 };
+        int r = maintenance_list(maintenance, LIST_MACHINES_AND_FACTS, (ListScope){ 0 },
+                                 &maintenance->machines);
+
         if (r == 0)
                 r = operations_list(&maintenance->operations, route, &more, &maintenance->diag);
-        if (r < 0)
-                return r;
-        machines_take(&maintenance->machines, more.machines, more.n_machines);
-        return 0;
+        if (r == 0)
+                machines_take(&maintenance->machines, more.machines, more.n_machines);
+        return r;
 }
 
 int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {

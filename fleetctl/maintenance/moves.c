@@ -5,8 +5,6 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "fleetctl/maintenance/healthy.h"
-
 static int read_answer(Maintenance *maintenance, const OperationSpec *operation,
                        ProgressRecord *ret_progress) {
         const Deadline deadline = deadline_begin(maintenance->answer_ms);

@@ -20,7 +20,7 @@ int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction act
         const Deadline deadline = deadline_begin(maintenance->options->timeout_ms);
         const uint64_t down_ms = DOWN_FACTOR * maintenance->options->request_timeout_ms;
         Deadline down_deadline = deadline_begin(down_ms);
-        Diag why = { 0 }, told = { 0 };
+        Diag why = { 0 }, printed = { 0 };
 
         do {
                 _cleanup_(quorum_done) Quorum quorum = { 0 };
@@ -39,11 +39,11 @@ int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction act
                                 return diag_set(&maintenance->diag, -EPERM, "%s", why.message);
                         break;
                 case QUORUM_LATER:
-                        if (!streq(why.message, told.message))
+                        if (!streq(why.message, printed.message))
                                 text_print_line(stdout, "Machine %s waits: %s",
                                                 maintenance_name(maintenance, id).text,
                                                 why.message);
-                        told = why;
+                        printed = why;
                         down_deadline = deadline_begin(down_ms);
                         break;
                 }
@@ -59,7 +59,7 @@ static bool has_caught_up(const QuorumMember *member) {
 
 int quorum_await_caught_up(Maintenance *maintenance, const char *id) {
         const Deadline deadline = deadline_begin(maintenance->options->timeout_ms);
-        bool has_told = false;
+        bool has_printed = false;
 
         do {
                 _cleanup_(quorum_done) Quorum quorum = { 0 };
@@ -68,10 +68,10 @@ int quorum_await_caught_up(Maintenance *maintenance, const char *id) {
 
                 if (r < 0 || has_caught_up(quorum_find(&quorum, id)))
                         return r;
-                if (!has_told)
+                if (!has_printed)
                         text_print_line(stdout, "Waiting for the store's member on %s to catch up",
                                         maintenance_name(maintenance, id).text);
-                has_told = true;
+                has_printed = true;
         } while (pause_until(maintenance, &deadline));
         return diag_set(
                 &maintenance->diag, -ETIMEDOUT,

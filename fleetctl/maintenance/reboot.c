@@ -6,7 +6,6 @@
 
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/maintenance/healthy.h"
 #include "fleetctl/maintenance/moves.h"
 #include "fleetctl/maintenance/quorum.h"
 #include "fleetctl/print/date.h"

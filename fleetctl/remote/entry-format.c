@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/remote/entry-format.h"
+#include "fleetctl/remote/journals.h"
 
 #include <stdio.h>
 #include <time.h>

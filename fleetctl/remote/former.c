@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/remote/former.h"
+#include "fleetctl/remote/place.h"
 
 #include <errno.h>
 
@@ -25,12 +25,15 @@ typedef struct Search {
         Diag *diag;
 } Search;
 
+static void former_done(Former *former) {
+        free(former->unit);
+        free(former->machine);
+        free(former->hostname);
+}
+
 void formers_done(Formers *formers) {
-        for (size_t i = 0; i < formers->n_items; i++) {
-                free(formers->items[i].unit);
-                free(formers->items[i].machine);
-                free(formers->items[i].hostname);
-        }
+        for (size_t i = 0; i < formers->n_items; i++)
+                former_done(&formers->items[i]);
         free(formers->items);
         *formers = (Formers){ 0 };
 }
@@ -38,16 +41,11 @@ void formers_done(Formers *formers) {
 void formers_drop(Formers *formers, const StrList *units) {
         size_t n_kept = 0;
 
-        for (size_t i = 0; i < formers->n_items; i++) {
-                const Former former = formers->items[i];
-
-                if (strlist_has(units, former.unit)) {
-                        free(former.unit);
-                        free(former.machine);
-                        free(former.hostname);
-                } else
-                        formers->items[n_kept++] = former;
-        }
+        for (size_t i = 0; i < formers->n_items; i++)
+                if (strlist_has(units, formers->items[i].unit))
+                        former_done(&formers->items[i]);
+                else
+                        formers->items[n_kept++] = formers->items[i];
         formers->n_items = n_kept;
 }
 

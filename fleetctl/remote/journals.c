@@ -12,9 +12,7 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/fan.h"
-#include "fleetctl/remote/merge.h"
 #include "fleetctl/remote/way.h"
 #include "lib/base/env.h"
 
@@ -104,9 +102,8 @@ static int add_units(Journals *journals, const Unit *units, size_t n_units, Plac
                 for (size_t k = 0; r == 0 && k < places->n_items; k++)
                         r = add_unit(journals, units[i].name, &places->items[k], NULL, diag);
         }
-        journals->is_single = journals->fan.n_jobs > 0
-                                      ? n_units == 1 && places->formers.n_items == 0
-                                      : true;
+        journals->is_single = journals->fan.n_jobs == 0 ||
+                              (n_units == 1 && places->formers.n_items == 0);
         for (size_t i = 0; r == 0 && i < places->formers.n_items; i++) {
                 const Former *former = &places->formers.items[i];
                 const Place place = places_get(places, former->machine);
@@ -170,9 +167,8 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
                                                  : UINT64_MAX;
         Source *source = &journals->sources[job];
         const LogsRequest logs = request_of(journals, source);
-        int r;
+        int r = journal_entry_decode(line->data, line->n_bytes, &source->units, &entry, NULL);
 
-        r = journal_entry_decode(line->data, line->n_bytes, &source->units, &entry, NULL);
         if (r == 0)
                 r = journals->format->is_json ? buf_append(&text, line->data, line->n_bytes)
                                               : append_entry(journals, source, &entry, &text);

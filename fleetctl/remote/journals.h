@@ -3,7 +3,14 @@
 
 /* The journals of several units or machines as one, in chronological order. */
 
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
 #include "fleetctl/remote/place.h"
+#include "lib/base/buf.h"
+#include "lib/base/collections/list.h"
+#include "lib/model/entity/journal-entry.h"
 #include "lib/model/entity/logs.h"
 
 /* Print the journals of these units, and any errors; call places_read() first. Units that have no
@@ -12,3 +19,60 @@
  * exit code that is not 0, or 0. A single unit on a single machine gets no headings. */
 int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t n_units,
                    Places *places);
+
+/* --- entry-format.c: how an entry is printed: as journalctl would, after a heading. */
+
+/* One of journalctl's formats. */
+typedef struct EntryFormat {
+        const char *name;
+        bool is_json;    /* the entry is passed on as it came, without a heading */
+        bool has_origin; /* time, host and program come before the message */
+        bool is_iso;     /* the time has year and zone */
+        bool is_precise; /* the time has microseconds */
+} EntryFormat;
+
+/* The names of the formats, for messages. */
+extern const char entry_format_names[];
+
+/* Find a format by name. Returns NULL if journals cannot be merged in it. */
+const EntryFormat *entry_format_find(const char *name);
+
+/* Append the entry as plain text in local time, with `heading` before each of its lines, and no
+ * final newline. Errors as buf_append(). */
+int entry_format_append(const EntryFormat *format, const JournalEntry *entry, const char *heading,
+                        Buf *out);
+
+/* The same for a journal that is not merged, as journalctl prints it: without heading, with further
+ * lines indented, and without colours; `cat` unchanged, unless stdout is a terminal. */
+int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry, Buf *out);
+
+/* --- merge.c: merges queues of lines by the time at which they were written. Each queue keeps its own
+ * order, whatever its clock does. Pure: the time is an input. */
+
+/* A line in a queue. */
+typedef struct MergeLine {
+        ListNode node;
+        uint64_t written_us; /* on its machine's clock */
+        uint64_t due_us;     /* on ours: until then it waits for earlier lines of other queues */
+        char text[];
+} MergeLine;
+
+/* The lines of one source. Zeroed is empty; it must not be moved while it has lines. */
+typedef struct MergeQueue {
+        List lines;
+        size_t n_bytes; /* their memory */
+        bool is_open;   /* more may come; set by the owner */
+} MergeQueue;
+
+/* Free the lines. */
+void merge_queue_done(MergeQueue *queue);
+
+/* Append a copy of `text`. */
+void merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us);
+
+/* Move all lines of `from` to the end of `to`, the last one first. */
+void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from);
+
+/* Take the earliest line, if no earlier one can still arrive or if any is due. Otherwise returns NULL.
+ * The caller frees it. */
+MergeLine *merge_take(MergeQueue *queues, size_t n_queues, uint64_t now_us);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/remote/merge.h"
+#include "fleetctl/remote/journals.h"
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"

@@ -7,12 +7,12 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
 
 void places_done(Places *places) {
@@ -110,21 +110,17 @@ int places_find(const Places *places, const char *word, Place *ret_place) {
 }
 
 Place places_get(const Places *places, const char *id) {
-        for (size_t i = 0; i < places->machines.n_machines; i++) {
-                const Machine *machine = &places->machines.machines[i];
-
-                if (machine->id && streq(machine->id, id))
+        FOREACH_IN_ARRAY (const Machine, machine, places->machines.machines,
+                          places->machines.n_machines)
+                if (streq_optional(machine->id, id))
                         return place_of(places, machine);
-        }
         /* Another machine may have its host name now. */
-        for (size_t i = 0; i < places->formers.n_items; i++) {
-                const Former *former = &places->formers.items[i];
+        FOREACH_IN_ARRAY (const Former, former, places->formers.items, places->formers.n_items)
 
                 if (former->hostname && streq(former->machine, id))
                         return (Place){ .id = id,
                                         .name = former->hostname,
                                         .label = machine_name(id, former->hostname, true) };
-        }
         return (Place){ .id = id, .label = machine_name(id, NULL, false) };
 }
 
@@ -137,7 +133,7 @@ void place_append_label(const Place *place, Buf *out) {
 
 static void places_add(Places *places, const char *id) {
         if (id && machines_include(&places->wanted, id))
-                places->items[places->n_items++] = places_get(places, id);
+                *XARRAY_APPEND(places->items, places->n_items) = places_get(places, id);
 }
 
 static int add_reporting(Cli *cli, const Unit *unit, Places *places) {
@@ -156,7 +152,6 @@ static int add_reporting(Cli *cli, const Unit *unit, Places *places) {
                 return 0;
 
         qsort(places->states.states, places->states.n_states, sizeof(UnitState), sort_states);
-        places->items = xcalloc(places->states.n_states, sizeof(Place));
         for (size_t i = 0; i < places->states.n_states; i++)
                 places_add(places, places->states.states[i].machine_id);
         return 0;
@@ -168,11 +163,7 @@ int places_of_unit(Cli *cli, const Unit *unit, Places *places) {
 
         if (found_is_global(unit))
                 return add_reporting(cli, unit, places);
-        if (!unit->machine_id || !unit->current_state ||
-            (streq(unit->current_state, "inactive") && !cli->options.local))
-                return 0;
-
-        places->items = xcalloc(1, sizeof(Place));
-        places_add(places, unit->machine_id);
+        if (unit->current_state && (!streq(unit->current_state, "inactive") || cli->options.local))
+                places_add(places, unit->machine_id);
         return 0;
 }

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
@@ -12,7 +11,6 @@
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/journals.h"
 #include "fleetctl/remote/way.h"
 #include "fleetctl/units/args.h"
@@ -104,8 +102,8 @@ static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is
         return code;
 }
 
-static int run_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved,
-                     const Unit *units) {
+static int run_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved) {
+        const Unit *units = resolved->units;
         _cleanup_(places_done) Places places = { 0 };
         int code = 0;
 
@@ -128,8 +126,8 @@ static int run_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved
 
 /* The units that are on a machine are shown even if others are not. Only a unit that was named has to
  * be there. */
-static int merge_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved,
-                       const Unit *units) {
+static int merge_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved) {
+        const Unit *units = resolved->units;
         _cleanup_(places_done) Places places = { 0 };
         int code = EXIT_OK, r;
 
@@ -225,9 +223,8 @@ static int run_previous(Cli *cli, const LogsRequest *logs) {
         }
         if (places_read(cli, &places) < 0)
                 return EXIT_FAILED;
-        r = service_name_expand(cli->client, SERVICE_NAME_PAST, &cli->args);
-        if (r >= 0)
-                r = read_formers(cli, &places, &diag);
+        (void)service_name_expand(cli->client, SERVICE_NAME_PAST, &cli->args);
+        r = read_formers(cli, &places, &diag);
         if (r < 0)
                 return cli_fail_because("Error finding the former machines", r, &diag);
         if (places.formers.n_items == 0)
@@ -275,11 +272,6 @@ static int read_units(Cli *cli, bool wants_templates, Resolved *ret_resolved, Di
         return r < 0 ? r : resolved_read_units(ret_resolved, cli->client, diag);
 }
 
-static void report_local(const Machine *machine, const Diag *cause) {
-        (void)cli_fail("Looking only at the machine %s, since the cluster cannot be read: %s",
-                       machine_name_among(machine, 1, machine->id).text, cause->message);
-}
-
 int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved) {
         Diag diag = { 0 };
         int r = cli_connect(cli);
@@ -292,7 +284,11 @@ int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved) {
                 r = read_units(cli, wants_templates, ret_resolved, &diag);
         if (!cli->options.local && client_may_lack_store(r, &diag) &&
             client_go_local(cli->client, &(Diag){ 0 }) == 0) {
-                report_local(cli->client->local.machines, &diag);
+                const Machine *machine = cli->client->local.machines;
+
+                (void)cli_fail(
+                        "Looking only at the machine %s, since the cluster cannot be read: %s",
+                        machine_name_among(machine, 1, machine->id).text, diag.message);
                 cli->options.local = true;
                 diag = (Diag){ 0 };
                 resolved_done(ret_resolved);
@@ -312,11 +308,11 @@ static int resolve_services(Cli *cli, Resolved *resolved) {
         for (size_t i = 0; i < resolved->names.n_items; i++)
                 has_miss |= !resolved->units[i].name ||
                             unit_name_is_template(resolved->names.items[i]);
-        r = has_miss ? service_name_expand(cli->client, SERVICE_NAME_PRESENT, &cli->args) : 0;
-        if (r > 0) {
-                resolved_done(resolved);
-                r = read_units(cli, false, resolved, &diag);
-        }
+        if (!has_miss || service_name_expand(cli->client, SERVICE_NAME_PRESENT, &cli->args) == 0)
+                return 0;
+
+        resolved_done(resolved);
+        r = read_units(cli, false, resolved, &diag);
         if (r < 0)
                 (void)cli_fail_because("Error retrieving units", r, &diag);
         return r;
@@ -338,9 +334,8 @@ int remote_run_all(Cli *cli, const LogsRequest *logs) {
                         return code;
         }
 
-        code = is_merged(logs, resolved.names.n_items)
-                       ? merge_units(cli, logs, &resolved, resolved.units)
-                       : run_units(cli, logs, &resolved, resolved.units);
+        code = is_merged(logs, resolved.names.n_items) ? merge_units(cli, logs, &resolved)
+                                                       : run_units(cli, logs, &resolved);
         for (size_t i = 0; i < resolved.unmatched.n_items; i++) {
                 r = cli_fail("No unit matches %s", resolved.unmatched.items[i]);
                 code = code ? code : r;

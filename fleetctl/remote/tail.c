@@ -7,8 +7,8 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/selection.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/fan.h"
+#include "fleetctl/remote/journals.h"
 #include "fleetctl/remote/way.h"
 #include "lib/base/env.h"
 #include "lib/unit/unit-name.h"
@@ -31,11 +31,11 @@ typedef struct Tail {
         uint64_t timeout_us, began_us;
         void (*meanwhile)(void *userdata); /* or NULL */
         void *userdata;
-        StrList all,
-                own; /* the entries as text, and those of the program; oldest first in the end */
-        uint64_t own_us[SEARCHED_LINES],
-                newest_us; /* the times of these, and of the newest entry */
-        Diag errors;       /* the job's stderr */
+        StrList all;                     /* the entries as text; oldest first in the end */
+        StrList own;                     /* those of the program */
+        uint64_t own_us[SEARCHED_LINES]; /* the times of these */
+        uint64_t newest_us;              /* the time of the newest entry */
+        Diag errors;                     /* the job's stderr */
         int code;
 } Tail;
 

@@ -47,9 +47,8 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Esca
                 .is_batch = cli->asks_nothing,
         };
         Ssh *ssh;
-        int r;
+        int r = place_check(place, diag);
 
-        r = place_check(place, diag);
         if (r == 0)
                 r = shell_quote_all(&command, words);
         if (r == 0)
@@ -58,8 +57,8 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Esca
                 return r;
         /* ssh tells the remote terminal this type, and sudo keeps it. The programs there then use no
          * colours and no pager, whose control characters would be escaped like those of a unit. */
-        if (has_terminal && setenv("TERM", "dumb", 1) < 0)
-                return -ENOMEM;
+        if (has_terminal)
+                must(setenv("TERM", "dumb", 1));
         job.command = command.data;
         r = ssh_run(ssh, &job, diag);
         /* ssh may be silent about this. It has the same code for a command that Ctrl-C on its
@@ -74,9 +73,8 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Esca
 static int run_at(Cli *cli, const Place *place, const StrList *words) {
         _cleanup_(escaper_done) Escaper escaper = ESCAPER_CLOSED;
         Diag diag = { 0 };
-        int r;
+        int r = escaper_open(&escaper);
 
-        r = escaper_open(&escaper);
         if (r < 0)
                 return cli_fail_because("Unable to run command", r, &diag);
         if (machine_is_local(place->id)) {
@@ -128,9 +126,8 @@ static int ask_api(Cli *cli, const Place *place, const LogsRequest *logs, Diag *
 int way_read(Cli *cli, const Place *place, const LogsRequest *logs) {
         _cleanup_(strlist_done) StrList words = { 0 };
         Diag diag = { 0 };
-        int r;
+        int r = ask_api(cli, place, logs, &diag);
 
-        r = ask_api(cli, place, logs, &diag);
         if (r != -EHOSTUNREACH)
                 return r < 0 ? cli_fail_because("Error reading from the machine", r, &diag) : r;
 

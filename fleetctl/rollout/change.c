@@ -11,7 +11,6 @@
 #include "lib/unit/activation.h"
 #include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/unit-name.h"
 
 /* --- the list --- */
 

@@ -6,7 +6,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/rollout.h"
-#include "fleetctl/rollout/step.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"

@@ -6,7 +6,6 @@
 
 #include <stdlib.h>
 
-#include "fleetctl/rollout/step.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 

@@ -12,7 +12,6 @@
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run-private.h"
-#include "fleetctl/rollout/step.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"

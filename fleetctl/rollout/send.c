@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"

@@ -5,12 +5,9 @@
 
 #include "fleetctl/rollout/rollout.h"
 
-#include <stdlib.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/rollout/names.h"
-#include "fleetctl/rollout/step.h"
 #include "lib/unit/unit-name.h"
 
 enum {

@@ -8,11 +8,11 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/top/rows.h"
 
 enum {
         FIGURE_BYTES = 32,
@@ -51,21 +51,13 @@ typedef struct Frame {
         size_t n_most_units; /* on one machine */
 } Frame;
 
-static size_t smaller(size_t a, size_t b) {
-        return a < b ? a : b;
-}
-
-static size_t larger(size_t a, size_t b) {
-        return a > b ? a : b;
-}
-
 /* Draws text in `n_columns` columns, or in those that are left. */
 static void put(Frame *frame, const char *style, const char *text, size_t n_columns) {
         bool is_styled;
 
         style = frame->style ?: style;
         is_styled = frame->view->has_colours && *style;
-        n_columns = smaller(n_columns, frame->view->n_columns - frame->column);
+        n_columns = MIN(n_columns, frame->view->n_columns - frame->column);
         frame->column += n_columns;
         if (is_styled)
                 xbuf_printf(&frame->line, "\033[%sm", style);
@@ -81,8 +73,8 @@ static void put_cell(Frame *frame, const char *style, const char *text, size_t n
 
 /* Aligned to the right, with a space before the next column. */
 static void put_figure(Frame *frame, const char *style, const char *text, size_t n_columns) {
-        put(frame, style, "", n_columns - smaller(n_columns, strlen(text)));
-        put(frame, style, text, smaller(n_columns, strlen(text)));
+        put(frame, style, "", n_columns - MIN(n_columns, strlen(text)));
+        put(frame, style, text, MIN(n_columns, strlen(text)));
         put(frame, style == heading ? heading : plain, "", 1);
 }
 
@@ -153,7 +145,7 @@ static void draw_summary(Frame *frame) {
 static void put_bar(Frame *frame, const OverviewMachine *machine) {
         static const char marks[_GROUP_MAX] = { 'X', '?', '|', '.' };
         char bar[64];
-        size_t room = smaller(frame->view->n_columns - frame->column, sizeof(bar) - 1);
+        size_t room = MIN(frame->view->n_columns - frame->column, sizeof(bar) - 1);
         size_t scale = room > _GROUP_MAX ? frame->n_most_units / (room - _GROUP_MAX) + 1 : 0;
 
         for (HealthGroup health = 0; scale > 0 && health < _GROUP_MAX; health++) {
@@ -242,7 +234,7 @@ static void draw_group(Frame *frame, const OverviewGroup *group) {
 
         put_words(frame, bold, is_open ? "- " : "+ ");
         put_cell(frame, bold, group->label,
-                 frame->n_name_columns - smaller(frame->n_name_columns, GAP_COLUMNS));
+                 frame->n_name_columns - MIN(frame->n_name_columns, GAP_COLUMNS));
         put_cell(frame, plain, names_worst ? worst->machine_name : "",
                  frame->n_place_columns[PANE_UNITS]);
         put_cell(frame, colours[is_updating ? GROUP_UNSETTLED : worst->verdict.health],
@@ -265,7 +257,7 @@ static size_t indent_of(const Row *row) {
 
 static void draw_unit(Frame *frame, size_t i) {
         const Row *row = &frame->units.items[i];
-        const size_t n_indent = smaller(indent_of(row), frame->n_name_columns);
+        const size_t n_indent = MIN(indent_of(row), frame->n_name_columns);
         const OverviewUnit *unit = row->unit;
         char since[NEWS_TIME_BYTES];
 
@@ -327,7 +319,7 @@ static void put_position(Frame *frame, const char *text, size_t first, size_t n,
         if (n < n_all)
                 (void)snprintf(position, sizeof(position), " %zu-%zu of %zu", first + 1, first + n,
                                n_all);
-        put(frame, heading, text, n_left - smaller(n_left, strlen(position)));
+        put(frame, heading, text, n_left - MIN(n_left, strlen(position)));
         put_last(frame, heading, position);
 }
 
@@ -351,7 +343,7 @@ static void put_headings(Frame *frame, Pane pane) {
 
 /* Draws a table that has `n_all` rows in room for `n_room`. */
 static void draw_pane(Frame *frame, Pane pane, size_t n_all, size_t n_room) {
-        size_t first = 0, n = smaller(n_all, n_room), mark = SIZE_MAX;
+        size_t first = 0, n = MIN(n_all, n_room), mark = SIZE_MAX;
         View *view = frame->view;
 
         if (view->pane != PANE_ALL || pane == PANE_UNITS) {
@@ -361,8 +353,8 @@ static void draw_pane(Frame *frame, Pane pane, size_t n_all, size_t n_room) {
                 if (cursor && cursor->is_listed)
                         mark = cursor->row;
                 if (mark != SIZE_MAX && cursor->has_moved)
-                        first = larger(smaller(first, mark), mark + 1 - smaller(mark + 1, n));
-                first = view->first_row = smaller(first, n_all - n);
+                        first = MAX(MIN(first, mark), mark + 1 - MIN(mark + 1, n));
+                first = view->first_row = MIN(first, n_all - n);
                 view->n_page_rows = n;
         }
         if (has_empty_lines(frame))
@@ -385,7 +377,7 @@ static size_t room_for_rows(const Frame *frame, size_t n_heads) {
 
         if (n_lines == 0)
                 return SIZE_MAX;
-        return n_lines - smaller(n_lines, frame->lines->n_items + n_heads + FOOT_LINES);
+        return n_lines - MIN(n_lines, frame->lines->n_items + n_heads + FOOT_LINES);
 }
 
 /* Machines get about 30 % of the room and news 20 %, and each what the units leave. */
@@ -395,11 +387,10 @@ static void draw_panes(Frame *frame) {
                                           frame->overview->n_news };
         const size_t room = room_for_rows(frame, (size_t)(has_empty_lines(frame) ? 2 : 1) *
                                                          (view->pane == PANE_ALL ? 3 : 1));
-        const size_t n_news = smaller(n_all[PANE_NEWS], room / 5);
-        const size_t n_units = smaller(n_all[PANE_UNITS],
-                                       room - n_news -
-                                               smaller(n_all[PANE_MACHINES], room / 4 + room / 16));
-        const size_t n_machines = smaller(n_all[PANE_MACHINES], room - n_news - n_units);
+        const size_t n_news = MIN(n_all[PANE_NEWS], room / 5);
+        const size_t n_units = MIN(n_all[PANE_UNITS],
+                                   room - n_news - MIN(n_all[PANE_MACHINES], room / 4 + room / 16));
+        const size_t n_machines = MIN(n_all[PANE_MACHINES], room - n_news - n_units);
 
         if (view->pane != PANE_ALL) {
                 draw_pane(frame, view->pane, n_all[view->pane], room);
@@ -426,17 +417,14 @@ static size_t bytes_that_fit(const char *text, size_t n_columns) {
 }
 
 static void wrap(const char *text, size_t n_columns, size_t n_indent, StrList *lines) {
-        _cleanup_(buf_done) Buf line = xbuf_make();
         size_t n_spaces = 0;
 
         do {
                 const size_t n = bytes_that_fit(text, n_columns - n_spaces);
 
-                buf_clear(&line);
-                xbuf_printf(&line, "%*s%.*s", (int)n_spaces, "", (int)n, text);
-                xstrlist_add(lines, line.data ?: "");
+                xstrlist_addf(lines, "%*s%.*s", (int)n_spaces, "", (int)n, text);
                 text += n + strspn(text + n, " ");
-                n_spaces = smaller(n_indent, n_columns / 2);
+                n_spaces = MIN(n_indent, n_columns / 2);
         } while (*text);
 }
 
@@ -447,8 +435,8 @@ static void draw_page(Frame *frame) {
 
         for (size_t i = 1; i < view->page.n_items; i++)
                 wrap(view->page.items[i], view->n_columns, view->n_indent, &lines);
-        n = view->n_page_rows = smaller(lines.n_items, room_for_rows(frame, 1));
-        view->first_line = smaller(view->first_line, lines.n_items - n);
+        n = view->n_page_rows = MIN(lines.n_items, room_for_rows(frame, 1));
+        view->first_line = MIN(view->first_line, lines.n_items - n);
         put_position(frame, view->page.items[0], view->first_line, n, lines.n_items);
         for (size_t i = 0; i < n; i++)
                 put_last(frame, plain, lines.items[view->first_line + i]);
@@ -549,48 +537,43 @@ static void frame_measure(Frame *frame) {
         for (size_t i = 0; i < frame->units.n_items; i++) {
                 const Row *row = &frame->units.items[i];
 
-                n_name = larger(n_name, row->is_group ? GAP_COLUMNS + strlen(row->group->label)
-                                                      : indent_of(row) + strlen(row->unit->name));
-                n_host = larger(n_host, strlen(row->unit->machine_name ?: ""));
+                n_name = MAX(n_name, row->is_group ? GAP_COLUMNS + strlen(row->group->label)
+                                                   : indent_of(row) + strlen(row->unit->name));
+                n_host = MAX(n_host, strlen(row->unit->machine_name ?: ""));
         }
         for (size_t i = 0; i < overview->n_news; i++)
-                n_name = larger(n_name, strlen(overview->news[i]->subject));
+                n_name = MAX(n_name, strlen(overview->news[i]->subject));
         for (size_t i = 0; i < overview->n_machines; i++) {
                 const OverviewMachine *machine = &overview->machines[i];
 
-                n_name = larger(n_name, strlen(machine->name));
-                n_host = larger(n_host, strlen(machine->name));
-                n_address = larger(n_address, strlen(machine->address ?: ""));
-                frame->n_most_units = larger(frame->n_most_units, machine->n_all_units);
+                n_name = MAX(n_name, strlen(machine->name));
+                n_host = MAX(n_host, strlen(machine->name));
+                n_address = MAX(n_address, strlen(machine->address ?: ""));
+                frame->n_most_units = MAX(frame->n_most_units, machine->n_all_units);
         }
         frame->is_wide = n_columns >= WIDE_COLUMNS;
         if (frame->view->n_lines == 0)
-                n_host = n_address = larger(TIME_COLUMNS, larger(n_host, n_address));
-        frame->n_name_columns = smaller(n_name, n_columns / 3);
-        frame->n_place_columns[PANE_MACHINES] = smaller(n_address, n_columns / 4);
-        frame->n_place_columns[PANE_UNITS] = smaller(n_host, n_columns / (frame->is_wide ? 4 : 6));
+                n_host = n_address = MAX(TIME_COLUMNS, MAX(n_host, n_address));
+        frame->n_name_columns = MIN(n_name, n_columns / 3);
+        frame->n_place_columns[PANE_MACHINES] = MIN(n_address, n_columns / 4);
+        frame->n_place_columns[PANE_UNITS] = MIN(n_host, n_columns / (frame->is_wide ? 4 : 6));
         frame->n_place_columns[PANE_NEWS] = TIME_COLUMNS;
         frame->n_state_columns = frame->is_wide ? STATE_COLUMNS : NARROW_STATE_COLUMNS;
-}
-
-static void frame_list(Frame *frame, Overview *overview) {
-        View *view = frame->view;
-
-        overview_make(frame->live, view->match, overview);
-        rows_of_machines(overview, &frame->machines);
-        rows_of_units(overview, view, &frame->units);
-        /* A table's first row is selected when the table first takes the keys. */
-        if (view->n_lines > 0 && view_cursor(view))
-                rows_seek(view->pane == PANE_MACHINES ? &frame->machines : &frame->units,
-                          view_cursor(view));
-        view->must_seek = false;
 }
 
 void frame_draw(const Live *live, View *view, StrList *lines) {
         _cleanup_(overview_done) Overview overview = { 0 };
         Frame frame = { live, &overview, view, lines, xbuf_make() };
 
-        frame_list(&frame, &overview);
+        overview_make(live, view->match, &overview);
+        rows_of_machines(&overview, &frame.machines);
+        rows_of_units(&overview, view, &frame.units);
+        /* A table's first row is selected when the table first takes the keys. */
+        if (view->n_lines > 0 && view_cursor(view))
+                rows_seek(view->pane == PANE_MACHINES ? &frame.machines : &frame.units,
+                          view_cursor(view));
+        view->must_seek = false;
+
         if (live->feed.state == FEED_STARTING) {
                 put_last(&frame, plain, "Reading the cluster...");
         } else {

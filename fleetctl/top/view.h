@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "fleetctl/live/overview.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/unit/unit-name.h"
@@ -116,3 +117,28 @@ void view_set_open(View *view, bool is_open);
 
 /* Show these lines as a page, from its beginning or (INT_MAX) its end, and take them. */
 void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line);
+
+/* --- The rows of the tables that have a selection, and which of them is selected. */
+
+/* A row, borrowed from the overview: a machine, a unit, a group (with its worst unit), or a unit in an
+ * open group. */
+typedef struct Row {
+        const OverviewMachine *machine;
+        const OverviewUnit *unit;
+        const OverviewGroup *group;
+        bool is_group;
+} Row;
+
+/* The rows of a table. */
+typedef struct Rows {
+        Row *items; /* owned */
+        size_t n_items;
+} Rows;
+
+/* List the machines, or the units. Without a terminal, units are not grouped. */
+void rows_of_machines(const Overview *overview, Rows *ret_rows);
+void rows_of_units(const Overview *overview, const View *view, Rows *ret_rows);
+
+/* Find the cursor's target among the rows, and make the moves that keys have asked for. If the target is
+ * gone, nothing is selected until it returns or a key moves. */
+void rows_seek(const Rows *rows, Cursor *cursor);

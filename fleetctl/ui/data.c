@@ -4,6 +4,8 @@
 
 #include "fleetctl/ui/data.h"
 
+#include <sys/param.h>
+
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/overview.h"
 #include "fleetctl/print/text.h"
@@ -17,9 +19,13 @@ static void put_text(JsonOut *json, const char *key, const char *text) {
         json_out_string(json, key, safe.data);
 }
 
+static void open_member(JsonOut *json, const char *key, char bracket) {
+        json_out_key(json, key);
+        json_out_open(json, bracket);
+}
+
 static void put_counts(JsonOut *json, const size_t counts[static _GROUP_MAX]) {
-        json_out_key(json, "counts");
-        json_out_open(json, '{');
+        open_member(json, "counts", '{');
         for (HealthGroup health = 0; health < _GROUP_MAX; health++)
                 json_out_number(json, health_group_to_string(health), counts[health]);
         json_out_close(json, '}');
@@ -33,8 +39,7 @@ static void put_verdict(JsonOut *json, const Verdict *verdict) {
 
 /* What is unknown is left out. */
 static void put_use(JsonOut *json, const Use *use) {
-        json_out_key(json, "use");
-        json_out_open(json, '{');
+        open_member(json, "use", '{');
         if (use->has_cpu)
                 json_out_number(json, "cpuPermille", use->cpu_permille);
         if (use->memory_mib > 0)
@@ -80,8 +85,7 @@ static void put_group(JsonOut *json, const void *overview, size_t i) {
         put_text(json, "name", group->name);
         json_out_number(json, "outdated", group->n_outdated);
         json_out_number(json, "restarts", group->n_restarts);
-        json_out_key(json, "units");
-        json_out_open(json, '[');
+        open_member(json, "units", '[');
         for (size_t k = 0; k < group->n_units; k++) {
                 const size_t position = (size_t)(group->units[k] - all->units);
 
@@ -147,8 +151,7 @@ static void put_version(JsonOut *json, const void *versions, size_t i) {
 
 static void put_objects(JsonOut *json, const char *key, const void *items, size_t n_items,
                         void (*put)(JsonOut *json, const void *items, size_t i)) {
-        json_out_key(json, key);
-        json_out_open(json, '[');
+        open_member(json, key, '[');
         for (size_t i = 0; i < n_items; i++) {
                 json_out_open(json, '{');
                 put(json, items, i);
@@ -172,13 +175,11 @@ int data_append_overview(Buf *out, const Live *live, const char *match) {
         put_text(&json, "alarm", all.alarm.message);
         put_counts(&json, all.totals);
         json_out_number(&json, "edition", data_edition(live));
-        put_objects(&json, "groups", &all,
-                    all.n_groups < DATA_UNITS_MAX ? all.n_groups : DATA_UNITS_MAX, put_group);
+        put_objects(&json, "groups", &all, MIN(all.n_groups, DATA_UNITS_MAX), put_group);
         json_out_number(&json, "heardMs", live->feed.heard_ms);
         json_out_bool(&json, "isCurrent", live->feed.state == FEED_CURRENT && !all.is_stale);
         json_out_number(&json, "lostMachines", all.n_lost);
-        put_objects(&json, "machines", all.machines,
-                    all.n_machines < DATA_MACHINES_MAX ? all.n_machines : DATA_MACHINES_MAX,
+        put_objects(&json, "machines", all.machines, MIN(all.n_machines, DATA_MACHINES_MAX),
                     put_machine);
         json_out_number(&json, "matchingMachines", all.n_machines);
         json_out_number(&json, "matchingUnits", all.n_units);
@@ -187,8 +188,7 @@ int data_append_overview(Buf *out, const Live *live, const char *match) {
         put_objects(&json, "news", all.news, all.n_news, put_news);
         json_out_number(&json, "newsEver", live->n_news);
         json_out_number(&json, "paceUs", live_pace_us(live));
-        put_objects(&json, "units", all.units,
-                    all.n_units < DATA_UNITS_MAX ? all.n_units : DATA_UNITS_MAX, put_unit);
+        put_objects(&json, "units", all.units, MIN(all.n_units, DATA_UNITS_MAX), put_unit);
         json_out_close(&json, '}');
         return json_out_end(&json);
 }
@@ -198,16 +198,13 @@ int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const 
         JsonOut json = json_out_begin(out);
 
         json_out_open(&json, '{');
-        json_out_key(&json, "events");
-        json_out_open(&json, '[');
+        open_member(&json, "events", '[');
         for (size_t i = page->n_events; i-- > 0;) {
                 const Event *event = &page->events[i];
 
                 put_event(&json, event, match);
-                if (cut_ms > history_event_end_ms(event))
-                        cut_ms = history_event_end_ms(event);
-                if (recorded < (event->last_revision ?: event->revision))
-                        recorded = event->last_revision ?: event->revision;
+                cut_ms = MIN(cut_ms, history_event_end_ms(event));
+                recorded = MAX(recorded, event->last_revision ?: event->revision);
         }
         json_out_close(&json, ']');
         json_out_number(&json, "firstMs", page->first_ms);
@@ -237,4 +234,72 @@ int data_append_unit(Buf *out, const UnitVersions *versions) {
         put_objects(&json, "versions", versions->versions, versions->n_versions, put_version);
         json_out_close(&json, '}');
         return json_out_end(&json);
+}
+
+/* --- the timeline */
+
+/* The part of units' names that matches, as they spell it. NULL if there is none; "" if they differ. */
+static const char *find_in_units(const Picture *picture, const char *match) {
+        const Event *event = NULL;
+        const char *first = NULL;
+
+        while ((event = picture_next(picture, PICTURE_UNITS, event))) {
+                const char *part = strcasestr(event->unit, match);
+
+                if (part && first && strncmp(part, first, strlen(match)) != 0)
+                        return "";
+                first = first ?: part;
+        }
+        return first;
+}
+
+static void find_machines(const Picture *picture, const char *match, StrList *machines) {
+        const Event *event = NULL;
+
+        while ((event = picture_next(picture, PICTURE_MACHINES, event)))
+                if (strcasestr(picture_machine_name(picture, event->machine), match))
+                        xstrlist_add(machines, event->machine);
+}
+
+void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines) {
+        const char *part;
+
+        /* The name of a group, such as "active", means its state. */
+        for (HealthGroup health = 0; health < _GROUP_MAX; health++)
+                if (streq(health_group_to_string(health), match))
+                        return;
+        if (!*match || strpbrk(match, "*?[\\"))
+                return;
+
+        part = find_in_units(picture, match);
+        find_machines(picture, match, machines);
+        if (machines->n_items > 0) {
+                if (part || machines->n_items > HISTORY_QUERY_VALUES_MAX)
+                        strlist_done(machines);
+                return;
+        }
+        if (part && *part)
+                xstrlist_addf(units, "*%.*s*", (int)strlen(match), part);
+}
+
+const char *timeline_row(const Event *event, const News *news) {
+        switch (event->kind) {
+        case EVENT_GAP:
+                return "gap";
+        case EVENT_REQUESTED:
+        case EVENT_DESTROYED:
+        case EVENT_DRAINED:
+        case EVENT_UNDRAINED:
+        case EVENT_REBOOTING:
+                return "requests";
+        case EVENT_BACKUP:
+                return "failures";
+        default:
+                break;
+        }
+        if (!event->unit)
+                return "machines";
+        if (news->health == GROUP_FAILING)
+                return "failures";
+        return event->kind == EVENT_PLACED && event->from ? "moves" : "states";
 }

@@ -5,8 +5,8 @@
  * as buf_append(). */
 
 #include "fleetctl/live/live.h"
-#include "fleetctl/ui/timeline.h"
 #include "fleetctl/why/why.h"
+#include "lib/model/entity/history.h"
 
 enum {
         DATA_UNITS_MAX = 3000, /* of an overview, worst first: a browser renders this many easily */
@@ -28,3 +28,15 @@ int data_append_why(Buf *out, const Why *why);
 
 /* Append a unit's description and its latest contents. */
 int data_append_unit(Buf *out, const UnitVersions *versions);
+
+/* --- Which events of the history the page's timeline shows, and in which of its rows. */
+
+enum { TIMELINE_EVENTS_MAX = 2000 }; /* read at a time; the page can ask for earlier ones */
+
+/* The server can filter by units or by machines, but not by any word, as the page does. If `match` is
+ * part of the names of only one of the two, add what selects them to that list, so that the limit is
+ * not spent on other events. */
+void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines);
+
+/* "failures", "requests", "moves", "machines", "states", or "gap" for what concerns all rows. Static. */
+const char *timeline_row(const Event *event, const News *news);

@@ -2,7 +2,7 @@
 
 /* Checks the origin and the token of a request. */
 
-#include "fleetctl/ui/gate.h"
+#include "fleetctl/ui/site.h"
 
 #include "lib/base/macro.h"
 

@@ -18,7 +18,6 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/ui/data.h"
-#include "fleetctl/ui/gate.h"
 #include "lib/base/address.h"
 #include "lib/http/server.h"
 #include "lib/unit/unit-name.h"
@@ -95,13 +94,13 @@ static int get_timeline(Site *site, const HttpExchange *exchange, Buf *body, Dia
                                      .limit = name ? UNIT_EVENTS_MAX : TIMELINE_EVENTS_MAX };
         int r = check_current(site, diag);
 
-        if (r == 0) {
-                if (name)
-                        xstrlist_add(&units, name);
-                else
-                        timeline_narrow(&site->live->picture, match ?: "", &units, &machines);
-                r = client_history(site->cli->client, &query, &page, diag);
-        }
+        if (r < 0)
+                return r;
+        if (name)
+                xstrlist_add(&units, name);
+        else
+                timeline_narrow(&site->live->picture, match ?: "", &units, &machines);
+        r = client_history(site->cli->client, &query, &page, diag);
         return r < 0 ? r : data_append_timeline(body, &page, query.limit, match ?: "");
 }
 

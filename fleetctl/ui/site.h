@@ -3,6 +3,8 @@
 
 /* The web server of `fleetctl ui`: one page on a loopback port, and the data that it asks for. */
 
+#include <stdbool.h>
+
 #include "fleetctl/cli.h"
 #include "fleetctl/live/live.h"
 
@@ -20,3 +22,14 @@ const char *site_url(const Site *site);
 
 /* Answer the requests that have arrived. Returns 0 or a negative errno. */
 int site_serve(Site *site);
+
+/* --- Who gets an answer. Any user of the workstation can reach the port, and any site can make a browser
+ * send requests there. Pure. */
+
+/* Was the request addressed to the loopback interface, and not by a page of another origin? A site
+ * that points its own name at 127.0.0.1 fails here. Any port will do, since it may be forwarded. The
+ * arguments are the headers Host and Origin, or NULL. */
+bool gate_is_own_origin(const char *host, const char *origin);
+
+/* Is `given`, which may be NULL, the token? The time taken does not show how much of it is right. */
+bool gate_is_token(const char *given, const char *token);

@@ -8,8 +8,6 @@
 
 #include "fleetctl/units/args.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"

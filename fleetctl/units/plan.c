@@ -29,14 +29,11 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <limits.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/beside.h"
-#include "fleetctl/folder/source.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "fleetctl/units/expand.h"

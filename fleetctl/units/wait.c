@@ -13,14 +13,11 @@
 #include "fleetctl/units/wait.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
-#include "fleetctl/print/progress.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/env.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/why/lines.h"
+#include "fleetctl/why/evidence.h"
 
 #include <inttypes.h>
 
@@ -12,11 +12,34 @@
 
 enum { WORDS_MAX = 16 };
 
-/* --- text */
+/* --- the evidence */
 
-void lines_end(Lines *lines) {
-        strlist_done(&lines->scratch);
+const Machine *evidence_machine(const Evidence *evidence, const char *id) {
+        for (size_t i = 0; id && i < evidence->machines.n_machines; i++)
+                if (streq_optional(evidence->machines.machines[i].id, id))
+                        return &evidence->machines.machines[i];
+        return NULL;
 }
+
+const Event *evidence_last(const Evidence *evidence, uint32_t kinds, const char *unit) {
+        for (size_t i = evidence->history.n_events; i-- > 0;) {
+                const Event *event = &evidence->history.events[i];
+
+                if ((HISTORY_KIND(event->kind) & kinds) &&
+                    (!unit || streq_optional(event->unit, unit)))
+                        return event;
+        }
+        return NULL;
+}
+
+static bool event_is_failure(const Event *event) {
+        return event->kind == EVENT_STATE && event->unit && event->machine &&
+               (event->why || event->count > 1 || unit_result_is_failure(event->facts.result) ||
+                streq_optional(event->active, "failed") ||
+                (event->sub && begins_with(event->sub, "auto-restart")));
+}
+
+/* --- text */
 
 __attribute__((format(printf, 2, 0))) static const char *keep(Lines *lines, const char *format,
                                                               va_list arguments) {
@@ -110,42 +133,27 @@ static bool is_wait(const char *reason) {
 }
 
 static StateVerdict judge_health(const UnitState *state, Expectation expectation) {
+        static const StateKind kinds[] = {
+                [HEALTH_IDLE] = STATE_STOPPED,   [HEALTH_WAITING] = STATE_WAITING,
+                [HEALTH_PROVISIONAL] = STATE_UP, [HEALTH_UP] = STATE_UP,
+                [HEALTH_RECOVERED] = STATE_UP,   [HEALTH_ENDED] = STATE_ENDED,
+                [HEALTH_FAILED] = STATE_ENDED,
+        };
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
                                      .waits = is_wait(state->why) ? state->why : NULL,
                                      .why = is_wait(state->why) ? NULL : state->why,
                                      .fell = state->fell };
         const HealthVerdict health = health_judge(&record, expectation);
-        const StateKind up_kind = streq_optional(state->sub, "running") ? STATE_RUNNING
-                                                                        : STATE_OTHER;
-        const char *up = up_kind == STATE_RUNNING                  ? "running"
-                         : streq_optional(state->sub, "listening") ? "listening"
-                                                                   : state->active;
+        const bool is_up = health_is_up(health.health);
+        const char *word = is_up || (state->active && *state->active) ? state->active : "pending";
+        Verdict verdict;
 
-        switch (health.health) {
-        case HEALTH_FAILED:
-                return (StateVerdict){ STATE_ENDED, GROUP_FAILING, "failed", health.why };
-        case HEALTH_RESTARTING:
-                return (StateVerdict){ STATE_OTHER, GROUP_FAILING, "restarting", health.why };
-        case HEALTH_WAITING:
-                return (StateVerdict){ STATE_WAITING, GROUP_UNSETTLED, "waiting", health.why };
-        case HEALTH_IDLE:
-                return (StateVerdict){ STATE_STOPPED, GROUP_INACTIVE, "stopped" };
-        case HEALTH_FINISHED:
-                return (StateVerdict){ STATE_OTHER, GROUP_INACTIVE, "finished" };
-        case HEALTH_ENDED:
-                return (StateVerdict){ STATE_ENDED, GROUP_UNSETTLED, "ended", health.why };
-        case HEALTH_RECOVERED:
-                return (StateVerdict){ up_kind, GROUP_UNSETTLED, up, health.why };
-        case HEALTH_PROVISIONAL:
-        case HEALTH_UP:
-                return (StateVerdict){ up_kind, GROUP_ACTIVE, up };
-        case HEALTH_STARTING:
-        case HEALTH_STOPPING:
-                break;
-        }
-        return (StateVerdict){ STATE_OTHER, GROUP_UNSETTLED,
-                               state->active && *state->active ? state->active : "pending" };
+        if (is_up &&
+            (streq_optional(state->sub, "running") || streq_optional(state->sub, "listening")))
+                word = state->sub;
+        verdict = verdict_of_health(health, word);
+        return (StateVerdict){ kinds[health.health], verdict.health, verdict.word, verdict.why };
 }
 
 StateVerdict lines_judge(Lines *lines, const UnitState *state, Expectation expectation) {

@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "fleetctl/why/lines.h"
+#include "fleetctl/why/evidence.h"
 
 enum { EVENTS_MAX = 5 };
 
@@ -151,5 +151,5 @@ void why_describe_machine(const Evidence *evidence, Why *ret_why) {
         (void)lines_add_failures(&lines);
         lines_add_gaps(&lines);
         add_advice(&lines, machine, worst);
-        lines_end(&lines);
+        strlist_done(&lines.scratch);
 }

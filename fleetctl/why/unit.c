@@ -4,7 +4,7 @@
  * unknown is left out. */
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/why/lines.h"
+#include "fleetctl/why/evidence.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/once.h"
@@ -102,7 +102,7 @@ static void add_reported(Story *story) {
                 verdict->kind = STATE_IDLE;
                 verdict->word = "idle";
         }
-        if (verdict->kind == STATE_RUNNING && is_held_by_service(story))
+        if (verdict->kind == STATE_UP && is_held_by_service(story))
                 verdict->word = "active";
         lines_add(lines, NULL, "%s: %s on %s%s", story->name, verdict->word,
                   lines_machine(lines, story->machine),
@@ -501,5 +501,5 @@ void why_describe_unit(const Evidence *evidence, Why *ret_why) {
         lines_add_gaps(&story.lines);
         add_advice(&story);
         choose_journal(&story);
-        lines_end(&story.lines);
+        strlist_done(&story.lines.scratch);
 }

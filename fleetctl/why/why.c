@@ -35,6 +35,22 @@ void why_done(Why *why) {
         *why = (Why){ 0 };
 }
 
+static void evidence_done(Evidence *evidence) {
+        free(evidence->name);
+        free(evidence->only);
+        history_page_done(&evidence->history);
+        page_done(&evidence->machines);
+        page_done(&evidence->states);
+        unit_done(&evidence->unit);
+        unit_versions_done(&evidence->versions);
+        releases_record_done(&evidence->releases);
+        page_done(&evidence->instances);
+        free(evidence->activator);
+        free(evidence->activated);
+        page_done(&evidence->activated_states);
+        progress_record_done(&evidence->drain);
+}
+
 /* --- the history */
 
 static int compare_events(const void *left, const void *right) {
@@ -198,10 +214,9 @@ int why_unit(Cli *cli, const char *name, const char *machine, Why *ret_why, Diag
                 read_file(client, machine, &evidence);
         if (r == 0)
                 r = read_states(client, &evidence, diag);
-        if (r == 0)
-                read_unit_history(client, &evidence);
         if (r < 0)
                 return r;
+        read_unit_history(client, &evidence);
         if (!evidence.unit.name && evidence.states.n_states + evidence.instances.n_units == 0 &&
             !evidence_last(&evidence, ~HISTORY_KIND(EVENT_GAP), NULL))
                 return diag_set(diag, -ENOENT, "neither the cluster nor its history has a unit %s",
@@ -228,10 +243,8 @@ static int find_listed(Client *client, const char *word, Evidence *evidence, Dia
         r = machines_read(client, scope, &evidence->machines, diag);
         if (r == 0)
                 r = machines_find_one(&evidence->machines, word, 1, &found, diag);
-        if (found) {
-                must(text_copy(found->id, (const char **)&evidence->name));
-                return 0;
-        }
+        if (found)
+                evidence->name = xstrdup_optional(found->id);
         return r == -ENXIO ? 0 : r;
 }
 
@@ -286,10 +299,10 @@ int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag) {
         _cleanup_(evidence_done) Evidence evidence = { .now_ms = date_now_ms() };
         int r = find_listed(cli->client, word, &evidence, diag);
 
-        if (r == 0 && !evidence.name)
-                find_in_history(cli->client, word, &evidence);
         if (r < 0)
                 return r;
+        if (!evidence.name)
+                find_in_history(cli->client, word, &evidence);
         if (!evidence.name)
                 return diag_set(diag, -ENOENT,
                                 "neither the cluster nor its history has a machine %.100s", word);

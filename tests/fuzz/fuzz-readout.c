@@ -6,7 +6,7 @@
 #include "api/logs/redact.h"
 #include "api/logs/wire.h"
 #include "fleetctl/client/http/explain.h"
-#include "fleetctl/remote/entry-format.h"
+#include "fleetctl/remote/journals.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { MAX_BYTES = 64 * 1024 * 1024 };

@@ -5,7 +5,7 @@
 
 #include <curl/curl.h>
 
-#include "fleetctl/ui/gate.h"
+#include "fleetctl/ui/site.h"
 #include "lib/base/buf.h"
 #include "tests/fuzz/fuzz.h"
 

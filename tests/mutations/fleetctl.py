@@ -130,7 +130,7 @@ MUTATIONS = [
     ("evict-takes-a-mistyped-name", "fleetctl/commands/machines/evict.c",
      "? 1 : LABEL_ID_SHORT", "? 1 : 2",
      "tests/unit/fleetctl/test_trouble.py", "db gives up no machine whose ID begins with it"),
-    ("files-have-a-limit-each", "fleetctl/folder/attached.c",
+    ("files-have-a-limit-each", "fleetctl/folder/source.c",
      "naming->n_bytes += n_bytes;", "naming->n_bytes = n_bytes;",
      "tests/unit/fleetctl/test_files.py", "the limit is for all files of a unit together"),
     ("diff-ignores-the-version", "fleetctl/commands/diff.c",

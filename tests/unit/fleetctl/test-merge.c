@@ -2,7 +2,7 @@
 
 /* When a line of a merged journal may be printed. */
 
-#include "fleetctl/remote/merge.h"
+#include "fleetctl/remote/journals.h"
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 
