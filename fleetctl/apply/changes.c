@@ -147,19 +147,6 @@ static void find_unfinished_job(const Comparison *comparison, Change *change) {
         }
 }
 
-static void decide_states(const Comparison *comparison) {
-        Changes *changes = comparison->changes;
-
-        changes_examine(changes, comparison->cluster);
-        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
-                if (change->kind == CHANGE_NONE)
-                        change->kind = decide_state(comparison, change);
-                if (comparison->options->has_gates && change->kind >= CHANGE_STATE &&
-                    change->desired != JOB_STATE_INACTIVE)
-                        find_unfinished_job(comparison, change);
-        }
-}
-
 /* Splits the restart of a global unit into one per machine where it differs or has failed, so that the
  * machines take turns. */
 static void split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
@@ -377,7 +364,14 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
         changes_make(folder->n_units + comparison.n_members + n_gone, ret_changes);
         walk(&comparison, folder);
 
-        decide_states(&comparison);
+        changes_examine(ret_changes, cluster);
+        FOREACH_IN_ARRAY (Change, change, ret_changes->items, ret_changes->n_items) {
+                if (change->kind == CHANGE_NONE)
+                        change->kind = decide_state(&comparison, change);
+                if (options->has_gates && change->kind >= CHANGE_STATE &&
+                    change->desired != JOB_STATE_INACTIVE)
+                        find_unfinished_job(&comparison, change);
+        }
         for (size_t i = 0; i < ret_changes->n_items; i++)
                 split_restart(ret_changes, i, cluster);
         check_prune(&comparison);

@@ -11,15 +11,14 @@
  * The first sample does not even need the list of all machines: machine IDs are random, so those with one
  * first digit are like the others. */
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/selection.h"
 #include "fleetctl/predict/predict.h"
-#include "fleetctl/rollout/snapshot.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/activation.h"
@@ -155,7 +154,6 @@ static void add_known(const Sample *sample, const Snapshot *from, bool has_outsi
         const bool is_second = from != sample->part;
 
         FOREACH_IN_ARRAY (const Unit, unit, from->units.units, from->units.n_units)
-
                 if ((has_outside || !is_outside(sample, unit->machine_id)) &&
                     !(is_second && snapshot_unit(sample->part, unit->name)))
                         known->units[known->n_units++] = *unit;

@@ -16,9 +16,9 @@
 #include "fleetctl/apply/show.h"
 #include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/set.h"
+#include "fleetctl/folder/source.h"
 #include "fleetctl/units/check.h"
 #include "lib/unit/unit-name.h"
 

@@ -9,7 +9,6 @@
  * the units, so one that has changed since is noticed, and one that has moved with its checkout is
  * recognised. */
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 
 #include <errno.h>
@@ -20,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/model/job-state.h"
@@ -37,8 +37,7 @@ static const char sources_section[] = "Sources";
 static int add_sources(const UnitFile *file, UnitFile **ret_copy) {
         _cleanup_(unit_file_freep) UnitFile *copy = NULL;
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
                 _cleanup_(freep) char *path = NULL;
 
                 if (!option->source)
@@ -61,9 +60,7 @@ static void take_sources(UnitFile *file) {
 
                 if (!streq(source->section, sources_section))
                         continue;
-                for (size_t k = 0; k < file->n_options; k++) {
-                        UnitOption *option = &file->options[k];
-
+                FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
                         if (!attached_is_option(option) || !streq(option->value, source->name))
                                 continue;
                         free(option->source);

@@ -103,7 +103,7 @@ typedef struct SetLog {
         bool has_former;
 } SetLog;
 
-/* Read the former record and make the new one, if there is a set and any of its units change. With a member
+/* Read the former record and make the new one, if there is a set and any of its units change. With a daemon
  * of 2.0.0, nothing is recorded; other errors are warnings. */
 void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *changes);
 

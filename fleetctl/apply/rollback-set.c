@@ -14,7 +14,7 @@
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/rollout/names.h"
+#include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"

@@ -12,7 +12,6 @@
 #include "fleetctl/client/sets.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/rollout/names.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
@@ -30,6 +29,11 @@ typedef struct Candidate {
         bool is_applied; /* an apply of its set has not finished its service */
 } Candidate;
 
+/* Do both exist, and differ at most in the values of secrets? */
+static bool are_alike(const UnitFile *a, const UnitFile *b) {
+        return a && b && secret_equals_unpinned(a, b);
+}
+
 static void choose_former(Candidate *candidate) {
         const UnitVersions *versions = &candidate->versions;
         const UnitFile *present = candidate->unit->options;
@@ -39,8 +43,7 @@ static void choose_former(Candidate *candidate) {
         for (; number < versions->n_versions; number++) {
                 const UnitVersion *version = &versions->versions[number];
 
-                if (present && version->options &&
-                    secret_equals_unpinned(version->options, present))
+                if (are_alike(version->options, present))
                         n_alike++;
                 else if (version->has_failed)
                         n_failed++;
@@ -69,14 +72,12 @@ static int find_released(Client *client, const ReleasesRecord *record, uint64_t 
 
         for (size_t i = 0; r == 0 && i < record->n_releases; i++) {
                 _cleanup_(folder_done) Folder contents = { 0 };
-                const UnitFile *file;
 
                 if (only > 0 && record->releases[i].number != only)
                         continue;
                 r = contents_read(client, candidate->versions.set, record->releases[i].number,
                                   &contents, diag);
-                file = r == 0 ? contents_get(&contents, unit->name) : NULL;
-                if (file && secret_equals_unpinned(file, unit->options)) {
+                if (r == 0 && are_alike(contents_get(&contents, unit->name), unit->options)) {
                         candidate->former = candidate->versions.versions;
                         break;
                 }
@@ -146,8 +147,7 @@ static void find_canary(Candidate *candidate, const Unit *template, bool is_alon
                 return;
         for (const UnitVersion *version = candidate->former;
              version < versions->versions + versions->n_versions; version++) {
-                candidate->is_canary = version->options &&
-                                       secret_equals_unpinned(version->options, template->options);
+                candidate->is_canary = are_alike(version->options, template->options);
                 if (candidate->is_canary)
                         candidate->former = version;
                 if (candidate->is_canary || is_alone)
@@ -159,8 +159,8 @@ static void find_canary(Candidate *candidate, const Unit *template, bool is_alon
 static void find_arrived(Candidate *candidate, const Candidate *candidates, size_t n) {
         FOREACH_IN_ARRAY (const Candidate, template, candidates, n)
                 if (template != candidate && streq(template->unit->name, candidate->service.text) &&
-                    template->former && !template->is_applied && candidate->unit->options &&
-                    secret_equals_unpinned(template->former->options, candidate->unit->options)) {
+                    template->former && !template->is_applied &&
+                    are_alike(template->former->options, candidate->unit->options)) {
                         candidate->former = template->former;
                         candidate->is_canary = false;
                 }
@@ -171,8 +171,7 @@ static void follow_sibling(Candidate *candidate, const Candidate *candidates, si
         FOREACH_IN_ARRAY (const Candidate, other, candidates, n)
                 if (!candidate->former && other->former &&
                     streq(other->service.text, candidate->service.text) &&
-                    candidate->unit->options && other->unit->options &&
-                    secret_equals_unpinned(other->unit->options, candidate->unit->options)) {
+                    are_alike(other->unit->options, candidate->unit->options)) {
                         candidate->former = other->former;
                         candidate->is_canary = other->is_canary;
                 }
@@ -180,8 +179,7 @@ static void follow_sibling(Candidate *candidate, const Candidate *candidates, si
 
 static bool is_copy_of(const Candidate *instance, const Candidate *template) {
         return instance != template && streq(instance->service.text, template->service.text) &&
-               instance->unit->options && template->unit->options &&
-               secret_equals_unpinned(instance->unit->options, template->unit->options);
+               are_alike(instance->unit->options, template->unit->options);
 }
 
 /* A template changes last, so it has had only versions that have reached all its instances. Their own

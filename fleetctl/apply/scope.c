@@ -7,7 +7,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
-
 #include "fleetctl/client/selection.h"
 #include "fleetctl/units/expand.h"
 #include "fleetctl/units/found.h"
@@ -184,7 +183,6 @@ static int read_global_states(Scope *scope, const StrList *gone) {
         const Page *units = &scope->snapshot->units;
 
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
-
                 if (!unit->machine_id && !unit_name_is_template(unit->name) &&
                     found_is_global(unit) &&
                     (needs_states(scope, unit) || strlist_has(gone, unit->name)))

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/sets.h"
 
 void set_log_done(SetLog *log) {
@@ -60,17 +60,6 @@ static void add_unfinished(SetRecord *record, const SetRecord *unfinished, const
         }
 }
 
-static void make_record(SetLog *log, const Changes *changes, const char *by) {
-        SetRecord *record = &log->record;
-
-        digest_folder(changes, record->folder);
-        record->by = xstrdup_optional(by);
-        for (size_t i = 0; i < changes->n_items; i++)
-                add_change(record, &changes->items[i]);
-        if (streq(log->former.folder, record->folder))
-                add_unfinished(record, &log->former, changes);
-}
-
 static void warn(const char *set, int error, const Diag *diag) {
         if (error < 0 && error != -EOPNOTSUPP)
                 (void)cli_fail("Cannot record this apply for 'fleetctl rollback --set=%s': %s", set,
@@ -91,12 +80,18 @@ void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *c
         log->client = cli->client;
         r = sets_get(log->client, set, &log->former, &diag);
         log->has_former = r == 0;
-        if (r == 0 || r == -ENOENT) {
-                make_record(log, changes, cli->options.by);
-                log->set = set;
-        } else {
+        if (r < 0 && r != -ENOENT) {
                 warn(set, r, &diag);
+                return;
         }
+
+        log->set = set;
+        digest_folder(changes, log->record.folder);
+        log->record.by = xstrdup_optional(cli->options.by);
+        for (size_t i = 0; i < changes->n_items; i++)
+                add_change(&log->record, &changes->items[i]);
+        if (streq(log->former.folder, log->record.folder))
+                add_unfinished(&log->record, &log->former, changes);
 }
 
 void set_log_begin(SetLog *log, uint64_t release) {

@@ -11,7 +11,7 @@
 #include "fleetctl/apply/difference.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/rollout/names.h"
+#include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"

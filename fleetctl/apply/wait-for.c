@@ -55,7 +55,6 @@ static Readiness foresee(const Changes *changes, const Snapshot *cluster, const 
                 best = READINESS_STOPPED;
         }
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
-
                 if (wait_for_means(awaited, unit->name) && !changes_get(changes, unit->name) &&
                     judge_other(cluster, unit) > best)
                         best = judge_other(cluster, unit);

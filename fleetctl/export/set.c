@@ -124,19 +124,18 @@ static int write_template(Writer *writer, const Unit *template) {
 
 /* Instances= must not count an instance that is left out, so templates come after other units. */
 static int write_units(Writer *writer) {
-        const Unit *first = writer->cluster->units.units;
-        const Unit *end = first + writer->cluster->units.n_units;
+        const Page *all = &writer->cluster->units;
         int r = 0;
 
-        for (const Unit *unit = first; r == 0 && unit < end; unit++)
-                if (is_member(writer, unit) && !unit_name_is_template(unit->name) &&
+        FOREACH_IN_ARRAY (const Unit, unit, all->units, all->n_units)
+                if (r == 0 && is_member(writer, unit) && !unit_name_is_template(unit->name) &&
                     !is_copy(writer, unit))
                         r = write_own_file(writer, unit);
-        for (const Unit *unit = first; r == 0 && unit < end; unit++)
-                if (is_member(writer, unit) && unit_name_is_template(unit->name))
+        FOREACH_IN_ARRAY (const Unit, unit, all->units, all->n_units)
+                if (r == 0 && is_member(writer, unit) && unit_name_is_template(unit->name))
                         r = write_template(writer, unit);
-        for (const Unit *unit = first; r == 0 && unit < end; unit++)
-                if (is_copy(writer, unit) && !*is_written(writer, unit))
+        FOREACH_IN_ARRAY (const Unit, unit, all->units, all->n_units)
+                if (r == 0 && is_copy(writer, unit) && !*is_written(writer, unit))
                         r = write_own_file(writer, unit);
         return r;
 }
@@ -164,17 +163,10 @@ static int write_states(const Writer *writer) {
         return disk_create(writer->folder, "fleet.states", &text, DISK_PUBLIC, writer->diag);
 }
 
-static int write_name(const Writer *writer) {
-        _cleanup_(buf_done) Buf text = buf_make(UNIT_SET_MAX_BYTES + 2);
-        int r = buf_printf(&text, "%s\n", writer->set);
-
-        return r < 0 ? r
-                     : disk_create(writer->folder, "fleet.set", &text, DISK_PUBLIC, writer->diag);
-}
-
 int export_set(Export *export, const Snapshot *cluster, const char *set, const char *folder,
                size_t *ret_n_units, Diag *diag) {
         _cleanup_(freep) bool *written = xcalloc(cluster->units.n_units + 1, sizeof(bool));
+        _cleanup_(buf_done) Buf line = xbuf_make();
         Writer writer = { export, cluster, set, folder, written, diag };
         int r = write_units(&writer);
 
@@ -183,7 +175,8 @@ int export_set(Export *export, const Snapshot *cluster, const char *set, const c
                 *ret_n_units += written[i];
         if (r < 0 || *ret_n_units == 0)
                 return r;
+        xbuf_printf(&line, "%s\n", set);
         if (set[0])
-                r = write_name(&writer);
+                r = disk_create(folder, "fleet.set", &line, DISK_PUBLIC, diag);
         return r < 0 ? r : write_states(&writer);
 }

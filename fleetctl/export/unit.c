@@ -14,7 +14,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/export/disk.h"
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/tree.h"
 #include "lib/base/collections/strlist.h"

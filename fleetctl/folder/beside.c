@@ -8,9 +8,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/drop-ins.h"
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
@@ -19,8 +17,7 @@
 static int read_drop_ins(const char *path, const StrList *owners, DropIns *ret_drop_ins,
                          Diag *diag) {
         _cleanup_(strlist_done) StrList faults = { 0 };
-        const char *slash = strrchr(path, '/');
-        const int n_folder = slash ? (int)(slash - path + 1) : 0;
+        const int n_folder = (int)(basename(path) - path);
 
         for (size_t i = 0; i < owners->n_items; i++) {
                 _cleanup_(freep) char *folder = xformat("%.*s%s.d", n_folder, path,

@@ -2,7 +2,7 @@
 
 /* Git is not asked: a CI job often has a copy of the files without the repository. */
 
-#include "fleetctl/folder/checkout.h"
+#include "fleetctl/folder/source.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -14,7 +14,6 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
-#include "lib/unit/unit-file.h"
 
 enum { STATUS_MAX_BYTES = 16 * 1024, STATUS_TIMEOUT_US = 3 * US_PER_S };
 
@@ -45,14 +44,13 @@ static bool is_one_path(const char *text, size_t n_bytes) {
 /* A password has no newline either, so more is needed: the target exists, or the text begins with
  * "../". An absolute path is more likely a setting than a link in a repository. */
 static Link link_of(const char *path, const char *text, size_t n_bytes) {
-        const char *slash = strrchr(path, '/');
+        const char *name = basename(path);
         char target[2 * PATH_MAX];
         struct stat status;
 
-        if (!is_one_path(text, n_bytes) || *text == '/' || streq(text, slash ? slash + 1 : path))
+        if (!is_one_path(text, n_bytes) || *text == '/' || streq(text, name))
                 return LINK_NONE;
-        (void)snprintf(target, sizeof(target), "%.*s%s", slash ? (int)(slash - path + 1) : 0, path,
-                       text);
+        (void)snprintf(target, sizeof(target), "%.*s%s", (int)(name - path), path, text);
         if (stat(target, &status) == 0)
                 return S_ISDIR(status.st_mode) ? LINK_TO_FOLDER : LINK_TO_FILE;
         return begins_with(text, "../") ? LINK_TO_NOWHERE : LINK_NONE;

@@ -15,6 +15,25 @@
 #include "lib/base/macro.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-name.h"
+
+int drop_in_owners(const char *name, StrList *ret_owners) {
+        UnitNameParts parts;
+        int r = unit_name_split(name, &parts);
+
+        if (r < 0)
+                return r;
+
+        xstrlist_add(ret_owners, name);
+        if (parts.instance_bytes > 0)
+                xstrlist_addf(ret_owners, "%.*s@.%s", (int)parts.prefix_bytes, name, parts.suffix);
+        /* A dash at either end of the prefix separates nothing. */
+        for (size_t n = parts.prefix_bytes; n > 2; n--)
+                if (name[n - 2] == '-')
+                        xstrlist_addf(ret_owners, "%.*s.%s", (int)(n - 1), name, parts.suffix);
+        xstrlist_add(ret_owners, parts.suffix);
+        return 0;
+}
 
 void drop_ins_done(DropIns *drop_ins) {
         for (size_t i = 0; i < drop_ins->n_items; i++) {

@@ -11,7 +11,7 @@
 
 /* One drop-in. */
 typedef struct DropIn {
-        char *owner;      /* owned; name of its folder without ".d" (names.h) */
+        char *owner;      /* owned; name of its folder without ".d" */
         char *path;       /* owned */
         const char *name; /* last part of `path` */
         UnitFile *file;   /* owned; without options if it only masks others of its name */
@@ -24,6 +24,11 @@ typedef struct DropIns {
         size_t n_items;
         size_t n_bytes; /* of their text (unit_file_bytes()) */
 } DropIns;
+
+/* Append the names of the folders, without ".d", whose drop-ins apply to the unit `name`, the most
+ * specific first, as in systemd.unit(5). For "a-b@1.service" these are "a-b@1.service",
+ * "a-b@.service", "a-.service" and "service". Returns 0, or -EINVAL for an invalid name. */
+int drop_in_owners(const char *name, StrList *ret_owners);
 
 /* Free everything and zero the struct. */
 void drop_ins_done(DropIns *drop_ins);

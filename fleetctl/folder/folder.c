@@ -14,7 +14,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/tree.h"
 #include "lib/base/collections/foreach.h"
@@ -56,14 +55,12 @@ void folder_sort(Folder *folder) {
                 qsort(folder->units, folder->n_units, sizeof(*folder->units), compare_units);
 }
 
-static int compare_name(const void *name, const void *unit) {
-        return strcmp(name, ((const FolderUnit *)unit)->name);
-}
-
 static FolderUnit *find_unit(const Folder *folder, const char *name) {
+        const FolderUnit key = { .name = (char *)name };
+
         if (folder->n_units == 0)
                 return NULL;
-        return bsearch(name, folder->units, folder->n_units, sizeof(FolderUnit), compare_name);
+        return bsearch(&key, folder->units, folder->n_units, sizeof(key), compare_units);
 }
 
 const FolderUnit *folder_find(const Folder *folder, const char *name) {
@@ -218,30 +215,25 @@ void folder_load_activated(Folder *folder, const char *name, const UnitFile *fil
 }
 
 /* Marks the units that others activate. Those that systemd would make from a template at that
- * moment are appended to `ret_missing`: a machine of the cluster has no templates. */
-static void mark_activated(Builder *builder, StrList *ret_missing) {
+ * moment are added: a machine of the cluster has no templates. */
+static int add_activated(Builder *builder) {
+        _cleanup_(strlist_done) StrList missing = { 0 };
         Folder *folder = builder->folder;
+        int r = 0;
 
-        for (size_t i = 0; i < folder->n_units; i++) {
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
                 _cleanup_(freep) char *service = NULL;
                 const char *name;
                 QuadletName room;
 
-                folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
-                must(unit_activates(folder->units[i].file, folder->units[i].name, &service));
+                folder_load_activated(folder, unit->name, unit->file);
+                must(unit_activates(unit->file, unit->name, &service));
                 if (!service || unit_name_is_template(service))
                         continue;
                 name = name_in_folder(builder, service, &room);
                 if (!find_unit(folder, name) && is_possible(&builder->tree, name))
-                        xstrlist_add_once(ret_missing, name);
+                        xstrlist_add_once(&missing, name);
         }
-}
-
-static int add_activated(Builder *builder) {
-        _cleanup_(strlist_done) StrList missing = { 0 };
-        int r = 0;
-
-        mark_activated(builder, &missing);
         for (size_t i = 0; r == 0 && i < missing.n_items; i++)
                 r = add_unit(builder, missing.items[i],
                              tree_find_template(&builder->tree, missing.items[i]),

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/foreach.h"
@@ -57,13 +56,9 @@ typedef struct Naming {
         Diag *diag;
 } Naming;
 
-static const char *last_part(const char *path) {
-        return strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
-}
-
 /* The path of a file that is named relative to the folder of `path`. */
 static int join_beside(const char *path, const char *value, char ret_source[PATH_MAX]) {
-        int n_folder = *value == '/' ? 0 : (int)(last_part(path) - path);
+        int n_folder = *value == '/' ? 0 : (int)(basename(path) - path);
 
         return snprintf(ret_source, PATH_MAX, "%.*s%s", n_folder, path, value) < PATH_MAX
                        ? 0
@@ -175,7 +170,7 @@ static bool has_namesake(const UnitFile *file, const UnitOption *option) {
                 if (!*other->value && other > option)
                         break;
                 found = *other->value &&
-                        (found || streq(last_part(other->value), last_part(option->value)));
+                        (found || streq(basename(other->value), basename(option->value)));
         }
         return found;
 }
@@ -193,10 +188,10 @@ static int add_option(Naming *naming, const UnitFile *file, const UnitOption *op
         (void)snprintf(name, sizeof(name), "%s", option->value);
         attached_path_to_name(name);
         if (*option->value == '/')
-                own = last_part(name);
+                own = basename(name);
 
         if (stat(source, &status) < 0 || !S_ISDIR(status.st_mode))
-                return add_file(naming, source, has_namesake(file, option) ? own : last_part(name));
+                return add_file(naming, source, has_namesake(file, option) ? own : basename(name));
         r = add_directory(naming, source, own);
         if (r == 0 && naming->n_files == n_before)
                 return diag_set(naming->diag, -ENOENT,

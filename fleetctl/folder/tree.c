@@ -12,10 +12,8 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/folder.h"
-#include "fleetctl/folder/names.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
 #include "lib/base/macro.h"
@@ -60,6 +58,38 @@ void tree_done(Tree *tree) {
         *tree = (Tree){ 0 };
 }
 
+/* Is it the name of a unit, or only a type, which stands for all units of the type? */
+static bool is_owner(const char *name, size_t n_bytes) {
+        char owner[UNIT_NAME_MAX_BYTES + 1]; /* longer than a file's name can be */
+        const char *dot;
+
+        (void)snprintf(owner, sizeof(owner), "%.*s", (int)n_bytes, name);
+        dot = strrchr(owner, '.');
+        return unit_suffix_is_valid(dot ? dot + 1 : owner);
+}
+
+static EntryKind folder_kind(const char *name) {
+        const char *dot = strrchr(name, '.');
+
+        if (!dot || !is_owner(name, (size_t)(dot - name)))
+                return ENTRY_FOLDER;
+        if (streq(dot, ".wants") || streq(dot, ".requires") || streq(dot, ".upholds"))
+                return ENTRY_LINKS;
+        return streq(dot, ".d") ? ENTRY_DROP_INS : ENTRY_FOLDER;
+}
+
+EntryKind entry_kind(const char *name, bool is_folder) {
+        const char *dot = strrchr(name, '.');
+
+        if (is_folder)
+                return folder_kind(name);
+        if (streq(name, "fleet.set"))
+                return ENTRY_SET;
+        if (streq(name, "fleet.states"))
+                return ENTRY_STATES;
+        return dot && unit_suffix_is_valid(dot + 1) ? ENTRY_UNIT : ENTRY_OTHER;
+}
+
 static int read_unit(Walk *walk, const char *path, const char *name) {
         Diag diag = { 0 };
         TreeFile *file;
@@ -81,10 +111,9 @@ static int read_unit(Walk *walk, const char *path, const char *name) {
         }
 
         walk->n_bytes += unit_file_bytes(file->file);
-        return walk->n_bytes >> 20 < SOURCE_MAX_MIB
-                       ? 0
-                       : source_reach_limit(path, SOURCE_MAX_MIB, "MiB of unit files",
-                                            walk->faults);
+        if (walk->n_bytes >> 20 < SOURCE_MAX_MIB)
+                return 0;
+        return source_reach_limit(path, SOURCE_MAX_MIB, "MiB of unit files", walk->faults);
 }
 
 /* Returns false after adding a fault. */
@@ -308,14 +337,13 @@ static void drop_namesakes(Tree *tree, StrList *faults) {
 
 /* Replaces the path of a link by that of its target. Returns false if it is no link. */
 static bool follow_link(char path[PATH_MAX]) {
-        const char *slash = strrchr(path, '/');
         char target[PATH_MAX];
         const ssize_t n_target = readlink(path, target, sizeof(target));
         size_t n_folder;
 
         if (n_target <= 0)
                 return false;
-        n_folder = slash && *target != '/' ? (size_t)(slash + 1 - path) : 0;
+        n_folder = *target == '/' ? 0 : (size_t)(basename(path) - path);
         return snprintf(path + n_folder, PATH_MAX - n_folder, "%.*s", (int)n_target, target) <
                (int)(PATH_MAX - n_folder);
 }
@@ -343,9 +371,11 @@ static const TreeFile *find_target(const Tree *tree, const TreeFile *file) {
         return target;
 }
 
-/* To systemd, a link from one unit to another is a second name of that unit. Here it would be a
- * second unit. */
-static void check_links(Tree *tree, StrList *faults) {
+void tree_check_files(Tree *tree, StrList *faults) {
+        drop_namesakes(tree, faults);
+
+        /* To systemd, a link from one unit to another is a second name of that unit. Here it would be a
+         * second unit. */
         for (size_t i = 0; i < tree->n_files; i++) {
                 TreeFile *file = &tree->files[i];
                 const TreeFile *target = find_target(tree, file);
@@ -358,11 +388,6 @@ static void check_links(Tree *tree, StrList *faults) {
                         target->name, file->name);
                 file->file = unit_file_free(file->file);
         }
-}
-
-void tree_check_files(Tree *tree, StrList *ret_faults) {
-        drop_namesakes(tree, ret_faults);
-        check_links(tree, ret_faults);
 }
 
 void tree_check_drop_ins(const Tree *tree, StrList *faults) {

@@ -15,6 +15,21 @@ enum {
         TREE_MAX_ENTRIES = 100000, /* files and folders, including ignored ones */
 };
 
+/* What an entry of a folder is, by its name. Editors' backups need no rule: what they append to a name
+ * makes it one that is ignored. */
+typedef enum EntryKind {
+        ENTRY_OTHER,    /* a file that is ignored */
+        ENTRY_FOLDER,   /* a folder to read */
+        ENTRY_UNIT,     /* a file with the name of a unit, which may be invalid */
+        ENTRY_DROP_INS, /* a folder with drop-ins, "web.service.d" */
+        ENTRY_LINKS,    /* a folder with dependencies in the form of links, "web.service.wants" */
+        ENTRY_SET,      /* "fleet.set" */
+        ENTRY_STATES,   /* "fleet.states" */
+} EntryKind;
+
+/* Returns what an entry of this name is. */
+EntryKind entry_kind(const char *name, bool is_folder);
+
 /* A file with the name of a unit. */
 typedef struct TreeFile {
         char *path;       /* owned */

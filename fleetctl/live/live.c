@@ -131,29 +131,22 @@ bool live_is_stale(const Live *live) {
         return live->feed.state == FEED_LOST || live->is_silent;
 }
 
-/* A measurement in progress. */
-typedef struct Measuring {
-        Live *live;
-        int result; /* of the feed's on_tick() */
-} Measuring;
-
 /* It gives up on a silent daemon, so that the feed can ask again. */
 static int on_measuring(void *userdata) {
-        Measuring *measuring = userdata;
-        Live *live = measuring->live;
+        Live *live = userdata;
 
-        measuring->result = live->feed.on_tick(&live->feed);
-        return measuring->result != 0 || live->is_silent ? -ETIMEDOUT : 0;
+        live->tick_result = live->feed.on_tick(&live->feed);
+        return live->tick_result != 0 || live->is_silent ? -ETIMEDOUT : 0;
 }
 
 static int live_measure(Live *live, Client *client) {
         _cleanup_(usages_done) Usages usages = { 0 };
-        Measuring measuring = { live };
         Diag diag = { 0 };
         int r;
 
         live->is_measuring = true;
-        r = client_measure(client, on_measuring, &measuring, &usages, &diag);
+        live->tick_result = 0;
+        r = client_measure(client, on_measuring, live, &usages, &diag);
         live->is_measuring = false;
         if (r == 0)
                 meter_take(&live->meter, &usages, date_now_ms());
@@ -162,7 +155,7 @@ static int live_measure(Live *live, Client *client) {
         live->meter.trouble = r == 0 ? (Diag){ 0 } : diag;
         live->meter.tried_ms = date_now_ms();
         live->n_changes++;
-        return measuring.result;
+        return live->tick_result;
 }
 
 /* The wall clock also counts the time for which a laptop was asleep. */

@@ -66,19 +66,17 @@ static void describe_placement(const Picture *picture, const Event *event, News 
         if (streq_optional(before->machine, event->machine) &&
             streq_optional(before->why, event->why))
                 return;
-        if (!name) {
-                if (event->why)
-                        set_text(news, GROUP_FAILING, "no machine fits: %s", event->why);
-        } else if (event->why) {
+        if (!name && event->why)
+                set_text(news, GROUP_FAILING, "no machine fits: %s", event->why);
+        else if (event->why)
                 set_text(news, GROUP_FAILING, "stranded on %s: %s", name, event->why);
-        } else if (before->machine && !streq(before->machine, event->machine)) {
+        else if (name && before->machine && !streq(before->machine, event->machine))
                 set_text(news, GROUP_UNSETTLED, "moved to %s: %s %s", name,
                          picture_machine_name(picture, before->machine),
                          why_moved_from(picture, before->machine, event));
-        } else {
+        else if (name)
                 set_text(news, GROUP_INACTIVE, "placed on %s%s", name,
                          before->why ? ", which fits now" : "");
-        }
 }
 
 static void describe_state(const Picture *picture, const Event *event, News *news) {
@@ -191,17 +189,16 @@ static const char *subject_of(const Picture *picture, const Event *event) {
 }
 
 void news_make(const Picture *picture, const Event *event, News *ret_news) {
-        News news = { .revision = event->revision,
-                      .at_ms = event->at_ms,
-                      .is_of_unit = event->unit };
-
+        *ret_news = (News){ 0 };
         if (!event->is_listed)
-                describe(picture, event, &news);
-        if (news.text)
-                news.subject = xstrdup(subject_of(picture, event));
-        else
-                news_done(&news);
-        *ret_news = news;
+                describe(picture, event, ret_news);
+        if (!ret_news->text)
+                return;
+
+        ret_news->revision = event->revision;
+        ret_news->at_ms = event->at_ms;
+        ret_news->is_of_unit = event->unit;
+        ret_news->subject = xstrdup(subject_of(picture, event));
 }
 
 const char *news_time(uint64_t at_ms, char ret_text[static NEWS_TIME_BYTES]) {

@@ -2,7 +2,7 @@
 
 /* Makes the rows of an overview from the picture. */
 
-#include "fleetctl/live/overview.h"
+#include "fleetctl/live/live.h"
 
 #include <inttypes.h>
 

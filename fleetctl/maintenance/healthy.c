@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/client.h"
 #include "lib/model/health.h"
 
 enum { MS_PER_S = 1000 };
@@ -128,13 +127,13 @@ static int list_remnants(Maintenance *maintenance, const char *machine, Remnants
                 r = maintenance_list(maintenance, LIST_UNITS, (ListScope){ .units = &names },
                                      &units);
         for (size_t i = 0; r == 0 && i < states.n_states; i++) {
-                const Unit key = { .name = states.states[i].name };
+                const Unit key = { .name = states.states[i].name }, *unit = NULL;
 
-                if (runs_on(&states.states[i], machine))
-                        add_remnant(remnants, &states.states[i],
-                                    units.n_units == 0 ? NULL
-                                                       : bsearch(&key, units.units, units.n_units,
-                                                                 sizeof(key), sort_units));
+                if (!runs_on(&states.states[i], machine))
+                        continue;
+                if (units.n_units > 0)
+                        unit = bsearch(&key, units.units, units.n_units, sizeof(key), sort_units);
+                add_remnant(remnants, &states.states[i], unit);
         }
         return r;
 }
@@ -142,6 +141,7 @@ static int list_remnants(Maintenance *maintenance, const char *machine, Remnants
 int healthy_await_remnants(Maintenance *maintenance, const char *machine, Deadline end,
                            Remnants *remnants) {
         Deadline deadline = deadline_begin(maintenance->answer_ms);
+        size_t n_left;
         int r;
 
         do {
@@ -150,10 +150,9 @@ int healthy_await_remnants(Maintenance *maintenance, const char *machine, Deadli
                 /* The others may be waiting for these. */
                 if (remnants->stopping.n_items > 0)
                         deadline = deadline_begin(maintenance->answer_ms);
-        } while (r == 0 &&
-                 remnants->stopping.n_items + remnants->surplus.n_items +
-                                 remnants->unwanted.n_items >
-                         0 &&
-                 !deadline_has_passed(&end) && maintenance_pause(maintenance, &deadline));
+                n_left = remnants->stopping.n_items + remnants->surplus.n_items +
+                         remnants->unwanted.n_items;
+        } while (r == 0 && n_left > 0 && !deadline_has_passed(&end) &&
+                 maintenance_pause(maintenance, &deadline));
         return r;
 }

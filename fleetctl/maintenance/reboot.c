@@ -4,7 +4,6 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/maintenance/moves.h"
 #include "fleetctl/maintenance/quorum.h"
@@ -96,9 +95,8 @@ static const char *why_left_out(const Maintenance *maintenance, const RebootTurn
 static int drain_machine(Maintenance *maintenance, const RebootTurn *turn) {
         const OperationSpec drain = drain_of(maintenance, turn->id);
         MoveTally moves;
-        int r;
+        int r = operations_request(&maintenance->operations, &drain, &maintenance->diag);
 
-        r = operations_request(&maintenance->operations, &drain, &maintenance->diag);
         if (r < 0)
                 return r;
         text_print_line(stdout, "Machine %s is being drained", turn->name.text);
@@ -162,14 +160,6 @@ static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
         return r == 0 && turn->record.stage != REBOOT_BACK ? fail_as_overdue(maintenance, turn) : r;
 }
 
-/* With the date, because the request may be left over from a run that was abandoned long ago. */
-static void print_done_before(const RebootTurn *turn) {
-        char date[DATE_BYTES];
-
-        text_print_line(stdout, "Machine %s has rebooted since the request of %s", turn->name.text,
-                        date_format_exact(turn->record.asked_s, date));
-}
-
 static int undrain_when_healthy(Maintenance *maintenance, const RebootTurn *turn) {
         _cleanup_(progress_record_done) ProgressRecord progress = { 0 };
         const OperationSpec drain = drain_of(maintenance, turn->id);
@@ -203,7 +193,11 @@ int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn) {
                 return 0;
         }
         if (turn->record.stage == REBOOT_BACK) {
-                print_done_before(turn);
+                char date[DATE_BYTES];
+
+                /* With the date: the request may be left over from a run that was abandoned long ago. */
+                text_print_line(stdout, "Machine %s has rebooted since the request of %s",
+                                turn->name.text, date_format_exact(turn->record.asked_s, date));
                 return undrain_when_healthy(maintenance, turn);
         }
 

@@ -9,6 +9,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/remote/fan.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/stays.h"
 
 enum { NAMES_CHECKED_MAX = 16 };
@@ -59,13 +60,10 @@ void former_limit(const Former *former, LogsRequest *logs) {
 static const char *hostname_of(const Search *search, const char *machine) {
         const Event *last = NULL;
 
-        for (size_t i = 0; i < search->n_events; i++) {
-                const Event *event = &search->events[i];
-
+        FOREACH_IN_ARRAY (const Event, event, search->events, search->n_events)
                 if (event->hostname && streq_optional(event->machine, machine) &&
                     (!last || event->at_ms > last->at_ms))
                         last = event;
-        }
         return last ? last->hostname : NULL;
 }
 
@@ -127,8 +125,7 @@ static int add_unit(const Search *search) {
         _cleanup_(strlist_done) StrList machines = { 0 };
         int r = 0;
 
-        for (size_t i = 0; i < search->n_events; i++) {
-                const Event *event = &search->events[i];
+        FOREACH_IN_ARRAY (const Event, event, search->events, search->n_events) {
                 const char *const ids[] = { event->from, event->machine };
 
                 for (size_t k = 0; k < ELEMENTSOF(ids); k++)

@@ -46,7 +46,7 @@ int entry_format_append(const EntryFormat *format, const JournalEntry *entry, co
  * lines indented, and without colours; `cat` unchanged, unless stdout is a terminal. */
 int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry, Buf *out);
 
-/* --- merge.c: merges queues of lines by the time at which they were written. Each queue keeps its own
+/* --- Merges queues of lines by the time at which they were written. Each queue keeps its own
  * order, whatever its clock does. Pure: the time is an input. */
 
 /* A line in a queue. */

@@ -116,7 +116,6 @@ Place places_get(const Places *places, const char *id) {
                         return place_of(places, machine);
         /* Another machine may have its host name now. */
         FOREACH_IN_ARRAY (const Former, former, places->formers.items, places->formers.n_items)
-
                 if (former->hostname && streq(former->machine, id))
                         return (Place){ .id = id,
                                         .name = former->hostname,

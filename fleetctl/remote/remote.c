@@ -14,7 +14,6 @@
 #include "fleetctl/remote/journals.h"
 #include "fleetctl/remote/way.h"
 #include "fleetctl/units/args.h"
-#include "fleetctl/units/found.h"
 #include "fleetctl/units/service-name.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"

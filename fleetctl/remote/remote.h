@@ -4,7 +4,7 @@
 /* Shared by status and journal: read from each machine of each unit. */
 
 #include "fleetctl/cli.h"
-#include "fleetctl/units/resolve.h"
+#include "fleetctl/units/found.h"
 #include "lib/model/entity/logs.h"
 
 /* The row of --ssh-port, for commands that connect to machines. */

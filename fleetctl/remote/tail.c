@@ -57,12 +57,11 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
         Tail *tail = container_of(fan, Tail, fan);
         _cleanup_(journal_entry_done) JournalEntry entry = { 0 };
         _cleanup_(buf_done) Buf text = xbuf_make();
-        int r;
+        int r = -EBADMSG;
 
         (void)job;
-        r = tail->logs.fields ? journal_entry_decode(line->data, line->n_bytes, tail->logs.units,
-                                                     &entry, NULL)
-                              : -EBADMSG;
+        if (tail->logs.fields)
+                r = journal_entry_decode(line->data, line->n_bytes, tail->logs.units, &entry, NULL);
         if (r == -EBADMSG) {
                 xstrlist_add(&tail->all, line->data);
                 return 0;

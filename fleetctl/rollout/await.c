@@ -14,7 +14,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/selection.h"
-#include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run-private.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"

@@ -67,23 +67,17 @@ static bool await_periods(Copies *copies) {
         return !is_first;
 }
 
-static bool await_containers(Copies *copies) {
-        Copy *copy;
-        bool any = false;
-
-        while ((copy = copies_find(copies, STAGE_QUEUED))) {
-                copy_await(copy, copy->healthy_ms, true);
-                any = true;
-        }
-        return any;
-}
-
 CopiesOutcome copies_advance(Copies *copies) {
         if (copies_find(copies, STAGE_AWAITED) || copies_find(copies, STAGE_POLLED))
                 return COPIES_OPEN;
         if (copies_find(copies, STAGE_FAILED))
                 return COPIES_FAILED;
-        return await_periods(copies) || await_containers(copies) ? COPIES_OPEN : COPIES_PASSED;
+        if (await_periods(copies))
+                return COPIES_OPEN;
+
+        for (Copy *container; (container = copies_find(copies, STAGE_QUEUED));)
+                copy_await(container, container->healthy_ms, true);
+        return copies_find(copies, STAGE_AWAITED) ? COPIES_OPEN : COPIES_PASSED;
 }
 
 /* --- machines --- */

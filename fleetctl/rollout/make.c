@@ -54,14 +54,6 @@ static Step step_make(const Change *change, const RolloutPolicy *policy) {
         return step;
 }
 
-static void note_service(Rollout *rollout, const Change *change) {
-        const Step step = step_make(change, rollout->policy);
-        Service *service = find_service(rollout, change->name);
-
-        service->is_replaced |= step_is_at_stake(&step, rollout->policy);
-        service->had_replicas |= health_is_up(change->health);
-}
-
 /* --- steps --- */
 
 /* Is a running unit at risk, so that started units must also stay healthy? */
@@ -256,8 +248,12 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
                               .later = xcalloc(changes->n_items + 1, sizeof(Later)) };
 
         for (size_t i = 0; i < changes->n_items; i++) {
-                has_stakes |= raises_stakes(&changes->items[i]);
-                note_service(rollout, &changes->items[i]);
+                const Step step = step_make(&changes->items[i], policy);
+                Service *service = find_service(rollout, step.change->name);
+
+                service->is_replaced |= step_is_at_stake(&step, policy);
+                service->had_replicas |= health_is_up(step.health);
+                has_stakes |= raises_stakes(step.change);
         }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
                 r = add_step(rollout, &changes->items[i], has_stakes);

@@ -7,7 +7,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
-#include "fleetctl/rollout/names.h"
+#include "fleetctl/units/expand.h"
 #include "lib/unit/unit-name.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "fleetctl/live/overview.h"
+#include "fleetctl/live/live.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/unit/unit-name.h"

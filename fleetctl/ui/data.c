@@ -7,7 +7,6 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/live/overview.h"
 #include "fleetctl/print/text.h"
 #include "lib/model/json/out.h"
 

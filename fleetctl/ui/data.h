@@ -16,7 +16,7 @@ enum {
 /* A number that changes whenever the overview may have. */
 uint64_t data_edition(const Live *live);
 
-/* Append the overview of what matches (overview.h). */
+/* Append the overview of what matches, as overview_make() does. */
 int data_append_overview(Buf *out, const Live *live, const char *match);
 
 /* Append the events of a page that match, and all its gaps, latest first. `limit` is that of its

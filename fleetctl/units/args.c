@@ -4,7 +4,7 @@
  * the word's directory in front, it is the path of the unit's file. Both are computed only here, so
  * that a word means the same unit in every command. A unit named twice counts once, because the
  * server would refuse a request that lists it twice. Patterns are resolved against the cluster in
- * resolve.h. */
+ * found.h. */
 
 #include "fleetctl/units/args.h"
 
@@ -17,10 +17,7 @@
 #include "lib/unit/unit-name.h"
 
 char *unit_args_path(const char *word, const char *name) {
-        const char *slash = strrchr(word, '/');
-        int n_directory = slash ? (int)(slash - word + 1) : 0;
-
-        return xformat("%.*s%s", n_directory, word, name);
+        return xformat("%.*s%s", (int)(basename(word) - word), word, name);
 }
 
 int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths, Diag *diag) {
@@ -55,9 +52,8 @@ int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths,
 }
 
 int unit_args_template_path(const char *path, char **ret_path) {
-        const char *slash = strrchr(path, '/');
         _cleanup_(freep) char *name = NULL;
-        int r = unit_name_template(slash ? slash + 1 : path, &name);
+        int r = unit_name_template(basename(path), &name);
 
         if (r == 0)
                 *ret_path = unit_args_path(path, name);

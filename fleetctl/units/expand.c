@@ -10,6 +10,7 @@
 
 #include "fleetctl/units/expand.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -17,7 +18,6 @@
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "lib/base/buf.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
 
@@ -234,14 +234,8 @@ int expand_braces(const char *word, StrList *ret_words, Diag *diag) {
 
 /* --- patterns --- */
 
-static const char *last_part(const char *word) {
-        const char *slash = strrchr(word, '/');
-
-        return slash ? slash + 1 : word;
-}
-
 bool unit_pattern_is_one(const char *word) {
-        return strpbrk(last_part(word), "*?[") != NULL;
+        return strpbrk(basename(word), "*?[") != NULL;
 }
 
 static char *to_glob(const char *name) {
@@ -259,7 +253,7 @@ static char *to_glob(const char *name) {
 
 int unit_pattern_init(UnitPattern *pattern, const char *word, Diag *diag) {
         _cleanup_(freep) char *mangled = NULL;
-        const char *name = last_part(word);
+        const char *name = basename(word);
 
         pattern->glob = to_glob(name);
         must(unit_name_mangle(word, &mangled));
@@ -293,4 +287,47 @@ void unit_pattern_add_prefix(const char *word, StrList *prefixes) {
 
         must(unit_name_mangle(word, &name));
         xstrlist_add_bytes(prefixes, name, strcspn(name, "*?["));
+}
+
+/* --- abbreviations --- */
+
+static int compare_names(const void *a, const void *b) {
+        return strverscmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Reads the number of an instance such as web@12.service. */
+static bool read_number(const char *name, unsigned long *ret_number) {
+        const char *digits = strchr(name, '@');
+        char *end;
+
+        if (!digits || digits[1] < '0' || digits[1] > '9')
+                return false;
+        *ret_number = strtoul(digits + 1, &end, 10);
+        return *end == '.';
+}
+
+static bool is_range(const char **names, size_t n_names) {
+        unsigned long first, number;
+
+        if (!read_number(names[0], &first))
+                return false;
+        for (size_t i = 1; i < n_names; i++)
+                if (!read_number(names[i], &number) || number != first + i)
+                        return false;
+        return true;
+}
+
+void names_print(const char **names, size_t n_names, Buf *out) {
+        assert(n_names > 0);
+
+        qsort(names, n_names, sizeof(*names), compare_names);
+
+        if (n_names == 1)
+                xbuf_append_string(out, names[0]);
+        else if (n_names == 2)
+                xbuf_printf(out, "%s, %s", names[0], names[1]);
+        else if (is_range(names, n_names))
+                xbuf_printf(out, "%s .. %s", names[0], names[n_names - 1]);
+        else
+                xbuf_printf(out, "%s, %s and %zu more", names[0], names[1], n_names - 2);
 }

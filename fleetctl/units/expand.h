@@ -5,7 +5,9 @@
  * match names. Pure: nothing here knows the cluster. */
 
 #include <stdbool.h>
+#include <stddef.h>
 
+#include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 
@@ -48,3 +50,7 @@ size_t name_family_bytes(const char *name);
 
 /* Append what all names begin with that the word matches, as a name or as a pattern. */
 void unit_pattern_add_prefix(const char *word, StrList *prefixes);
+
+/* The reverse: append several names in a few words, after sorting them naturally (2 before 10). That is
+ * up to two of them, a gapless range ("web@1.service .. web@5.service"), or two and how many more. */
+void names_print(const char **names, size_t n_names, Buf *out);

@@ -11,8 +11,7 @@
 /* Returns 1, 0, or a negative errno. */
 static int cluster_has(Client *client, const char *word) {
         _cleanup_(unit_done) Unit unit = { 0 };
-        const char *slash = strrchr(word, '/');
-        int r = client_get_unit(client, slash ? slash + 1 : word, &unit, &(Diag){ 0 });
+        int r = client_get_unit(client, basename(word), &unit, &(Diag){ 0 });
 
         return r < 0 ? r : !!unit.name;
 }

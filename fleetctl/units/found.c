@@ -1,17 +1,207 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Looks up the units that the user named. A word that cannot be a unit name is not an error: no
- * cluster has such a unit, so it is left out silently like any other unknown one (section 3 of
- * tests/compatibility.md, stop). A pattern that matches nothing is reported. */
+/* Resolving names costs nothing. For patterns, the units that begin like them are listed once, and the
+ * matching units are taken from it, so a pattern that matches ten thousand units needs no request per
+ * unit. The same is done for a thousand names or more.
+ *
+ * A word that cannot be a unit name is not an error: no cluster has such a unit, so it is left out
+ * silently like any other unknown one (section 3 of tests/compatibility.md, stop). A pattern that matches
+ * nothing is reported. */
 
 #include "fleetctl/units/found.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/units/resolve.h"
+#include "fleetctl/units/args.h"
+#include "fleetctl/units/expand.h"
 #include "fleetctl/units/service-name.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/unit/options/requirements.h"
+#include "lib/unit/unit-name.h"
+
+enum { LIST_FROM_NAMES = 1000 }; /* a page of the list holds hundreds of units */
+
+void resolved_done(Resolved *resolved) {
+        for (size_t i = 0; resolved->units && i < resolved->names.n_items; i++)
+                unit_done(&resolved->units[i]);
+        free(resolved->units);
+        strlist_done(&resolved->names);
+        strlist_done(&resolved->paths);
+        strlist_done(&resolved->unmatched);
+        free(resolved->is_match);
+        page_done(&resolved->listed);
+        *resolved = (Resolved){ 0 };
+}
+
+/* A resolution in progress. */
+typedef struct Resolution {
+        Resolved *resolved; /* borrowed */
+        HashNode *nodes;    /* owned, one for each unit that might be selected */
+        HashMap seen;       /* names selected so far */
+} Resolution;
+
+static void resolution_done(Resolution *resolution) {
+        hash_map_done(&resolution->seen);
+        free(resolution->nodes);
+}
+
+static void add_unit(Resolution *resolution, const char *name, const char *path, bool is_match) {
+        Resolved *resolved = resolution->resolved;
+        size_t n = resolved->names.n_items;
+        const HashNode *seen = hash_map_get(&resolution->seen, name);
+
+        /* A unit that is both named and matched by a pattern counts as named, in either order. */
+        if (seen) {
+                resolved->is_match[seen - resolution->nodes] &= is_match;
+                return;
+        }
+
+        xstrlist_add(&resolved->names, name);
+        xstrlist_add(&resolved->paths, path);
+        resolved->is_match[n] = is_match;
+        must(hash_map_put(&resolution->seen, &resolution->nodes[n], resolved->names.items[n]));
+}
+
+static int add_matches(Resolution *resolution, const char *word, Diag *diag) {
+        _cleanup_(unit_pattern_done) UnitPattern pattern = { 0 };
+        const Page *listed = &resolution->resolved->listed;
+        bool any = false;
+        int r = unit_pattern_init(&pattern, word, diag);
+
+        for (size_t i = 0; r == 0 && i < listed->n_units; i++) {
+                const char *name = listed->units[i].name;
+                _cleanup_(freep) char *path = NULL;
+
+                if (!name || !unit_pattern_matches(&pattern, name))
+                        continue;
+                any = true;
+                path = unit_args_path(word, name);
+                add_unit(resolution, name, path, true);
+        }
+        if (r == 0 && !any)
+                xstrlist_add(&resolution->resolved->unmatched, word);
+        return r;
+}
+
+static bool any_pattern(const StrList *names) {
+        for (size_t i = 0; i < names->n_items; i++)
+                if (unit_pattern_is_one(names->items[i]))
+                        return true;
+        return false;
+}
+
+static int list_units(Client *client, const StrList *words, Resolved *resolved, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        int r;
+
+        for (size_t i = 0; i < words->n_items; i++)
+                unit_pattern_add_prefix(words->items[i], &prefixes);
+        r = client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes }, &resolved->listed,
+                        diag);
+        resolved->is_listed = r == 0;
+        return r;
+}
+
+int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 }, paths = { 0 };
+        _cleanup_(resolution_done) Resolution resolution = { .resolved = ret_resolved };
+        int r = unit_args_read(words, &names, &paths, diag);
+        size_t n_max;
+
+        if (r == 0 && any_pattern(&names))
+                r = list_units(client, &names, ret_resolved, diag);
+
+        /* The most units possible: one for each word, and every unit in the cluster. */
+        n_max = names.n_items + ret_resolved->listed.n_units;
+        resolution.nodes = xcalloc(n_max, sizeof(HashNode));
+        ret_resolved->is_match = xcalloc(n_max, sizeof(bool));
+
+        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+                if (unit_pattern_is_one(names.items[i]))
+                        r = add_matches(&resolution, names.items[i], diag);
+                else
+                        add_unit(&resolution, names.items[i], paths.items[i], false);
+        return r;
+}
+
+void resolved_drop_matches(Resolved *resolved, bool (*is_unwanted)(const char *name)) {
+        size_t n_kept = 0;
+
+        assert(!resolved->units);
+
+        for (size_t i = 0; i < resolved->names.n_items; i++) {
+                char *name = resolved->names.items[i], *path = resolved->paths.items[i];
+
+                if (resolved->is_match[i] && is_unwanted(name)) {
+                        free(name);
+                        free(path);
+                        continue;
+                }
+                resolved->names.items[n_kept] = name;
+                resolved->paths.items[n_kept] = path;
+                resolved->is_match[n_kept++] = resolved->is_match[i];
+        }
+        resolved->names.n_items = resolved->paths.n_items = n_kept;
+}
+
+/* --- reading --- */
+
+/* Moves the units out of the list. All are looked up before any is moved, because moving a unit
+ * clears the name that the search compares. */
+static void take_listed(Resolved *resolved, Unit *ret_units) {
+        Page *listed = &resolved->listed;
+        _cleanup_(freep) Unit **found = xcalloc(resolved->names.n_items, sizeof(*found));
+
+        for (size_t i = 0; listed->n_units > 0 && i < resolved->names.n_items; i++)
+                found[i] = bsearch(&(Unit){ .name = resolved->names.items[i] }, listed->units,
+                                   listed->n_units, sizeof(Unit), sort_units);
+        for (size_t i = 0; i < resolved->names.n_items; i++)
+                if (found[i]) {
+                        ret_units[i] = *found[i];
+                        *found[i] = (Unit){ 0 };
+                }
+}
+
+/* Requests the units whose names are valid; no cluster has the others. */
+static int ask(const StrList *names, Client *client, Unit *ret_units, Diag *diag) {
+        _cleanup_(strlist_done) StrList valid = { 0 };
+        _cleanup_(freep) Unit *units = xcalloc(names->n_items, sizeof(*units));
+        size_t n_asked = 0;
+        int r;
+
+        for (size_t i = 0; i < names->n_items; i++)
+                if (unit_name_check(names->items[i], NULL) == 0)
+                        xstrlist_add(&valid, names->items[i]);
+
+        r = client_get_units(client, &valid, units, diag);
+        for (size_t i = 0; i < names->n_items; i++)
+                if (unit_name_check(names->items[i], NULL) == 0)
+                        ret_units[i] = units[n_asked++];
+        return r;
+}
+
+int resolved_read_units(Resolved *resolved, Client *client, Diag *diag) {
+        int r = 0;
+
+        assert(!resolved->units);
+
+        resolved->units = xcalloc(resolved->names.n_items + 1, sizeof(Unit));
+        if (resolved->names.n_items == 0)
+                return 0;
+        if (!resolved->is_listed && resolved->names.n_items >= LIST_FROM_NAMES)
+                r = list_units(client, &resolved->names, resolved, diag);
+        if (r < 0)
+                return r;
+        if (!resolved->is_listed)
+                return ask(&resolved->names, client, resolved->units, diag);
+        take_listed(resolved, resolved->units);
+        return 0;
+}
+
+/* --- units that exist --- */
 
 void found_done(Found *found) {
         for (size_t i = 0; i < found->n_units; i++)

@@ -21,16 +21,9 @@ static const char *desired_of(const PlanInstance *instance) {
         return instance->unit->desired_state ?: job_state_to_string(JOB_STATE_INACTIVE);
 }
 
-static bool answer_is_yes(void) {
+bool offer_instances(const Plan *plan) {
         char answer[16];
 
-        if (!fgets(answer, sizeof(answer), stdin))
-                return false;
-        answer[strcspn(answer, "\r\n")] = '\0';
-        return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
-}
-
-bool offer_instances(const Plan *plan) {
         if (plan->n_instances == 0 || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
                 return false;
 
@@ -42,7 +35,10 @@ bool offer_instances(const Plan *plan) {
                 (void)fprintf(stderr, "  ... and %zu more\n", plan->n_instances - NAMES_MAX);
         (void)fprintf(stderr, "Replace them, too? Those that run are restarted. [y/N] ");
         (void)fflush(stderr);
-        return answer_is_yes();
+        if (!fgets(answer, sizeof(answer), stdin))
+                return false;
+        answer[strcspn(answer, "\r\n")] = '\0';
+        return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
 }
 
 /* Prints the command for the instances with one desired state, if there are any. It names paths

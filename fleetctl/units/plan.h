@@ -10,7 +10,7 @@
 
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/units/resolve.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"

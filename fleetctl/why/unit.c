@@ -80,6 +80,10 @@ static uint64_t last_ms(const Story *story, uint32_t kinds) {
         return event ? event->at_ms : 0;
 }
 
+static const char *time_of(Lines *lines, uint64_t at_s) {
+        return lines_time(lines, at_s * 1000);
+}
+
 /* --- the present */
 
 /* With RemainAfterExit=, the run of a timer's service has succeeded, and systemd calls the timer
@@ -225,6 +229,7 @@ static void add_runs(Story *story) {
         const Evidence *evidence = story->evidence;
         const UnitState *other = state_on(&evidence->activated_states, story->machine);
         const UnitFacts *facts = story->standing == STANDING_REPORTED ? &story->state->facts : NULL;
+        const UnitFacts *run = NULL; /* the last that has ended */
         Lines *lines = &story->lines;
         char span[SPAN_TEXT_BYTES];
 
@@ -240,24 +245,21 @@ static void add_runs(Story *story) {
         if (other && is_held_by_service(story)) {
                 if (other->facts.since_s > 0)
                         lines_add(lines, "Last run", "%s succeeded",
-                                  lines_time(lines, (uint64_t)other->facts.since_s * 1000));
+                                  time_of(lines, other->facts.since_s));
                 lines_add(lines, "Next run", "none, while %s stays active", other->name);
                 return;
         }
-        if (other && facts->last_run_s > other->facts.ended_s)
-                lines_add(lines, "Last run", "%s",
-                          lines_time(lines, (uint64_t)facts->last_run_s * 1000));
-        else if (other && other->facts.ended_s > 0)
-                lines_add(lines, "Last run", "%s %s",
-                          lines_time(lines, (uint64_t)other->facts.ended_s * 1000),
-                          describe_run(lines, &other->facts));
+        if (other && other->facts.ended_s > 0)
+                run = &other->facts;
         else if (facts->ended_s > 0 && unit_runs_once(evidence->unit.options))
-                lines_add(lines, "Last run", "%s %s",
-                          lines_time(lines, (uint64_t)facts->ended_s * 1000),
-                          describe_run(lines, facts));
+                run = facts;
+        if (other && facts->last_run_s > other->facts.ended_s)
+                lines_add(lines, "Last run", "%s", time_of(lines, facts->last_run_s));
+        else if (run)
+                lines_add(lines, "Last run", "%s %s", time_of(lines, run->ended_s),
+                          describe_run(lines, run));
         if ((uint64_t)facts->next_run_s * 1000 > evidence->now_ms)
-                lines_add(lines, "Next run", "%s (in %s)",
-                          lines_time(lines, (uint64_t)facts->next_run_s * 1000),
+                lines_add(lines, "Next run", "%s (in %s)", time_of(lines, facts->next_run_s),
                           span_format((uint64_t)facts->next_run_s * 1000 - evidence->now_ms, span));
         else if (streq_optional(story->state->sub, "elapsed"))
                 lines_add(lines, "Next run", "none, it has elapsed");
@@ -301,9 +303,8 @@ static void add_content(Story *story) {
                 return;
         lines_add(lines, "Content", "%.*s%s%s%s%s%s%s%s%s", UNIT_HASH_SHORT, version->hash,
                   version->at_s > 0 ? " of " : "",
-                  version->at_s > 0 ? lines_time(lines, version->at_s * 1000) : "",
-                  version->by ? " by " : "", version->by ?: "",
-                  versions->set ? ", in the set " : "", versions->set ?: "",
+                  version->at_s > 0 ? time_of(lines, version->at_s) : "", version->by ? " by " : "",
+                  version->by ?: "", versions->set ? ", in the set " : "", versions->set ?: "",
                   version->has_failed ? "; the update to it has failed" : "",
                   story->evidence->unit.former ? "; some machines have the former one" : "");
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/folder/names.h"
 #include "fleetctl/folder/set.h"
+#include "fleetctl/folder/tree.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetctl/live/overview.h"
+#include "fleetctl/live/live.h"
 #include "fleetctl/ui/data.h"
 #include "tests/unit/fault.h"
 

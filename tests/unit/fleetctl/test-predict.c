@@ -8,6 +8,7 @@
 
 #include "fleetctl/predict/predict.h"
 #include "tests/unit/engine/view.h"
+#include "tests/unit/fault.h"
 
 enum { MACHINES_MAX = 4, UNITS_MAX = 12, N_SEEDS = 2000 };
 

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "fleetctl/live/overview.h"
+#include "fleetctl/live/live.h"
 #include "fleetctl/top/act.h"
 #include "fleetctl/top/frame.h"
 #include "lib/base/env.h"
