@@ -12,11 +12,11 @@
 #include "engine/set-index.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <syslog.h>
 
-#include "lib/base/collections/foreach.h"
+#include "engine/keyed.h"
 #include "lib/base/log.h"
+#include "lib/base/text.h"
 #include "lib/registry/write.h"
 
 enum {
@@ -61,15 +61,9 @@ struct SetIndex {
 
 static const RecordKey index_key = { .kind = RECORD_SET_INDEX };
 
-static void forget_differences(SetIndex *index) {
-        FOREACH_IN_MAP_SAFE (Difference, difference, &index->differences, node)
-                free(difference);
-        hash_map_done(&index->differences);
-}
-
 static void begin_again(SetIndex *index, uint64_t delay_us) {
         (void)long_list_stop(index->list, index);
-        forget_differences(index);
+        keyed_free_all(&index->differences);
         index->state = INDEX_DUE;
         timer_set_in(registry_loop(index->term->registry), &index->timer, delay_us);
 }
@@ -119,12 +113,11 @@ static void repair(SetIndex *index) {
         FOREACH_IN_MAP_SAFE (Difference, difference, &index->differences, node) {
                 if (n++ == REPAIRS_MAX)
                         break;
-                hash_map_remove(&index->differences, &difference->node);
                 write_difference(index, difference);
-                free(difference);
+                keyed_free(&index->differences, difference);
         }
         if (is_complete) {
-                forget_differences(index);
+                keyed_free_all(&index->differences);
                 put_text(index, index_key, SET_INDEX_COMPLETE);
         }
         commit(index, is_complete ? INDEX_COMPLETING : INDEX_REPAIRING);
@@ -132,30 +125,29 @@ static void repair(SetIndex *index) {
 
 /* Listing */
 
+/* An entry that is noted twice is in both lists, and so no difference. */
 static int note(SetIndex *index, const char *set, const char *unit, int64_t mod_revision) {
-        const size_t n_bytes = strlen(set) + strlen(unit) + 2;
-        _cleanup_(freep) Difference *difference = calloc(1, sizeof(Difference) + n_bytes);
-        HashNode *other;
-        int r;
+        _cleanup_(freep) char *key = text_format("%s/%s", set, unit);
+        Difference *difference;
 
+        if (!key)
+                return -ENOMEM;
+        difference = keyed_find(&index->differences, key);
+        if (difference) {
+                keyed_free(&index->differences, difference);
+                return 0;
+        }
+        difference = KEYED_ADD(&index->differences, Difference, key, key);
         if (!difference)
                 return -ENOMEM;
         difference->mod_revision = mod_revision;
-        (void)snprintf(difference->key, n_bytes, "%s/%s", set, unit);
-        other = hash_map_get(&index->differences, difference->key);
-        if (other) {
-                hash_map_remove(&index->differences, other);
-                free(container_of(other, Difference, node));
-                return 0;
-        }
-        r = hash_map_put(&index->differences, &difference->node, difference->key);
-        if (r == 0)
-                difference = NULL;
-        return r;
+        return 0;
 }
 
 static void on_reset(RegistryFollow *follow) {
-        forget_differences(long_list_owner(follow));
+        SetIndex *index = long_list_owner(follow);
+
+        keyed_free_all(&index->differences);
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {

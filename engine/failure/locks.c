@@ -21,6 +21,7 @@
 #include <inttypes.h>
 #include <syslog.h>
 
+#include "engine/keyed.h"
 #include "lib/base/log.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/options/exclusive.h"
@@ -31,12 +32,12 @@ enum { LOCKS_RETRY_US = US_PER_S };
 struct Lock {
         HashNode node;          /* Locks.by_unit */
         ListNode due_node;      /* Locks.due */
-        char *unit;             /* owned */
         LockRecord record;      /* of `revision` */
         int64_t revision;       /* revision of its last change */
         uint64_t seen_us;       /* when this leader first saw that revision */
         uint64_t not_before_us; /* earliest time of the next attempt */
         bool is_listed;         /* reported since the last reset */
+        char unit[];
 };
 
 static void on_timer(LoopTimer *timer) {
@@ -57,20 +58,16 @@ void locks_init(Locks *locks, const Term *term, const Cluster *cluster, MissingS
 static void lock_free(Locks *locks, Lock *lock) {
         if (locks->removing == lock)
                 locks->removing = NULL;
-        hash_map_remove(&locks->by_unit, &lock->node);
         list_remove(&lock->due_node);
         lock_record_done(&lock->record);
-        free(lock->unit);
-        free(lock);
+        keyed_free(&locks->by_unit, lock);
 }
 
 void locks_end(Locks *locks) {
-        HashNode *node;
-
         timer_clear(&locks->timer);
         registry_write_cancel(&locks->write);
-        while ((node = hash_map_first(&locks->by_unit)))
-                lock_free(locks, container_of(node, Lock, node));
+        FOREACH_IN_MAP_SAFE (Lock, lock, &locks->by_unit, node)
+                lock_free(locks, lock);
 }
 
 void locks_done(Locks *locks) {
@@ -92,41 +89,20 @@ void locks_synced(Locks *locks) {
         locks->is_dirty = true;
 }
 
-/* The lock on this unit, created if needed; NULL if out of memory. */
-static Lock *locks_get(Locks *locks, const char *unit) {
-        HashNode *node = hash_map_get(&locks->by_unit, unit);
-        Lock *lock;
-
-        if (node)
-                return container_of(node, Lock, node);
-
-        lock = calloc(1, sizeof(*lock));
-        if (!lock)
-                return NULL;
-
-        lock->unit = strdup(unit);
-        if (!lock->unit || hash_map_put(&locks->by_unit, &lock->node, lock->unit) < 0) {
-                free(lock->unit);
-                free(lock);
-                return NULL;
-        }
-        return lock;
-}
-
 static int apply_lock(Locks *locks, const Record *record) {
-        HashNode *node = hash_map_get(&locks->by_unit, record->key.unit);
+        Lock *lock = keyed_find(&locks->by_unit, record->key.unit);
         char *machine;
-        Lock *lock;
 
         /* If a lock cannot be read, its machine is unknown, so the leader leaves it alone. */
         if (record->is_deleted || record->is_bad) {
-                if (node)
-                        lock_free(locks, container_of(node, Lock, node));
+                if (lock)
+                        lock_free(locks, lock);
                 return 0;
         }
 
-        lock = locks_get(locks, record->key.unit);
         machine = strdup(record->lock.machine);
+        if (machine && !lock)
+                lock = KEYED_ADD(&locks->by_unit, Lock, unit, record->key.unit);
         if (!lock || !machine) {
                 free(machine);
                 return -ENOMEM;

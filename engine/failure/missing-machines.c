@@ -9,40 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/keyed.h"
+
 void missing_init(MissingSet *missing_set, uint64_t seed) {
         *missing_set = (MissingSet){ .machines = hash_map_make(seed), .gone = hash_map_make(seed) };
-}
-
-static KnownMachine *machine_new(HashMap *map, const char *id) {
-        KnownMachine *machine = calloc(1, sizeof(*machine));
-
-        if (!machine)
-                return NULL;
-
-        machine->id = strdup(id);
-        if (!machine->id || hash_map_put(map, &machine->node, machine->id) < 0) {
-                free(machine->id);
-                free(machine);
-                return NULL;
-        }
-        return machine;
-}
-
-static KnownMachine *machine_find(const HashMap *map, const char *id) {
-        HashNode *node = hash_map_get(map, id);
-
-        return node ? container_of(node, KnownMachine, node) : NULL;
-}
-
-static void machine_free(HashMap *map, KnownMachine *machine) {
-        if (!machine)
-                return;
-        hash_map_remove(map, &machine->node);
-        metadata_done(&machine->metadata);
-        free(machine->address);
-        free_text(machine->name.value);
-        free(machine->id);
-        free(machine);
 }
 
 void missing_set_own_ttl(MissingSet *missing_set, uint64_t ttl_us) {
@@ -86,14 +56,16 @@ static void missing_free_machine(MissingSet *missing_set, KnownMachine *machine)
         else
                 missing_set->n_present--;
         list_remove(&machine->missing_node);
-        machine_free(&missing_set->machines, machine);
+        metadata_done(&machine->metadata);
+        free(machine->address);
+        free_text(machine->name.value);
+        keyed_free(&missing_set->machines, machine);
 }
 
 void missing_done(MissingSet *missing_set) {
         FOREACH_IN_MAP_SAFE (KnownMachine, machine, &missing_set->machines, node)
                 missing_free_machine(missing_set, machine);
-        missing_drop_gone(missing_set, 0, UINT64_MAX);
-        hash_map_done(&missing_set->gone);
+        keyed_free_all(&missing_set->gone);
         hash_map_done(&missing_set->machines);
         *missing_set = (MissingSet){ .machines = hash_map_make(missing_set->machines.seed),
                                      .gone = hash_map_make(missing_set->gone.seed),
@@ -103,14 +75,14 @@ void missing_done(MissingSet *missing_set) {
 }
 
 KnownMachine *missing_find(const MissingSet *missing_set, const char *id) {
-        return machine_find(&missing_set->machines, id);
+        return keyed_find(&missing_set->machines, id);
 }
 
 /* Adds a present machine of which nothing is known yet. NULL if out of memory. */
 static KnownMachine *missing_new_machine(MissingSet *missing_set, const char *id) {
-        KnownMachine *machine = machine_new(&missing_set->machines, id);
+        KnownMachine *machine = KEYED_ADD(&missing_set->machines, KnownMachine, id, id);
 
-        machine_free(&missing_set->gone, machine_find(&missing_set->gone, id));
+        keyed_free(&missing_set->gone, keyed_find(&missing_set->gone, id));
         missing_set->n_present += machine != NULL;
         return machine;
 }
@@ -201,7 +173,7 @@ void missing_gone(MissingSet *missing_set, const char *id, uint64_t now_us, uint
 void missing_left(MissingSet *missing_set, const char *id) {
         KnownMachine *machine = missing_find(missing_set, id);
 
-        machine_free(&missing_set->gone, machine_find(&missing_set->gone, id));
+        keyed_free(&missing_set->gone, keyed_find(&missing_set->gone, id));
         if (!machine)
                 return;
 
@@ -326,7 +298,7 @@ int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us)
 }
 
 static void missing_add_gone(MissingSet *missing_set, const char *id, uint64_t since_us) {
-        KnownMachine *machine = machine_new(&missing_set->gone, id);
+        KnownMachine *machine = KEYED_ADD(&missing_set->gone, KnownMachine, id, id);
 
         if (machine)
                 machine->vanished_us = since_us;
@@ -364,7 +336,7 @@ uint64_t missing_absent_since_us(MissingSet *missing_set, const char *id, uint64
 
         if (machine)
                 return list_node_is_linked(&machine->missing_node) ? machine->vanished_us : now_us;
-        machine = machine_find(&missing_set->gone, id);
+        machine = keyed_find(&missing_set->gone, id);
         if (machine)
                 return machine->vanished_us;
         missing_add_gone(missing_set, id, now_us);
@@ -374,5 +346,5 @@ uint64_t missing_absent_since_us(MissingSet *missing_set, const char *id, uint64
 void missing_drop_gone(MissingSet *missing_set, uint64_t for_us, uint64_t now_us) {
         FOREACH_IN_MAP_SAFE (KnownMachine, machine, &missing_set->gone, node)
                 if (now_us - machine->vanished_us >= for_us)
-                        machine_free(&missing_set->gone, machine);
+                        keyed_free(&missing_set->gone, machine);
 }

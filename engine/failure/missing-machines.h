@@ -32,7 +32,6 @@ enum {
 typedef struct KnownMachine {
         HashNode node;         /* MissingSet.machines or MissingSet.gone, by ID */
         ListNode missing_node; /* MissingSet.missing, while it is missing */
-        char *id;              /* owned */
         char *address;         /* owned: as last known, or NULL */
         MetadataEntry name;    /* its host name as a fact; the value is owned, or NULL */
         Metadata metadata;     /* the configured one, as last known */
@@ -47,13 +46,14 @@ typedef struct KnownMachine {
         bool is_given_up;         /* by an operator */
         bool is_retained;         /* it keeps its units, as missing_evaluate() decided */
         bool is_listed;           /* scratch: the current list contains it */
+        char id[];
 } KnownMachine;
 
 /* The set. */
 typedef struct MissingSet {
         HashMap machines; /* present and missing ones */
-        HashMap gone;
-        List missing; /* KnownMachine.missing_node */
+        HashMap gone;     /* of these only `id` and `vanished_us` are set */
+        List missing;     /* KnownMachine.missing_node */
         size_t n_missing;
         size_t n_present;
         EvictRule rule;

@@ -15,9 +15,9 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdio.h>
 #include <syslog.h>
 
+#include "engine/keyed.h"
 #include "lib/base/log.h"
 
 enum {
@@ -30,13 +30,11 @@ enum {
 typedef struct Blob {
         HashNode node;
         int64_t mod_revision;
-        char hash[UNIT_HASH_BYTES];
+        char hash[];
 } Blob;
 
 static void forget_all(UnusedBlobs *blobs) {
-        FOREACH_IN_MAP_SAFE (Blob, blob, &blobs->unused, node)
-                free(blob);
-        hash_map_done(&blobs->unused);
+        keyed_free_all(&blobs->unused);
         free(TAKE(blobs->after));
 }
 
@@ -75,7 +73,6 @@ static void on_removed(RegistryWrite *write, int status, int64_t revision) {
 
 static void remove_unused(UnusedBlobs *blobs) {
         size_t n = 0;
-        HashNode *node;
         int r;
 
         if (blobs->unused.n_nodes == 0 || !term_is_leading(blobs->term)) {
@@ -85,15 +82,14 @@ static void remove_unused(UnusedBlobs *blobs) {
 
         term_write_begin(blobs->term, &blobs->write);
         registry_write_if_open(&blobs->write);
-        while (n < BLOBS_REMOVALS_MAX && (node = hash_map_first(&blobs->unused))) {
-                Blob *file = container_of(node, Blob, node);
-                const RecordKey key = { .kind = RECORD_BLOB, .unit = file->hash };
+        FOREACH_IN_MAP_SAFE (Blob, blob, &blobs->unused, node) {
+                const RecordKey key = { .kind = RECORD_BLOB, .unit = blob->hash };
 
-                registry_write_if_modified_at(&blobs->write, key, file->mod_revision);
+                registry_write_if_modified_at(&blobs->write, key, blob->mod_revision);
                 registry_write_delete(&blobs->write, key);
-                hash_map_remove(&blobs->unused, node);
-                free(file);
-                n++;
+                keyed_free(&blobs->unused, blob);
+                if (++n == BLOBS_REMOVALS_MAX)
+                        break;
         }
         blobs->n_removed += n;
         r = registry_write_commit(&blobs->write, on_removed);
@@ -101,24 +97,14 @@ static void remove_unused(UnusedBlobs *blobs) {
                 scan_ended(blobs, strerror(-r));
 }
 
-static void mark_used(UnusedBlobs *blobs, const char *hash) {
-        HashNode *node = hash_map_get(&blobs->unused, hash);
-
-        if (node) {
-                hash_map_remove(&blobs->unused, node);
-                free(container_of(node, Blob, node));
-        }
-}
-
 static void mark_content_used(UnusedBlobs *blobs, const char *file, const StrList *attached) {
-        mark_used(blobs, file);
+        keyed_free(&blobs->unused, keyed_find(&blobs->unused, file));
         for (size_t i = 0; i < attached->n_items; i++)
-                mark_used(blobs, attached->items[i]);
+                keyed_free(&blobs->unused, keyed_find(&blobs->unused, attached->items[i]));
 }
 
 static int add(UnusedBlobs *blobs, const Record *record) {
-        Blob *file;
-        int r;
+        Blob *blob;
 
         if (streq(record->key.unit, SECRET_NOTICE_HASH)) {
                 blobs->has_secret_notice = true;
@@ -126,15 +112,11 @@ static int add(UnusedBlobs *blobs, const Record *record) {
         }
         if (record->mod_revision > blobs->scanned_at)
                 return 0;
-        file = calloc(1, sizeof(*file));
-        if (!file)
+        blob = KEYED_ADD(&blobs->unused, Blob, hash, record->key.unit);
+        if (!blob)
                 return -ENOMEM;
-        file->mod_revision = record->mod_revision;
-        (void)snprintf(file->hash, sizeof(file->hash), "%s", record->key.unit);
-        r = hash_map_put(&blobs->unused, &file->node, file->hash);
-        if (r < 0)
-                free(file);
-        return r;
+        blob->mod_revision = record->mod_revision;
+        return 0;
 }
 
 static void on_versions(RegistryFollow *follow, const Record *record) {

@@ -6,7 +6,6 @@
 
 #include "engine/term.h"
 #include "engine/view/long-list.h"
-#include "lib/base/collections/foreach.h"
 
 typedef struct UnusedBlobs UnusedBlobs;
 

@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-#include "lib/base/collections/foreach.h"
+#include "engine/keyed.h"
 #include "lib/base/text.h"
 #include "lib/model/record/event.h"
 
@@ -32,9 +32,7 @@ typedef struct KnownMachine {
 /* Machines */
 
 static KnownMachine *machine_find(const Entries *entries, const char *id) {
-        HashNode *node = id ? hash_map_get(&entries->machines, id) : NULL;
-
-        return node ? container_of(node, KnownMachine, node) : NULL;
+        return id ? keyed_find(&entries->machines, id) : NULL;
 }
 
 static const char *hostname_of(const Entries *entries, const char *id) {
@@ -46,9 +44,8 @@ static const char *hostname_of(const Entries *entries, const char *id) {
 static void drop_former_members(Entries *entries) {
         FOREACH_IN_MAP_SAFE (KnownMachine, machine, &entries->machines, node)
                 if (machine->state == MACHINE_GONE) {
-                        hash_map_remove(&entries->machines, &machine->node);
                         free(machine->hostname);
-                        free(machine);
+                        keyed_free(&entries->machines, machine);
                 }
 }
 
@@ -59,14 +56,7 @@ static KnownMachine *machine_get(Entries *entries, const char *id) {
                 return machine;
         if (entries->machines.n_nodes > 2 * entries->head.n_machines + FORMER_MEMBERS_MAX)
                 drop_former_members(entries);
-
-        machine = calloc(1, sizeof(*machine) + strlen(id) + 1);
-        if (!machine)
-                return NULL;
-        memcpy(machine->id, id, strlen(id) + 1);
-        if (hash_map_put(&entries->machines, &machine->node, machine->id) < 0)
-                free(TAKE(machine));
-        return machine;
+        return KEYED_ADD(&entries->machines, KnownMachine, id, id);
 }
 
 static uint64_t digest_of(const MachineRecord *record) {

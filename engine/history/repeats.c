@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/collections/foreach.h"
+#include "engine/keyed.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -84,11 +84,10 @@ static int assign(Event *to, const Event *event) {
 }
 
 static void repeat_free(Repeats *repeats, Repeat *repeat) {
-        hash_map_remove(&repeats->all, &repeat->node);
         repeats->n_open -= repeat->is_open;
         event_done(&repeat->failure);
         event_done(&repeat->after);
-        free(repeat);
+        keyed_free(&repeats->all, repeat);
 }
 
 void repeats_done(Repeats *repeats) {
@@ -99,11 +98,8 @@ void repeats_done(Repeats *repeats) {
 }
 
 static Repeat *repeat_find(const Repeats *repeats, const Event *event, char key[static KEY_BYTES]) {
-        HashNode *node;
-
         (void)snprintf(key, KEY_BYTES, "%s/%s", event->machine, event->unit);
-        node = hash_map_get(&repeats->all, key);
-        return node ? container_of(node, Repeat, node) : NULL;
+        return keyed_find(&repeats->all, key);
 }
 
 bool repeats_have(const Repeats *repeats, const char *machine, const char *unit) {
@@ -113,15 +109,10 @@ bool repeats_have(const Repeats *repeats, const char *machine, const char *unit)
 }
 
 static Repeat *repeat_new(Repeats *repeats, const char *key, const Event *failure) {
-        Repeat *repeat = calloc(1, sizeof(*repeat) + strlen(key) + 1);
+        Repeat *repeat = KEYED_ADD(&repeats->all, Repeat, key, key);
 
-        if (!repeat)
-                return NULL;
-        memcpy(repeat->key, key, strlen(key) + 1);
-        if (assign(&repeat->failure, failure) < 0 ||
-            hash_map_put(&repeats->all, &repeat->node, repeat->key) < 0) {
-                event_done(&repeat->failure);
-                free(repeat);
+        if (!repeat || assign(&repeat->failure, failure) < 0) {
+                keyed_free(&repeats->all, repeat);
                 return NULL;
         }
 

@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "engine/keyed.h"
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
@@ -25,29 +26,26 @@ enum {
         COUNTS_PER_STEP = 8,  /* counting so many assignments takes as long as examining one */
 };
 
+/* Conflicts and ports that keep any unit with them off every machine of a pool. */
+typedef struct Excluded {
+        HashNode node;
+        char key[]; /* the globs, and a hash of the ports */
+} Excluded;
+
 void candidates_init(Candidates *candidates, Cluster *cluster) {
         *candidates = (Candidates){ .cluster = cluster,
                                     .pools = hash_map_make(cluster->units.seed),
                                     .n_released = cluster->n_released };
 }
 
-static void pool_free(CandidatesPool *pool) {
-        FOREACH_IN_MAP_SAFE (CandidatesExcluded, excluded, &pool->excluded, node) {
-                free(excluded->key);
-                free(excluded);
-        }
-        hash_map_done(&pool->excluded);
-        free(pool->key);
-        free(pool->ranks);
-        for (CandidatesTier tier = 0; tier < _TIER_MAX; tier++)
-                ranking_free(pool->rankings[tier]);
-        free(pool);
-}
-
 void candidates_done(Candidates *candidates) {
-        FOREACH_IN_MAP_SAFE (CandidatesPool, pool, &candidates->pools, node)
-                pool_free(pool);
-        hash_map_done(&candidates->pools);
+        FOREACH_IN_MAP (CandidatesPool, pool, &candidates->pools, node) {
+                keyed_free_all(&pool->excluded);
+                free(pool->ranks);
+                for (CandidatesTier tier = 0; tier < _TIER_MAX; tier++)
+                        ranking_free(pool->rankings[tier]);
+        }
+        keyed_free_all(&candidates->pools);
         candidates_init(candidates, candidates->cluster);
 }
 
@@ -75,39 +73,6 @@ static void pool_add(CandidatesPool *pool, const ClusterMachine *machine,
         pool->n_full += requirements->memory_mib > memory_left_mib(machine, 0);
         if (machine->memory_mib > pool->largest_mib)
                 pool->largest_mib = machine->memory_mib;
-}
-
-static void pool_fill(const Cluster *cluster, CandidatesPool *pool,
-                      const Requirements *requirements) {
-        for (size_t i = 0; i < cluster->n_present; i++) {
-                const ClusterMachine *machine = cluster->by_id[i];
-                const char *key = metadata_unmet_key(&machine->merged, requirements);
-
-                if (key)
-                        count_missing(pool, key);
-                else
-                        pool_add(pool, machine, requirements);
-        }
-}
-
-static int pool_new(Cluster *cluster, const Requirements *requirements, const char *key,
-                    CandidatesPool **ret_pool) {
-        CandidatesPool *pool = calloc(1, sizeof(*pool));
-
-        if (!pool)
-                return -ENOMEM;
-
-        cluster_sort_machines(cluster);
-        pool->key = strdup(key);
-        pool->ranks = malloc((cluster->n_present + 1) * sizeof(uint32_t));
-        if (!pool->key || !pool->ranks) {
-                pool_free(pool);
-                return -ENOMEM;
-        }
-
-        pool_fill(cluster, pool, requirements);
-        *ret_pool = pool;
-        return 0;
 }
 
 /* Appends a string and a newline, which no value of [X-Fleet] has: different lists of strings give
@@ -147,54 +112,51 @@ static int pool_key(const ClusterUnit *unit, Buf *key) {
         return r;
 }
 
-static int add_pool(Candidates *candidates, const Requirements *requirements, const char *key,
-                    CandidatesPool **ret_pool) {
+/* Returns NULL if out of memory. */
+static CandidatesPool *pool_new(Candidates *candidates, const Requirements *requirements,
+                                const char *key) {
         Cluster *cluster = candidates->cluster;
+        _cleanup_(freep) uint32_t *ranks = malloc((cluster->n_present + 1) * sizeof(uint32_t));
         CandidatesPool *pool;
-        int r;
 
         if (candidates->n_bytes > CANDIDATES_MAX_BYTES)
                 candidates_done(candidates);
-        r = pool_new(cluster, requirements, key, &pool);
-        if (r < 0)
-                return r;
-        r = hash_map_put(&candidates->pools, &pool->node, pool->key);
-        if (r < 0) {
-                pool_free(pool);
-                return r;
-        }
+        pool = ranks ? KEYED_ADD(&candidates->pools, CandidatesPool, key, key) : NULL;
+        if (!pool)
+                return NULL;
 
+        pool->ranks = TAKE(ranks);
         candidates->n_bytes += cluster->n_present * sizeof(uint32_t);
-        *ret_pool = pool;
-        return 0;
-}
+        cluster_sort_machines(cluster);
+        for (size_t i = 0; i < cluster->n_present; i++) {
+                const ClusterMachine *machine = cluster->by_id[i];
+                const char *unmet = metadata_unmet_key(&machine->merged, requirements);
 
-static int find_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool) {
-        _cleanup_(buf_done) Buf key = buf_make(SIZE_MAX / 4);
-        HashNode *node;
-        int r;
-
-        r = pool_key(unit, &key);
-        if (r < 0)
-                return r;
-        node = hash_map_get(&candidates->pools, key.data);
-        if (!node)
-                return add_pool(candidates, unit->requirements, key.data, ret_pool);
-        *ret_pool = container_of(node, CandidatesPool, node);
-        return 0;
+                if (unmet)
+                        count_missing(pool, unmet);
+                else
+                        pool_add(pool, machine, requirements);
+        }
+        return pool;
 }
 
 int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool) {
         const ClusterUnit *last;
-        int r = 0;
 
         if (candidates->n_released != candidates->cluster->n_released)
                 candidates_done(candidates);
         last = candidates->last_unit;
-        if (!last || last->requirements != unit->requirements || last->family != unit->family)
-                r = find_pool(candidates, unit, &candidates->last_pool);
-        if (r < 0)
-                return r;
+        if (!last || last->requirements != unit->requirements || last->family != unit->family) {
+                _cleanup_(buf_done) Buf key = buf_make(SIZE_MAX / 4);
+                CandidatesPool *pool = NULL;
+
+                if (pool_key(unit, &key) == 0)
+                        pool = keyed_find(&candidates->pools, key.data)
+                                       ?: pool_new(candidates, unit->requirements, key.data);
+                if (!pool)
+                        return -ENOMEM;
+                candidates->last_pool = pool;
+        }
 
         candidates->last_unit = unit;
         *ret_pool = candidates->last_pool;
@@ -294,8 +256,6 @@ static int choose_by_tier(Candidates *candidates, CandidatesPool *pool, const Cl
  * get fuller. */
 static int remember_excluded(const Candidates *candidates, CandidatesPool *pool,
                              const ClusterUnit *unit, const char *key) {
-        CandidatesExcluded *excluded;
-        int r;
 
         for (size_t i = 0; i < pool->n_machines; i++) {
                 const ClusterMachine *machine = candidates->cluster->by_id[pool->ranks[i]];
@@ -305,16 +265,7 @@ static int remember_excluded(const Candidates *candidates, CandidatesPool *pool,
                         return 0;
         }
 
-        excluded = calloc(1, sizeof(*excluded));
-        if (!excluded)
-                return -ENOMEM;
-        excluded->key = strdup(key);
-        r = excluded->key ? hash_map_put(&pool->excluded, &excluded->node, excluded->key) : -ENOMEM;
-        if (r < 0) {
-                free(excluded->key);
-                free(excluded);
-        }
-        return r;
+        return KEYED_ADD(&pool->excluded, Excluded, key, key) ? 0 : -ENOMEM;
 }
 
 static bool is_in_pair(const Cluster *cluster, const ClusterUnit *unit) {

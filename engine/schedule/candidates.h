@@ -22,12 +22,6 @@ typedef struct CandidatesMissing {
         size_t n_machines;
 } CandidatesMissing;
 
-/* Conflicts and ports that keep any unit with them off every machine of a pool. */
-typedef struct CandidatesExcluded {
-        HashNode node;
-        char *key; /* owned: the globs, and a hash of the ports */
-} CandidatesExcluded;
-
 /* Which machines a unit that asks for memory tries, in this order. */
 typedef enum CandidatesTier {
         TIER_ROOMY, /* no other unit has asked for that memory */
@@ -39,7 +33,6 @@ typedef enum CandidatesTier {
 /* The present machines that satisfy one MachineMetadata. */
 typedef struct CandidatesPool {
         HashNode node;   /* Candidates.pools */
-        char *key;       /* owned */
         uint32_t *ranks; /* owned: of its machines, ascending */
         size_t n_machines;
         uint64_t largest_mib; /* the most memory that one of them has */
@@ -49,7 +42,8 @@ typedef struct CandidatesPool {
         CandidatesMissing missing[CANDIDATES_KEYS]; /* why the other machines do not satisfy it,
                                                        by their first missing key */
         size_t n_missing;
-        HashMap excluded; /* CandidatesExcluded.node: Conflicts that exclude every machine */
+        HashMap excluded; /* the Conflicts and ports that exclude every machine */
+        char key[];
 } CandidatesPool;
 
 /* The pools of a round; embed it. */

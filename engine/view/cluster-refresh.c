@@ -15,6 +15,7 @@
 
 #include <errno.h>
 
+#include "engine/keyed.h"
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/text.h"
@@ -165,7 +166,7 @@ void cluster_compare_end(Cluster *cluster, int64_t revision) {
         cluster->is_comparing = false;
         if (revision > 0)
                 cluster->compared_revision = revision;
-        shared_texts_done(&cluster->removed);
+        keyed_free_all(&cluster->removed);
 }
 
 bool cluster_is_ahead_of(const Cluster *cluster, const Record *record) {

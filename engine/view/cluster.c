@@ -12,6 +12,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "engine/keyed.h"
 #include "engine/view/cluster-private.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
@@ -23,36 +24,20 @@ static const ClusterSchedule no_schedule = { .file = "" };
 /* Files and machines */
 
 ClusterFile *cluster_find_file(const Cluster *cluster, const char *hash) {
-        HashNode *node = hash_map_get(&cluster->files, hash);
-
-        return node ? container_of(node, ClusterFile, node) : NULL;
+        return keyed_find(&cluster->files, hash);
 }
 
 ClusterFile *cluster_file(Cluster *cluster, const char *hash) {
-        ClusterFile *file = cluster_find_file(cluster, hash);
-
-        if (file)
-                return file;
-
-        file = calloc(1, sizeof(*file));
-        if (!file)
-                return NULL;
-
-        memcpy(file->hash, hash, strnlen(hash, UNIT_HASH_BYTES - 1));
-        if (hash_map_put(&cluster->files, &file->node, file->hash) < 0) {
-                free(file);
-                return NULL;
-        }
-        return file;
+        return cluster_find_file(cluster, hash)
+                       ?: KEYED_ADD(&cluster->files, ClusterFile, hash, hash);
 }
 
 static void cluster_file_free(Cluster *cluster, ClusterFile *file) {
-        hash_map_remove(&cluster->files, &file->node);
         list_remove(&file->unused_node);
         unit_file_free(file->fleet);
         requirements_free(file->shared);
         free(file->shared_by);
-        free(file);
+        keyed_free(&cluster->files, file);
 }
 
 void cluster_collect_file(Cluster *cluster, ClusterFile *file) {
@@ -61,9 +46,7 @@ void cluster_collect_file(Cluster *cluster, ClusterFile *file) {
 }
 
 ClusterMachine *cluster_find_machine(const Cluster *cluster, const char *id) {
-        HashNode *node = hash_map_get(&cluster->machines, id);
-
-        return node ? container_of(node, ClusterMachine, node) : NULL;
+        return keyed_find(&cluster->machines, id);
 }
 
 ClusterMachine *cluster_machine(Cluster *cluster, const char *id) {
@@ -72,33 +55,21 @@ ClusterMachine *cluster_machine(Cluster *cluster, const char *id) {
         if (machine)
                 return machine;
 
-        machine = calloc(1, sizeof(*machine));
-        if (!machine)
-                return NULL;
-
-        machine->level = LEVEL_CURRENT;
-        machine->id = strdup(id);
-        if (!machine->id || hash_map_put(&cluster->machines, &machine->node, machine->id) < 0) {
-                free(machine->id);
-                free(machine);
-                return NULL;
-        }
+        machine = KEYED_ADD(&cluster->machines, ClusterMachine, id, id);
+        if (machine)
+                machine->level = LEVEL_CURRENT;
         return machine;
 }
 
 static ClusterHostname *cluster_hostname(Cluster *cluster, const char *hostname) {
-        size_t n = strlen(hostname);
-        _cleanup_(freep) ClusterHostname *entry = calloc(1, sizeof(*entry) + n + 1);
-        HashNode *node;
+        _cleanup_(freep) char *lower = strdup(hostname);
 
-        if (!entry)
+        if (!lower)
                 return NULL;
-        for (size_t i = 0; i < n; i++)
-                entry->key[i] = (char)tolower((unsigned char)hostname[i]);
-        node = hash_map_get(&cluster->hostnames, entry->key);
-        if (node)
-                return container_of(node, ClusterHostname, node);
-        return hash_map_put(&cluster->hostnames, &entry->node, entry->key) < 0 ? NULL : TAKE(entry);
+        for (char *c = lower; *c; c++)
+                *c = (char)tolower((unsigned char)*c);
+        return keyed_find(&cluster->hostnames, lower)
+                       ?: KEYED_ADD(&cluster->hostnames, ClusterHostname, key, lower);
 }
 
 int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *hostname) {
@@ -108,10 +79,8 @@ int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *
                 return 0;
 
         list_remove(&machine->hostname_node);
-        if (machine->namesakes && list_is_empty(&machine->namesakes->machines)) {
-                hash_map_remove(&cluster->hostnames, &machine->namesakes->node);
-                free(machine->namesakes);
-        }
+        if (machine->namesakes && list_is_empty(&machine->namesakes->machines))
+                keyed_free(&cluster->hostnames, machine->namesakes);
         machine->namesakes = NULL;
         free(TAKE(machine->hostname));
         if (!hostname)
@@ -149,7 +118,6 @@ MachineName cluster_name_of(const Cluster *cluster, const char *id) {
 void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
         (void)cluster_set_hostname(cluster, machine, NULL);
         list_remove(&machine->leaving_node);
-        hash_map_remove(&cluster->machines, &machine->node);
         metadata_done(&machine->configured);
         metadata_done(&machine->over);
         metadata_done(&machine->merged);
@@ -158,8 +126,7 @@ void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
         refusals_done(&machine->found);
         list_remove(&machine->found_node);
         list_remove(&machine->unhealthy_node);
-        free(machine->id);
-        free(machine);
+        keyed_free(&cluster->machines, machine);
 }
 
 /* The present machines, in an array that is sorted by ID on request */
@@ -206,77 +173,42 @@ void cluster_sort_machines(Cluster *cluster) {
         cluster->is_sorted = true;
 }
 
-/* Families */
-
-static ClusterFamily *cluster_family(Cluster *cluster, const char *instance) {
-        _cleanup_(freep) ClusterFamily *family = NULL;
-        _cleanup_(freep) char *name = NULL;
-        HashNode *node;
-
-        if (unit_name_template(instance, &name) < 0)
-                return NULL;
-        node = hash_map_get(&cluster->families, name);
-        if (node)
-                return container_of(node, ClusterFamily, node);
-
-        family = calloc(1, sizeof(*family));
-        if (!family || hash_map_put(&cluster->families, &family->node, name) < 0)
-                return NULL;
-        family->name = TAKE(name);
-        return TAKE(family);
-}
+/* Units */
 
 static int cluster_join_family(Cluster *cluster, ClusterUnit *unit) {
+        _cleanup_(freep) char *name = NULL;
+
         if (!unit_name_is_instance(unit->name))
                 return 0;
+        if (unit_name_template(unit->name, &name) < 0)
+                return -ENOMEM;
 
-        unit->family = cluster_family(cluster, unit->name);
+        unit->family = keyed_find(&cluster->families, name)
+                               ?: KEYED_ADD(&cluster->families, ClusterFamily, name, name);
         if (!unit->family)
                 return -ENOMEM;
         unit->family->n_units++;
         return 0;
 }
 
-static void cluster_leave_family(Cluster *cluster, ClusterUnit *unit) {
-        ClusterFamily *family = TAKE(unit->family);
-
-        if (!family || --family->n_units > 0)
-                return;
-        hash_map_remove(&cluster->families, &family->node);
-        free(family->name);
-        free(family);
-}
-
-/* Units */
-
 ClusterUnit *cluster_find_unit(const Cluster *cluster, const char *name) {
-        HashNode *node = hash_map_get(&cluster->units, name);
-
-        return node ? container_of(node, ClusterUnit, node) : NULL;
+        return keyed_find(&cluster->units, name);
 }
 
 ClusterUnit *cluster_unit(Cluster *cluster, const char *name) {
         ClusterUnit *unit = cluster_find_unit(cluster, name);
-        size_t n_bytes;
 
         if (unit)
                 return unit;
 
-        n_bytes = offsetof(ClusterUnit, name) + strlen(name) + 1;
-        unit = calloc(1, n_bytes > sizeof(*unit) ? n_bytes : sizeof(*unit));
-        if (!unit)
+        unit = KEYED_ADD(&cluster->units, ClusterUnit, name, name);
+        if (!unit || cluster_join_family(cluster, unit) < 0) {
+                keyed_free(&cluster->units, unit);
                 return NULL;
-
-        memcpy(unit->name, name, strlen(name));
+        }
         unit->record.file = "";
         unit->extra = (ClusterUnitExtra *)&no_extra;
         unit->wanted = &no_placement;
-        if (cluster_join_family(cluster, unit) < 0 ||
-            hash_map_put(&cluster->units, &unit->node, unit->name) < 0) {
-                cluster_leave_family(cluster, unit);
-                free(unit);
-                return NULL;
-        }
         return unit;
 }
 
@@ -404,9 +336,9 @@ static void cluster_unit_free(Cluster *cluster, ClusterUnit *unit) {
         cluster_placement_share(unit, false);
         cluster_placement_done(&unit->stored);
         drop_extra(unit);
-        cluster_leave_family(cluster, unit);
-        hash_map_remove(&cluster->units, &unit->node);
-        free(unit);
+        if (unit->family && --unit->family->n_units == 0)
+                keyed_free(&cluster->families, unit->family);
+        keyed_free(&cluster->units, unit);
 }
 
 void cluster_collect_unit(Cluster *cluster, ClusterUnit *unit) {
@@ -543,8 +475,8 @@ void cluster_done(Cluster *cluster) {
         hash_map_done(&cluster->files);
         hash_map_done(&cluster->hostnames);
         hash_map_done(&cluster->machines);
-        shared_texts_done(&cluster->removed);
-        shared_texts_done(&cluster->texts);
+        keyed_free_all(&cluster->removed);
+        keyed_free_all(&cluster->texts);
         free(cluster->undo);
         free(cluster->by_id);
         cluster_init(cluster, seed);

@@ -35,21 +35,19 @@ typedef struct ClusterAssignment ClusterAssignment;
 
 /* A unit file: only what scheduling needs of it. */
 struct ClusterFile {
-        HashNode node; /* Cluster.files, by hash */
-        char hash[UNIT_HASH_BYTES];
+        HashNode node;   /* Cluster.files, by hash */
         UnitFile *fleet; /* the options of Requirements; NULL if the record is missing or bad */
         Requirements *shared; /* owned: of its units; NULL if they depend on the whole name */
         char *shared_by; /* owned: the template whose instances have `shared`; NULL = all units */
-        uint32_t stop_s; /* for Exclusive units: how long systemd may take to stop it; valid
-                            while `fleet` is set */
-        uint32_t
-                healthy_ms; /* of a successor (lib/unit/options/update.h); valid while `fleet` is set */
-        bool has_local_data;      /* lib/unit/options/data.h; valid while `fleet` is set */
-        bool runs_once;           /* lib/unit/once.h; valid while `fleet` is set */
-        bool has_wait_for;        /* lib/unit/options/wait-for.h; valid while `fleet` is set */
-        bool has_secrets;         /* lib/unit/options/secret.h; valid while `fleet` is set */
-        Feature feature;          /* that its content needs; valid while `fleet` is set */
-        PodmanNeed podman;        /* valid while `fleet` is set */
+        /* From here to `podman`: valid while `fleet` is set. */
+        uint32_t stop_s;     /* for Exclusive units: how long systemd may take to stop it */
+        uint32_t healthy_ms; /* of a successor (lib/unit/options/update.h) */
+        bool has_local_data; /* lib/unit/options/data.h */
+        bool runs_once;      /* lib/unit/once.h */
+        bool has_wait_for;   /* lib/unit/options/wait-for.h */
+        bool has_secrets;    /* lib/unit/options/secret.h */
+        Feature feature;     /* that its content needs */
+        PodmanNeed podman;
         int64_t mod_revision;     /* 0 while the record is missing */
         List units;               /* ClusterUnit.file_node: units that refer to it */
         uint64_t unused_since_us; /* when it was first found unused; 0 = in use */
@@ -57,6 +55,7 @@ struct ClusterFile {
         bool is_missing;  /* it is not just on its way: a list had no readable record of it */
         bool is_expected; /* scratch of cluster-refresh.h: known before the list began... */
         bool is_listed;   /* ...and in the list */
+        char hash[UNIT_HASH_BYTES];
 };
 
 /* The machines that have, or last had, one host name. */
@@ -69,7 +68,6 @@ typedef struct ClusterHostname {
 /* A machine that is registered, or that assignments or metadata name. */
 struct ClusterMachine {
         HashNode node;  /* Cluster.machines, by ID */
-        char *id;       /* owned */
         char *hostname; /* owned: the last that was known, also while it is away; or NULL */
         ClusterHostname *namesakes; /* while it has a host name */
         ListNode hostname_node;     /* ClusterHostname.machines */
@@ -105,14 +103,15 @@ struct ClusterMachine {
         int64_t metadata_revision; /* of its metadata record; 0 without one */
         bool is_record_listed, is_metadata_listed,
                 is_drain_listed; /* scratch of cluster-refresh.h */
+        char id[];
 };
 
 /* The instances of one template. */
 typedef struct ClusterFamily {
         HashNode node;    /* Cluster.families, by the template's name */
-        char *name;       /* owned */
         size_t n_units;   /* that refer to it */
         List assignments; /* ClusterAssignment.family_node: the wanted ones, the latest last */
+        char name[];
 } ClusterFamily;
 
 /* The part of a unit that most units do not have. */

@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
+#include "engine/keyed.h"
 #include "lib/base/buf.h"
-#include "lib/base/collections/foreach.h"
 
 #define SEPARATOR "/" /* no machine ID has it */
 
@@ -20,30 +20,18 @@ static SharedText *entry_of(const char *shared) {
         return shared && *shared ? (SharedText *)(shared - offsetof(SharedText, text)) : NULL;
 }
 
-static SharedText *entry_new(HashMap *texts, const char *text) {
-        const size_t n_bytes = strlen(text) + 1;
-        _cleanup_(freep) SharedText *entry = calloc(1, sizeof(*entry) + n_bytes);
-
-        if (!entry)
-                return NULL;
-        entry->texts = texts;
-        memcpy(entry->text, text, n_bytes);
-        return hash_map_put(texts, &entry->node, entry->text) < 0 ? NULL : TAKE(entry);
-}
-
 int shared_text_get(HashMap *texts, const char *text, const char **ret_shared) {
         SharedText *entry;
-        HashNode *node;
 
         if (!text || !*text) {
                 *ret_shared = text ? "" : NULL;
                 return 0;
         }
 
-        node = hash_map_get(texts, text);
-        entry = node ? container_of(node, SharedText, node) : entry_new(texts, text);
+        entry = keyed_find(texts, text) ?: KEYED_ADD(texts, SharedText, text, text);
         if (!entry)
                 return -ENOMEM;
+        entry->texts = texts;
         entry->n_refs++;
         *ret_shared = entry->text;
         return 0;
@@ -79,14 +67,6 @@ void shared_text_ref(const char *shared) {
 void shared_text_unref(const char *shared) {
         SharedText *entry = entry_of(shared);
 
-        if (!entry || --entry->n_refs > 0)
-                return;
-        hash_map_remove(entry->texts, &entry->node);
-        free(entry);
-}
-
-void shared_texts_done(HashMap *texts) {
-        FOREACH_IN_MAP_SAFE (SharedText, entry, texts, node)
-                free(entry);
-        hash_map_done(texts);
+        if (entry && --entry->n_refs == 0)
+                keyed_free(entry->texts, entry);
 }

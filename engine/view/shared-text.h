@@ -2,7 +2,8 @@
 #pragma once
 
 /* Strings that many units have in common, held once and counted: machine IDs, hashes, reasons. Two of one
- * map are equal only if their pointers are. NULL and "" stand for themselves, and are not counted. */
+ * map are equal only if their pointers are. NULL and "" stand for themselves, and are not counted.
+ * keyed_free_all() frees the strings of a map, whoever refers to them. */
 
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/collections/strlist.h"
@@ -24,6 +25,3 @@ void shared_text_unref(const char *shared);
 static inline void shared_text_unrefp(const char **shared) {
         shared_text_unref(*shared);
 }
-
-/* Free all strings of the map, whoever refers to them; it is empty afterwards. */
-void shared_texts_done(HashMap *texts);

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Objects of a hash map that hold their own key, in one allocation: the first member is the HashNode
+ * `node`, and the last is an array for the key. */
+
+#include <assert.h>
+#include <sys/param.h>
+
+#include "lib/base/collections/foreach.h"
+
+/* For KEYED_ADD(). */
+static inline void *keyed_add(HashMap *map, const char *key, size_t n_bytes, size_t key_offset) {
+        const size_t n_key_bytes = strlen(key) + 1;
+        void *object = calloc(1, MAX(n_bytes, key_offset + n_key_bytes));
+
+        if (object &&
+            hash_map_put(map, object, memcpy((char *)object + key_offset, key, n_key_bytes)) < 0)
+                free(TAKE(object));
+        return object;
+}
+
+/* Add a zeroed object with a copy of `key`, which must be new, in `member`. NULL if out of memory. */
+#define KEYED_ADD(map, Type, member, key)                                          \
+        ({                                                                         \
+                static_assert(offsetof(Type, node) == 0, "the node comes first");  \
+                (Type *)keyed_add(map, key, sizeof(Type), offsetof(Type, member)); \
+        })
+
+/* The object with this key, or NULL. */
+static inline void *keyed_find(const HashMap *map, const char *key) {
+        return hash_map_get(map, key);
+}
+
+/* Remove an object from its map and free it. Takes NULL. */
+static inline void keyed_free(HashMap *map, void *object) {
+        if (object)
+                hash_map_remove(map, object);
+        free(object);
+}
+
+/* Free all objects, which must own nothing else. The map is empty afterwards. */
+static inline void keyed_free_all(HashMap *map) {
+        for (HashNode *node = hash_map_first(map), *next; node; node = next) {
+                next = hash_map_next(map, node);
+                free(node);
+        }
+        hash_map_done(map);
+}
