@@ -6,7 +6,6 @@ placement = static_library('placement', [
     'schedule/activation-pairs.c',
     'schedule/candidates.c',
     'schedule/fit.c',
-    'schedule/found.c',
     'schedule/group.c',
     'schedule/layout.c',
     'schedule/placement.c',

@@ -49,11 +49,11 @@ static ClusterUnit *service_of(Cluster *cluster, const ClusterUnit *unit) {
 }
 
 static const ClusterUnit *followed_service(const ClusterUnit *unit) {
-        return list_is_empty(&unit->extra->follows) || unit->requirements->machine_of.n_items > 0
-                       ? NULL
-                       : container_of(list_first(&unit->extra->follows), ClusterLink,
-                                      companion_node)
-                                 ->peer;
+        const ListNode *first = list_first(&unit->extra->follows);
+
+        if (!first || unit->requirements->machine_of.n_items > 0)
+                return NULL;
+        return container_of(first, ClusterLink, companion_node)->peer;
 }
 
 /* One that has only just come may have to go back, and must not take the other along. */
@@ -88,10 +88,8 @@ int pair_update(Cluster *cluster, ClusterUnit *unit) {
         const List *activators = activators_of(cluster, unit);
         int r = unit->extra->activated ? update_activator(cluster, unit) : 0;
 
-        for (ListNode *node = list_first(activators); r == 0 && node;
-             node = list_next(activators, node))
-                r = update_activator(cluster,
-                                     container_of(node, ClusterUnitExtra, activator_node)->unit);
+        FOREACH_IN_LIST (ClusterUnitExtra, activator, activators, activator_node)
+                r = r ?: update_activator(cluster, activator->unit);
         return r;
 }
 

@@ -71,44 +71,36 @@ static void pool_add(CandidatesPool *pool, const ClusterMachine *machine,
                 return;
         }
         pool->n_full += requirements->memory_mib > memory_left_mib(machine, 0);
-        if (machine->memory_mib > pool->largest_mib)
-                pool->largest_mib = machine->memory_mib;
+        pool->largest_mib = MAX(pool->largest_mib, machine->memory_mib);
 }
 
-/* Appends a string and a newline, which no value of [X-Fleet] has: different lists of strings give
- * different keys. */
-static int key_append(Buf *key, const char *string) {
-        int r = buf_append_string(key, string);
-
-        return r < 0 ? r : buf_append_string(key, "\n");
-}
-
+/* Appends each string and a newline, which no value of [X-Fleet] has, and then an empty line: different
+ * lists of strings give different keys. */
 static int key_append_list(Buf *key, const StrList *strings) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < strings->n_items; i++)
-                r = key_append(key, strings->items[i]);
-        return r < 0 ? r : key_append(key, "");
+                r = buf_append_string(key, strings->items[i]) ?: buf_append_string(key, "\n");
+        return r ?: buf_append_string(key, "\n");
 }
 
 /* Each type of instance has pools of its own: in the order of names, web@N.service and web@N.timer
  * take turns, and a ranking counts one family at a time. */
 static int pool_key(const ClusterUnit *unit, Buf *key) {
         const Requirements *requirements = unit->requirements;
-        int r = key_append(key, unit->family ? strrchr(unit->name, '.') : "");
+        int r = buf_append_string(key, unit->family ? strrchr(unit->name, '.') : "")
+                        ?: buf_append_string(key, "\n");
 
         if (r == 0 && requirements->memory_hint_mib > 0)
                 r = buf_printf(key, "%" PRIu32 " %" PRIu32 "\n", requirements->memory_mib,
                                requirements->memory_hint_mib);
         if (r == 0)
                 r = key_append_list(key, &requirements->spread);
-        for (size_t i = 0; r == 0 && i < requirements->n_metadata; i++) {
-                r = key_append(key, requirements->metadata[i].key);
-                if (r == 0)
-                        r = key_append(key, comparison_sign(&requirements->metadata[i]));
-                if (r == 0)
-                        r = key_append(key, requirements->metadata[i].value);
-        }
+        FOREACH_IN_ARRAY (const MetadataComparison, wanted, requirements->metadata,
+                          requirements->n_metadata)
+                r = r
+                            ?: buf_printf(key, "%s\n%s\n%s\n", wanted->key, comparison_sign(wanted),
+                                          wanted->value);
         return r;
 }
 
@@ -166,9 +158,9 @@ int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesP
 /* Choosing */
 
 static bool machine_is_better(const ClusterMachine *a, const ClusterMachine *b) {
-        if (!b || a->n_wanted != b->n_wanted)
-                return !b || a->n_wanted < b->n_wanted;
-        return strcmp(a->id, b->id) < 0;
+        if (!b)
+                return true;
+        return a->n_wanted != b->n_wanted ? a->n_wanted < b->n_wanted : strcmp(a->id, b->id) < 0;
 }
 
 /* Makes sure that the pool has the tier's ranking, and that it counts the unit's family. */
@@ -237,20 +229,6 @@ static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *poo
         return machine;
 }
 
-static int choose_by_tier(Candidates *candidates, CandidatesPool *pool, const ClusterUnit *unit,
-                          ClusterMachine **ret_machine) {
-        CandidatesTier tier = unit->requirements->memory_hint_mib > 0 ? TIER_ROOMY : TIER_ANY;
-
-        for (; !*ret_machine && tier < _TIER_MAX; tier++) {
-                int r = pool_rank(candidates, pool, tier, unit);
-
-                if (r < 0)
-                        return r;
-                *ret_machine = choose_ranked(candidates->cluster, pool, tier, unit);
-        }
-        return 0;
-}
-
 /* Called when a unit fits nowhere. If its Conflicts and ports alone exclude every machine, remembers
  * them: no other unit with the same ones needs to search, since during the pool's life machines only
  * get fuller. */
@@ -296,20 +274,25 @@ static int excluded_key(const Cluster *cluster, const ClusterUnit *unit, Buf *ke
 static int choose_in_pool(Candidates *candidates, const ClusterUnit *unit,
                           ClusterMachine **ret_machine) {
         _cleanup_(buf_done) Buf key = buf_make(SIZE_MAX / 4);
+        CandidatesTier tier = unit->requirements->memory_hint_mib > 0 ? TIER_ROOMY : TIER_ANY;
         CandidatesPool *pool;
-        int r;
+        int r = candidates_pool(candidates, unit, &pool);
 
-        r = candidates_pool(candidates, unit, &pool);
         if (r < 0 || pool->n_machines == 0)
                 return r;
         r = excluded_key(candidates->cluster, unit, &key);
         if (r < 0 || (key.data && hash_map_get(&pool->excluded, key.data)))
                 return r;
 
-        r = choose_by_tier(candidates, pool, unit, ret_machine);
-        return r < 0 || *ret_machine || !key.data
-                       ? r
-                       : remember_excluded(candidates, pool, unit, key.data);
+        for (; tier < _TIER_MAX; tier++) {
+                r = pool_rank(candidates, pool, tier, unit);
+                if (r < 0)
+                        return r;
+                *ret_machine = choose_ranked(candidates->cluster, pool, tier, unit);
+                if (*ret_machine)
+                        return 0;
+        }
+        return key.data ? remember_excluded(candidates, pool, unit, key.data) : 0;
 }
 
 /* Chooses among the machines of the unit's first peer; a global peer has many. */
@@ -362,12 +345,9 @@ static ClusterMachine *choose_named(Candidates *candidates, const ClusterUnit *u
 }
 
 static const ClusterUnit *first_peer(const ClusterUnit *unit) {
-        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node) {
-                const ClusterUnit *peer = link->peer;
-
-                if (peer != unit)
-                        return peer;
-        }
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
+                if (link->peer != unit)
+                        return link->peer;
         return NULL;
 }
 
@@ -375,8 +355,7 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
                       ClusterMachine **ret_machine) {
         Cluster *cluster = candidates->cluster;
         const ClusterUnit *peer = first_peer(unit);
-        const char *home = affinity_of(unit).machine;
-        const char *only = home ? home : unit->requirements->machine_id;
+        const char *only = affinity_of(unit).machine ?: unit->requirements->machine_id;
 
         *ret_machine = NULL;
         if (cluster->n_present == 0)

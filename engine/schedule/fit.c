@@ -57,12 +57,11 @@ static bool has_replaces(const ClusterUnit *unit) {
 }
 
 static void walk_step(Walk *walk, const ClusterUnit *unit) {
-        const List *replacers = &walk->cluster->replacers;
 
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
                 walk_push(walk, link->peer);
 
-        FOREACH_IN_LIST (ClusterUnitExtra, replacer, replacers, replacer_node) {
+        FOREACH_IN_LIST (ClusterUnitExtra, replacer, &walk->cluster->replacers, replacer_node) {
                 ClusterUnit *other = replacer->unit;
 
                 if (requirements_replace(other->name, other->requirements, unit->name))
@@ -235,12 +234,9 @@ bool fit_is_on(const ClusterUnit *unit, const ClusterMachine *machine) {
 /* The first of the unit's peers that is not on the machine, or NULL. A unit that names itself is
  * always with itself. */
 static const ClusterUnit *missing_peer(const ClusterUnit *unit, const ClusterMachine *machine) {
-        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node) {
-                const ClusterUnit *peer = link->peer;
-
-                if (peer != unit && !fit_is_on(peer, machine))
-                        return peer;
-        }
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
+                if (link->peer != unit && !fit_is_on(link->peer, machine))
+                        return link->peer;
         return NULL;
 }
 

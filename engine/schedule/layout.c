@@ -28,10 +28,12 @@
 #include "engine/schedule/layout.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/schedule/fit.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/memory.h"
+#include "lib/base/collections/array.h"
 
 enum {
         BLOCKS_MAX = 128,      /* blocks lifted at a time */
@@ -42,7 +44,7 @@ typedef struct LayoutBlock LayoutBlock;
 
 /* Units that must be on one machine. */
 struct LayoutBlock {
-        ClusterUnit **units; /* owned; by name */
+        ClusterUnit *units[BLOCK_UNITS_MAX]; /* by name */
         size_t n_units;
         uint64_t memory_mib; /* of all of them */
         uint32_t *domain;    /* owned: ranks of the machines that suit all of them */
@@ -100,7 +102,6 @@ static LayoutBlock *block_free(LayoutBlock *block) {
                 return NULL;
         for (size_t i = 0; i < block->n_units; i++)
                 block->units[i]->block = NULL;
-        free(block->units);
         free(block->domain);
         free(block);
         return NULL;
@@ -176,72 +177,53 @@ static bool block_gather(Layout *layout, LayoutBlock *block, ClusterUnit *unit) 
         return true;
 }
 
-static bool block_has_peers(const LayoutBlock *block, const ClusterMachine *machine) {
+static bool block_is_allowed(const LayoutBlock *block, const ClusterMachine *machine) {
         for (size_t i = 0; i < block->n_units; i++) {
-                const List *follows = &block->units[i]->extra->follows;
+                const ClusterUnit *unit = block->units[i];
 
-                FOREACH_IN_LIST (ClusterLink, link, follows, companion_node) {
-                        const ClusterUnit *peer = link->peer;
-
-                        if (peer->block != block && !fit_is_on(peer, machine))
+                if (!fit_allows(unit, machine))
+                        return false;
+                FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
+                        if (link->peer->block != block && !fit_is_on(link->peer, machine))
                                 return false;
-                }
         }
         return true;
 }
 
-static bool block_is_allowed(const LayoutBlock *block, const ClusterMachine *machine) {
-        for (size_t i = 0; i < block->n_units; i++)
-                if (!fit_allows(block->units[i], machine))
-                        return false;
-        return block_has_peers(block, machine);
-}
-
 /* The unit of the block that allows the fewest machines: one with MachineID, or the one with the
- * smallest pool. */
-static int block_narrowest(Layout *layout, const LayoutBlock *block, const ClusterUnit **ret_unit) {
-        const ClusterUnit *narrowest = block->units[0];
+ * smallest pool. NULL if out of memory. */
+static const ClusterUnit *block_narrowest(Layout *layout, const LayoutBlock *block) {
+        const ClusterUnit *narrowest = NULL;
         size_t n_least = SIZE_MAX;
 
         for (size_t i = 0; i < block->n_units; i++) {
                 const ClusterUnit *unit = block->units[i];
                 CandidatesPool *pool;
-                int r;
 
-                if (unit->requirements->machine_id) {
-                        *ret_unit = unit;
-                        return 0;
-                }
-                r = candidates_pool(layout->candidates, unit, &pool);
-                if (r < 0)
-                        return r;
+                if (unit->requirements->machine_id)
+                        return unit;
+                if (candidates_pool(layout->candidates, unit, &pool) < 0)
+                        return NULL;
                 if (pool->n_machines < n_least) {
                         narrowest = unit;
                         n_least = pool->n_machines;
                 }
         }
-        *ret_unit = narrowest;
-        return 0;
+        return narrowest;
 }
 
 static int block_find_domain(Layout *layout, LayoutBlock *block) {
-        const ClusterUnit *narrowest = NULL;
+        const ClusterUnit *narrowest = block_narrowest(layout, block);
         CandidatesPool *pool = NULL;
         size_t first = 0, n;
-        int r;
 
-        r = block_narrowest(layout, block, &narrowest);
-        if (r < 0)
-                return r;
-        if (narrowest->requirements->machine_id)
+        if (narrowest && narrowest->requirements->machine_id)
                 candidates_named(layout->candidates, narrowest->requirements->machine_id, &first,
                                  &n);
-        else {
-                r = candidates_pool(layout->candidates, narrowest, &pool);
-                if (r < 0)
-                        return r;
+        else if (narrowest && candidates_pool(layout->candidates, narrowest, &pool) == 0)
                 n = pool->n_machines;
-        }
+        else
+                return -ENOMEM;
 
         block->domain = malloc((n + 1) * sizeof(uint32_t));
         if (!block->domain)
@@ -258,7 +240,6 @@ static int block_find_domain(Layout *layout, LayoutBlock *block) {
 /* Lifts the unit's whole block. Returns 1, 0 if that is impossible, or -ENOMEM. */
 static int layout_lift(Layout *layout, ClusterUnit *unit) {
         _cleanup_(block_freep) LayoutBlock *block = NULL;
-        int r;
 
         if (layout->n_blocks == BLOCKS_MAX)
                 return 0;
@@ -266,15 +247,10 @@ static int layout_lift(Layout *layout, ClusterUnit *unit) {
         block = calloc(1, sizeof(*block));
         if (!block)
                 return -ENOMEM;
-        block->units = malloc(BLOCK_UNITS_MAX * sizeof(ClusterUnit *));
-        if (!block->units)
-                return -ENOMEM;
-
         if (!block_gather(layout, block, unit))
                 return 0;
-        r = block_find_domain(layout, block);
-        if (r < 0)
-                return r;
+        if (block_find_domain(layout, block) < 0)
+                return -ENOMEM;
 
         layout->blocks[layout->n_blocks++] = TAKE(block);
         return 1;
@@ -334,8 +310,7 @@ static Obstacle block_obstacle(Layout *layout, const LayoutBlock *block, const C
         for (size_t i = 0; i < block->n_units && worst != OBSTACLE_STAY; i++) {
                 Obstacle obstacle = obstacle_between(layout, block->units[i], other);
 
-                if (obstacle > worst)
-                        worst = obstacle;
+                worst = MAX(worst, obstacle);
         }
         return worst;
 }
@@ -398,15 +373,14 @@ static int layout_lift_blockers(Layout *layout, const LayoutBlock *block) {
         const bool needs_memory = memory_obstacle(layout, block, block->machine) == OBSTACLE_LIFT;
         int r = 1;
 
-        for (ListNode *node = list_first(&block->machine->assignments); r > 0 && node;
-             node = list_next(&block->machine->assignments, node)) {
-                const ClusterAssignment *assignment = container_of(node, ClusterAssignment,
-                                                                   machine_node);
-
+        FOREACH_IN_LIST (ClusterAssignment, assignment, &block->machine->assignments,
+                         machine_node) {
                 if ((needs_memory && frees_memory(assignment)) ||
                     (assignment->is_wanted &&
                      block_obstacle(layout, block, assignment->unit) == OBSTACLE_LIFT))
                         r = layout_lift(layout, assignment->unit);
+                if (r <= 0)
+                        break;
         }
         return r;
 }
@@ -423,14 +397,9 @@ static int compare_options(const void *a, const void *b) {
         return x->machine->rank < y->machine->rank ? -1 : x->machine->rank > y->machine->rank;
 }
 
-/* The machines that the block can go on, best first; an array that the caller frees. */
-static int block_options(Layout *layout, const LayoutBlock *block, Option **ret_options,
-                         size_t *ret_n) {
-        Option *options = malloc((block->n_domain + 1) * sizeof(*options));
+/* Fills in the machines that the block can go on, best first. Returns their number. */
+static size_t block_options(Layout *layout, const LayoutBlock *block, Option *options) {
         size_t n = 0;
-
-        if (!options)
-                return -ENOMEM;
 
         for (size_t i = 0; i < block->n_domain && layout->n_steps > 0; i++) {
                 ClusterMachine *machine = layout->cluster->by_id[block->domain[i]];
@@ -442,9 +411,7 @@ static int block_options(Layout *layout, const LayoutBlock *block, Option **ret_
                         options[n++].machine = machine;
         }
         qsort(options, n, sizeof(*options), compare_options);
-        *ret_options = options;
-        *ret_n = n;
-        return 0;
+        return n;
 }
 
 /* The lifted block with the fewest machines to choose from, the first by name among equals; NULL if
@@ -470,13 +437,17 @@ static int layout_solve(Layout *layout) {
         _cleanup_(freep) Option *options = NULL;
         LayoutBlock *block = layout_pick(layout);
         size_t n, n_blocks = layout->n_blocks;
-        int r;
 
         if (!block)
                 return 1;
+        options = malloc((block->n_domain + 1) * sizeof(*options));
+        if (!options)
+                return -ENOMEM;
 
-        r = block_options(layout, block, &options, &n);
-        for (size_t i = 0; r == 0 && i < n && layout->n_steps > 0; i++) {
+        n = block_options(layout, block, options);
+        for (size_t i = 0; i < n && layout->n_steps > 0; i++) {
+                int r;
+
                 if (layout->is_visited && layout->is_visited[options[i].machine->rank])
                         continue;
                 if (layout->is_visited && options[i].n_blockers > 0)
@@ -486,43 +457,26 @@ static int layout_solve(Layout *layout) {
                 if (r > 0)
                         r = layout_solve(layout);
                 if (r != 0)
-                        break;
+                        return r;
                 layout_put_back(layout, n_blocks);
                 block->machine = NULL;
         }
-        return r;
-}
-
-static int layout_moves(const Layout *layout, LayoutMove **ret_moves, size_t *ret_n_moves) {
-        LayoutMove *moves;
-        size_t n = 0;
-
-        for (size_t i = 0; i < layout->n_blocks; i++)
-                n += layout->blocks[i]->n_units;
-        moves = malloc((n + 1) * sizeof(*moves));
-        if (!moves)
-                return -ENOMEM;
-
-        n = 0;
-        for (size_t i = 0; i < layout->n_blocks; i++)
-                for (size_t k = 0; k < layout->blocks[i]->n_units; k++)
-                        moves[n++] = (LayoutMove){ layout->blocks[i]->units[k],
-                                                   layout->blocks[i]->machine };
-        *ret_moves = moves;
-        *ret_n_moves = n;
         return 0;
 }
 
-/* One search. Returns 1 with the moves filled in, 0 if it found none, or -ENOMEM. */
-static int layout_search(Layout *layout, ClusterUnit *unit, LayoutMove **ret_moves,
-                         size_t *ret_n_moves) {
+/* One search. Returns 1 with the moves appended, 0 if it found none, or -ENOMEM. */
+static int layout_search(Layout *layout, ClusterUnit *unit, LayoutMove **moves, size_t *n_moves) {
         int r = layout_lift(layout, unit);
 
         if (r > 0)
                 r = layout_solve(layout);
-        if (r > 0) {
-                r = layout_moves(layout, ret_moves, ret_n_moves);
-                r = r < 0 ? r : 1;
+        for (size_t i = 0; r > 0 && i < layout->n_blocks; i++) {
+                const LayoutBlock *block = layout->blocks[i];
+
+                if (ARRAY_RESERVE(*moves, *n_moves + block->n_units) < 0)
+                        r = -ENOMEM;
+                for (size_t k = 0; r > 0 && k < block->n_units; k++)
+                        (*moves)[(*n_moves)++] = (LayoutMove){ block->units[k], block->machine };
         }
         layout_put_back(layout, 0);
         return r;
@@ -531,11 +485,12 @@ static int layout_search(Layout *layout, ClusterUnit *unit, LayoutMove **ret_mov
 int layout_find(Candidates *candidates, ClusterUnit *unit, size_t *io_steps, LayoutMove **ret_moves,
                 size_t *ret_n_moves) {
         Cluster *cluster = candidates->cluster;
-        size_t n_steps = *io_steps < LAYOUT_STEPS_MAX ? *io_steps : LAYOUT_STEPS_MAX;
+        size_t n_steps = MIN(*io_steps, LAYOUT_STEPS_MAX);
         Layout layout = { .candidates = candidates, .cluster = cluster, .n_steps = n_steps / 2 };
         _cleanup_(freep) uint8_t *is_visited = NULL;
         int r;
 
+        *ret_moves = NULL;
         *ret_n_moves = 0;
         if (n_steps == 0)
                 return 0;

@@ -18,7 +18,7 @@ typedef struct LayoutMove {
 
 /* Find machines for the unit, for the units that must be with it, and for those that must make
  * room. Only units whose assignment is not in the store yet are moved. `io_steps` is how many steps the
- * round has left. On success `ret_moves` is an array of `ret_n_moves`, which the caller frees.
+ * round has left. `ret_moves` is an array of `ret_n_moves`, which the caller frees in any case.
  * `ret_n_moves` is 0 if there is no way, or none was found in the steps left. Deterministic.
  * Returns 0 or -ENOMEM. */
 int layout_find(Candidates *candidates, ClusterUnit *unit, size_t *io_steps, LayoutMove **ret_moves,

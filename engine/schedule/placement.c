@@ -35,7 +35,6 @@
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/candidates.h"
 #include "engine/schedule/fit.h"
-#include "engine/schedule/found.h"
 #include "engine/schedule/layout.h"
 #include "engine/schedule/reasons.h"
 #include "engine/schedule/target.h"
@@ -82,10 +81,9 @@ static ClusterUnit *unit_at(ClusterUnit *const *units, size_t i, size_t n_units)
 
 /* Stops wanting all assignments except the one on `keep` (NULL = all). */
 static void drop_assignments(Cluster *cluster, ClusterUnit *unit, const ClusterMachine *keep) {
-        FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &unit->assignments, unit_node) {
+        FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->machine != keep)
                         cluster_unwant_assignment(cluster, assignment);
-        }
 }
 
 /* Does the stored assignment name a file? If not, no leader wrote it. */
@@ -94,7 +92,7 @@ static bool is_valid(const ClusterAssignment *assignment) {
 }
 
 static bool is_placed_on(const ClusterUnit *unit, const ClusterMachine *machine) {
-        return unit->stored.machine && streq(unit->stored.machine, machine->id);
+        return streq_optional(unit->stored.machine, machine->id);
 }
 
 /* Chooses between two wanted assignments of a unit for one machine: does `a` take precedence? There are
@@ -183,14 +181,10 @@ static int keep_global(ClusterAssignment *assignment) {
 /* Stops wanting a global unit's assignments on machines that it does not fit on. While new content may
  * still be taken back, those that have other content keep running. */
 static int settle_global(Cluster *cluster, ClusterUnit *unit) {
-        ListNode *node = list_first(&unit->assignments);
         int r = 0;
 
-        while (r == 0 && node) {
-                ClusterAssignment *assignment = container_of(node, ClusterAssignment, unit_node);
-
-                node = list_next(&unit->assignments, node);
-                if (!assignment->is_wanted)
+        FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &unit->assignments, unit_node) {
+                if (r < 0 || !assignment->is_wanted)
                         continue;
                 if (!is_misplaced(cluster, assignment))
                         r = keep_global(assignment);
@@ -220,8 +214,8 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment 
         stop_waiting(unit);
         if (!current->machine->is_retained)
                 return cluster_want_placement(cluster, unit, id, cluster_why_awaits_update);
-        if (known->generation == unit->record.generation && known->machine &&
-            streq(known->machine, id) && !streq_optional(known->why, cluster_why_awaits_update))
+        if (known->generation == unit->record.generation && streq_optional(known->machine, id) &&
+            !streq_optional(known->why, cluster_why_awaits_update))
                 return cluster_want_placement(cluster, unit, id, known->why);
         (void)snprintf(
                 why, sizeof(why),
@@ -319,10 +313,10 @@ static AssignmentRole role_on(const ClusterUnit *unit, const ClusterMachine *mac
                        : ASSIGNMENT_INCOMING;
 }
 
-static int place_global_on_all(Cluster *cluster, ClusterUnit *unit, size_t *ret_n_assignments,
-                               bool *ret_is_short) {
+static int place_global(Cluster *cluster, ClusterUnit *unit) {
         _cleanup_(requirements_freep) Requirements *former = NULL;
         int r = former_requirements(cluster, unit, &former);
+        size_t n_machines = 0;
 
         /* In order of IDs, so that the order of the records makes no difference. */
         cluster_sort_machines(cluster);
@@ -333,41 +327,26 @@ static int place_global_on_all(Cluster *cluster, ClusterUnit *unit, size_t *ret_
 
                 machine->mark = NULL;
                 if (assignment && assignment->is_wanted ? assignment->wanted.is_outgoing
-                                                        : !fit_holds(cluster, unit, machine)) {
-                        *ret_is_short = true;
+                                                        : !fit_holds(cluster, unit, machine))
                         continue;
-                }
                 r = cluster_want_assignment_as(cluster, unit, machine, assignment,
                                                role_on(unit, machine, former));
                 mark_pushed(cluster, unit, machine);
-                (*ret_n_assignments)++;
+                n_machines++;
         }
         mark_assignments(unit, false);
 
-        for (ListNode *node = list_first(&unit->assignments); r == 0 && node;
-             node = list_next(&unit->assignments, node)) {
-                ClusterAssignment *assignment = container_of(node, ClusterAssignment, unit_node);
-
-                if (assignment->is_wanted && !assignment->machine->is_present)
+        FOREACH_IN_LIST (ClusterAssignment, assignment, &unit->assignments, unit_node)
+                if (r == 0 && assignment->is_wanted && !assignment->machine->is_present)
                         r = cluster_want_assignment_as(cluster, unit, assignment->machine,
                                                        assignment,
                                                        cluster_assignment_role(assignment));
-        }
-        return r;
-}
-
-static int place_global(Cluster *cluster, ClusterUnit *unit) {
-        bool is_short = false;
-        size_t n_assignments = 0;
-        int r;
-
-        r = place_global_on_all(cluster, unit, &n_assignments, &is_short);
         if (r < 0)
                 return r;
-        if (n_assignments == 0)
+        if (n_machines == 0)
                 return place_nowhere(cluster, unit);
 
-        if (!is_short)
+        if (n_machines == cluster->n_present)
                 list_remove(&unit->extra->waiting_node);
         else if (cluster_set_waiting(cluster, unit) < 0)
                 return -ENOMEM;
@@ -378,9 +357,8 @@ static int place_global(Cluster *cluster, ClusterUnit *unit) {
 static int place_by_layout(Round *round, ClusterUnit *unit) {
         _cleanup_(freep) LayoutMove *moves = NULL;
         size_t n_moves;
-        int r;
+        int r = layout_find(&round->candidates, unit, &round->n_layout_steps, &moves, &n_moves);
 
-        r = layout_find(&round->candidates, unit, &round->n_layout_steps, &moves, &n_moves);
         for (size_t i = 0; r == 0 && i < n_moves; i++)
                 r = place_on(round->cluster, moves[i].unit, moves[i].machine);
         return r;
@@ -431,10 +409,9 @@ static bool is_better_resort(const ClusterUnit *unit, const ClusterMachine *a,
 
 /* The unhealthy machine on which the unit can wait, or NULL. */
 static ClusterMachine *last_resort(Cluster *cluster, const ClusterUnit *unit) {
-        const List *machines = &cluster->unhealthy_machines;
         ClusterMachine *best = NULL;
 
-        FOREACH_IN_LIST (ClusterMachine, machine, machines, unhealthy_node)
+        FOREACH_IN_LIST (ClusterMachine, machine, &cluster->unhealthy_machines, unhealthy_node)
                 if ((!best || is_better_resort(unit, machine, best)) &&
                     fit_holds_despite_health(cluster, unit, machine))
                         best = machine;
@@ -548,40 +525,33 @@ static void count_awaited(ClusterUnit *unit) {
 
 /* Appends the companions that were waiting for this unit alone. */
 static void release_companions(const ClusterUnit *unit, ClusterUnit **ready, size_t *io_n) {
-        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node) {
-                ClusterUnit *companion = link->companion;
-
-                if (companion->is_pending && --companion->n_awaited == 0)
-                        ready[(*io_n)++] = companion;
-        }
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node)
+                if (link->companion->is_pending && --link->companion->n_awaited == 0)
+                        ready[(*io_n)++] = link->companion;
 }
 
 /* Places the pending units in waves: first those that wait for no other, then those that waited
- * only for these. What remains follows itself, directly or not, or waits for such a unit. `waves`
- * has room for twice n_units. */
-static int place_pending(Round *round, ClusterUnit **units, size_t n_units, ClusterUnit **waves) {
-        ClusterUnit **wave = waves, **next = waves + n_units, **swap;
-        size_t n_wave = 0, n_next = 0;
+ * only for these. What remains follows itself, directly or not, or waits for such a unit. `ready`
+ * has room for n_units; each wave is appended to it. */
+static int place_pending(Round *round, ClusterUnit **units, size_t n_units, ClusterUnit **ready) {
+        size_t n_ready = 0, n_placed = 0;
         int r = 0;
 
         for (size_t i = 0; i < n_units; i++)
                 if (units[i]->is_pending) {
                         count_awaited(units[i]);
                         if (units[i]->n_awaited == 0)
-                                wave[n_wave++] = units[i];
+                                ready[n_ready++] = units[i];
                 }
 
-        while (n_wave > 0) {
-                for (size_t i = 0; r == 0 && i < n_wave; i++) {
-                        r = place(round, unit_at(wave, i, n_wave));
-                        release_companions(wave[i], next, &n_next);
+        while (r == 0 && n_placed < n_ready) {
+                const size_t end = n_ready;
+
+                for (; r == 0 && n_placed < end; n_placed++) {
+                        r = place(round, unit_at(ready, n_placed, end));
+                        release_companions(ready[n_placed], ready, &n_ready);
                 }
-                qsort(next, n_next, sizeof(ClusterUnit *), cluster_compare_units);
-                swap = wave;
-                wave = next;
-                next = swap;
-                n_wave = r == 0 ? n_next : 0;
-                n_next = 0;
+                qsort(ready + end, n_ready - end, sizeof(ClusterUnit *), cluster_compare_units);
         }
 
         for (size_t i = 0; r == 0 && i < n_units; i++)
@@ -604,7 +574,7 @@ static int place_globals_first(Round *round, ClusterUnit **units, size_t n_units
 
 /* Rounds */
 
-/* Takes the dirty units, sorted by name. The array, which the caller frees, has room for twice as
+/* Takes the dirty units, sorted by name. The array, which the caller frees, has room for as
  * many behind them. */
 static int take_dirty(Cluster *cluster, ClusterUnit ***ret_units, size_t *ret_n) {
         ClusterUnit **units;
@@ -613,7 +583,7 @@ static int take_dirty(Cluster *cluster, ClusterUnit ***ret_units, size_t *ret_n)
 
         for (node = list_first(&cluster->dirty); node; node = list_next(&cluster->dirty, node))
                 n++;
-        units = reallocarray(NULL, 3 * n + 1, sizeof(ClusterUnit *));
+        units = reallocarray(NULL, 2 * n + 1, sizeof(ClusterUnit *));
         if (!units)
                 return -ENOMEM;
 
@@ -628,13 +598,12 @@ static int take_dirty(Cluster *cluster, ClusterUnit ***ret_units, size_t *ret_n)
 
 static int plan_pass(Round *round) {
         _cleanup_(freep) ClusterUnit **units = NULL;
-        const List *dirty = &round->cluster->dirty;
         size_t n = 0;
         int r = 0;
 
         /* Before any unit leaves: its assignments show whether a pair is together. */
-        for (ListNode *node = list_first(dirty); r == 0 && node; node = list_next(dirty, node))
-                r = pair_update(round->cluster, container_of(node, ClusterUnit, dirty_node));
+        FOREACH_IN_LIST (ClusterUnit, unit, &round->cluster->dirty, dirty_node)
+                r = r ?: pair_update(round->cluster, unit);
         if (r == 0)
                 r = take_dirty(round->cluster, &units, &n);
         if (r < 0)
@@ -670,12 +639,10 @@ static int explain(Round *round, ClusterUnit *unit) {
         const ClusterAssignment *current = unit->requirements->global ? NULL
                                                                       : current_assignment(unit);
         const ClusterMachine *lost = current ? current->machine : NULL;
-        int r;
 
-        r = reason_write(&round->candidates, unit, lost, &why);
-        return r < 0 ? r
-                     : cluster_want_placement(round->cluster, unit, lost ? lost->id : NULL,
-                                              why.data);
+        return reason_write(&round->candidates, unit, lost, &why)
+                       ?: cluster_want_placement(round->cluster, unit, lost ? lost->id : NULL,
+                                                 why.data);
 }
 
 /* Writes the reasons, unless the round failed with `r`: then the units stay dirty. */
@@ -707,7 +674,32 @@ static void recheck_chains(Cluster *cluster) {
         cluster->has_new_chains = false;
 }
 
-/* Moves dirty units to where they were found. If one does not fit there, the first pass takes it away. */
+/* Is the unit, which is to be planned, to go to the machine that has reported it like this? */
+static bool found_is_due(const ClusterUnit *unit, const ClusterMachine *machine,
+                         const Refusal *found) {
+        if (unit->is_bad || !fit_is_placeable(unit) || unit->requirements->global ||
+            unit->requirements->exclusive || fit_is_on(unit, machine) || !fit_allows(unit, machine))
+                return false;
+        return found->generation == unit->record.generation || list_is_empty(&unit->assignments);
+}
+
+/* Stops wanting the units on that machine that would keep it off. They did not run there. */
+static void found_make_room(Cluster *cluster, const ClusterUnit *unit, ClusterMachine *machine) {
+        FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &machine->assignments, machine_node) {
+                ClusterUnit *other = assignment->unit;
+
+                if (assignment->is_wanted && other != unit && other->requirements &&
+                    !other->requirements->global &&
+                    fit_keeps_off(cluster, other, unit) != MISFIT_NONE) {
+                        cluster_mark_dirty(cluster, other);
+                        cluster_unwant_assignment(cluster, assignment);
+                }
+        }
+}
+
+/* After a restore, units run on other machines than the backup says. Those machines report them
+ * (MachineRecord.found), and dirty units are moved there, so that they keep their processes. If one does
+ * not fit there, the first pass takes it away. */
 static int place_found(Cluster *cluster) {
         int r = 0;
 

@@ -17,6 +17,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 typedef __uint128_t Score;
 
@@ -73,10 +74,6 @@ static ClusterMachine *score_machine(const Ranking *ranking, Score score) {
         return ranking->cluster->by_id[(size_t)(score % in_field(1, FIELD_LOAD))];
 }
 
-static Score better(Score a, Score b) {
-        return a < b ? a : b;
-}
-
 /* Building */
 
 static int compare_values(const Entrant *a, const Entrant *b, size_t n_keys) {
@@ -104,7 +101,7 @@ static void join(Ranking *ranking, Entrant *entrants, size_t n) {
                 for (size_t i = 0; i + step < n; i += 2 * step) {
                         uint32_t a = entrants[i].node, b = entrants[i + step].node;
 
-                        entrants[i].node = add_node(ranking, better(nodes[a].best, nodes[b].best));
+                        entrants[i].node = add_node(ranking, MIN(nodes[a].best, nodes[b].best));
                         nodes[a].parent = nodes[b].parent = entrants[i].node;
                         nodes[a].sibling = b;
                         nodes[b].sibling = a;
@@ -145,11 +142,8 @@ static void build(Ranking *ranking, Entrant *entrants, size_t n, size_t n_keys) 
 static Entrant entrant_of(const ClusterMachine *machine, char *const *keys, size_t n_keys) {
         Entrant entrant = { .rank = machine->rank };
 
-        for (size_t i = 0; i < n_keys; i++) {
-                const char *value = metadata_get(&machine->merged, keys[i]);
-
-                entrant.values[i] = value ? value : "";
-        }
+        for (size_t i = 0; i < n_keys; i++)
+                entrant.values[i] = metadata_get(&machine->merged, keys[i]) ?: "";
         return entrant;
 }
 
@@ -165,8 +159,7 @@ int ranking_new(Ranking **ret_ranking, const Cluster *cluster, const uint32_t *r
                 size_t n_machines, const StrList *spread) {
         _cleanup_(ranking_freep) Ranking *ranking = calloc(1, tree_bytes(n_machines));
         _cleanup_(freep) Entrant *entrants = calloc(n_machines, sizeof(*entrants));
-        size_t n_keys = spread->n_items < REQUIREMENTS_SPREAD_MAX ? spread->n_items
-                                                                  : REQUIREMENTS_SPREAD_MAX;
+        size_t n_keys = MIN(spread->n_items, REQUIREMENTS_SPREAD_MAX);
 
         assert(n_machines > 0 && cluster->is_sorted);
 
@@ -200,7 +193,7 @@ static void replay(Ranking *ranking, uint32_t leaf, Score score, int n_more) {
 
                 node->n_instances += (uint32_t)n_more;
                 node->best = score + node->n_instances * node->weight;
-                score = better(node->best, ranking->nodes[node->sibling].best);
+                score = MIN(node->best, ranking->nodes[node->sibling].best);
         }
 }
 
@@ -237,7 +230,7 @@ static void play_all(Ranking *ranking) {
                         node->best = machine_score(score_machine(ranking, node->best));
                 node->best += node->n_instances * node->weight;
                 if (node->parent != NO_NODE && node->sibling < i) {
-                        nodes[node->parent].best = better(node->best, nodes[node->sibling].best);
+                        nodes[node->parent].best = MIN(node->best, nodes[node->sibling].best);
                         nodes[node->parent].n_instances = node->n_instances +
                                                           nodes[node->sibling].n_instances;
                 }
@@ -248,16 +241,11 @@ static void recount(Ranking *ranking, const ClusterFamily *family) {
         ranking->counted = NULL;
         for (uint32_t i = NO_NODE; i <= ranking->root; i++)
                 ranking->nodes[i].n_instances = 0;
-        for (const ListNode *node = list_first(&family->assignments); node;
-             node = assignment_after(family, node)) {
-                const ClusterMachine *machine =
-                        container_of(node, ClusterAssignment, family_node)->machine;
-
-                if (machine->is_present) {
-                        ranking->nodes[ranking->leaves[machine->rank]].n_instances++;
-                        ranking->counted = node;
+        FOREACH_IN_LIST (const ClusterAssignment, assignment, &family->assignments, family_node)
+                if (assignment->machine->is_present) {
+                        ranking->nodes[ranking->leaves[assignment->machine->rank]].n_instances++;
+                        ranking->counted = &assignment->family_node;
                 }
-        }
         play_all(ranking);
 }
 

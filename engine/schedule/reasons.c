@@ -15,10 +15,12 @@
 #include "engine/schedule/reasons.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/memory.h"
 
 enum {
@@ -29,6 +31,7 @@ enum {
 /* A reason in the making: the machines to name, for one unit. */
 typedef struct Reason {
         Candidates *candidates;  /* borrowed */
+        Cluster *cluster;        /* borrowed */
         const ClusterUnit *unit; /* borrowed */
         const Group *group;      /* borrowed: the unit moves with these; or NULL */
         const ClusterMachine *machines[CANDIDATES_LISTED];
@@ -36,151 +39,166 @@ typedef struct Reason {
         size_t n_close; /* of these, those that come closest */
 } Reason;
 
+/* A text in the making. It keeps its first error, so that it can be written as a plain sequence of
+ * calls. */
+typedef struct Text {
+        Buf buf;
+        int error;
+} Text;
+
+/* What is in the way on some of the named machines. */
+typedef struct Clause {
+        Text text;
+        bool has_names_last; /* "TEXT on NAMES" instead of "NAMES: TEXT" */
+        bool is_repeated;    /* an earlier machine has the same */
+} Clause;
+
+static Text text_make(void) {
+        return (Text){ .buf = buf_make(SIZE_MAX / 4) };
+}
+
+static void text_done(Text *text) {
+        buf_done(&text->buf);
+}
+
+__attribute__((format(printf, 2, 3))) static void append(Text *out, const char *format, ...) {
+        _cleanup_(freep) char *part = NULL;
+        va_list args;
+
+        va_start(args, format);
+        part = text_vformat(format, args);
+        va_end(args);
+        if (out->error == 0)
+                out->error = part ? buf_append_string(&out->buf, part) : -ENOMEM;
+}
+
+/* Appends the text, cut to `n_max` bytes between UTF-8 characters. */
+static void append_cut(Text *out, const Text *text, size_t n_max) {
+        const char *data = text->buf.data ?: "", *dots = text->buf.n_bytes > n_max ? "..." : "";
+        size_t n = MIN(text->buf.n_bytes, n_max - strlen(dots));
+
+        while (n > 0 && ((unsigned char)data[n] & 0xC0) == 0x80)
+                n--;
+        out->error = out->error ?: text->error;
+        append(out, "%.*s%s", (int)n, data, dots);
+}
+
 /* What goes before the name of a unit that this one follows. */
 static const char *peer_prefix(const ClusterUnit *unit) {
         return unit->requirements->machine_of.n_items > 0 ? "MachineOf=" : "its service ";
 }
 
-/* Appends the text, cut to `n_max` bytes between UTF-8 characters. Returns 0 or -ENOMEM. */
-static int append_cut(Buf *out, const Buf *text, size_t n_max) {
-        static const char dots[] = "...";
-        size_t n = text->n_bytes;
-        int r;
-
-        if (n == 0)
-                return 0;
-        if (n <= n_max)
-                return buf_append(out, text->data, n);
-
-        n = n_max - (sizeof(dots) - 1);
-        while (n > 0 && ((unsigned char)text->data[n] & 0xC0) == 0x80)
-                n--;
-        r = buf_append(out, text->data, n);
-        return r < 0 ? r : buf_append_string(out, dots);
-}
-
 /* Appends the comparisons of the key that are alternatives, or the others. `start` is where the
  * first of all began. */
-static int append_comparisons(Buf *out, size_t start, const Requirements *requirements,
-                              const char *key, bool are_alternatives) {
+static void append_comparisons(Text *out, size_t start, const Requirements *requirements,
+                               const char *key, bool are_alternatives) {
         const char *separator = are_alternatives ? " or " : " and ";
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < requirements->n_metadata; i++) {
+        for (size_t i = 0; i < requirements->n_metadata; i++) {
                 const MetadataComparison *wanted = &requirements->metadata[i];
 
                 if (streq(wanted->key, key) &&
                     (wanted->kind == COMPARISON_EQUAL) == are_alternatives)
-                        r = buf_printf(out, "%s%s%s%s", out->n_bytes > start ? separator : "", key,
-                                       comparison_sign(wanted), wanted->value);
+                        append(out, "%s%s%s%s", out->buf.n_bytes > start ? separator : "", key,
+                               comparison_sign(wanted), wanted->value);
         }
-        return r;
 }
 
 /* What MachineMetadata wants of the key: "disk=ssd or disk=hdd", "cores>=4 and cores<=8". */
-static int append_wanted(Buf *out, const Requirements *requirements, const char *key) {
-        size_t start = out->n_bytes;
-        int r = append_comparisons(out, start, requirements, key, true);
+static void append_wanted(Text *out, const Requirements *requirements, const char *key) {
+        const size_t start = out->buf.n_bytes;
 
-        return r < 0 ? r : append_comparisons(out, start, requirements, key, false);
+        append_comparisons(out, start, requirements, key, true);
+        append_comparisons(out, start, requirements, key, false);
 }
 
-static int append_metadata_misfit(Buf *out, const ClusterUnit *unit, const ClusterMachine *machine,
-                                  const char *key) {
+static void append_metadata_misfit(Text *out, const ClusterUnit *unit,
+                                   const ClusterMachine *machine, const char *key) {
         const char *value = metadata_get(&machine->merged, key);
-        int r = buf_append_string(out, "metadata ");
 
-        if (r == 0)
-                r = append_wanted(out, unit->requirements, key);
-        if (r == 0)
-                r = value ? buf_printf(out, " wanted, has %s=%s", key, value)
-                          : buf_printf(out, " wanted, has no %s", key);
-        return r;
+        append(out, "metadata ");
+        append_wanted(out, unit->requirements, key);
+        if (value)
+                append(out, " wanted, has %s=%s", key, value);
+        else
+                append(out, " wanted, has no %s", key);
 }
 
-static int append_conflict(Buf *out, const ClusterUnit *unit, const ClusterUnit *other) {
-        /* Which of the two units declares the conflict? */
-        if (fit_declares_conflict(unit, other))
-                return buf_printf(out, "conflicts with %s", other->name);
-        return buf_printf(out, "%s conflicts with it", other->name);
-}
-
-static int append_port(Buf *out, const ClusterUnit *unit, const ClusterUnit *other) {
-        char port[PORTS_TEXT_BYTES] = "";
-
-        (void)ports_clash(&unit->requirements->ports, &other->requirements->ports, port);
-        return buf_printf(out, "port %s is taken by %s", port, other->name);
-}
-
-static int append_memory(Buf *out, const ClusterMachine *machine, const Misfit *misfit) {
+static void append_memory(Text *out, const ClusterMachine *machine, const Misfit *misfit) {
         char wanted[MEMORY_TEXT_BYTES], left[MEMORY_TEXT_BYTES], all[MEMORY_TEXT_BYTES];
 
         (void)memory_format(misfit->wanted_mib, wanted);
         if (machine->memory_mib == 0)
-                return buf_printf(out, "Memory=%s wanted, has no metadata memory in MiB", wanted);
-        return buf_printf(out, "Memory=%s wanted, has %s left of %s", wanted,
-                          memory_format(misfit->left_mib, left),
-                          memory_format(machine->memory_mib, all));
+                append(out, "Memory=%s wanted, has no metadata memory in MiB", wanted);
+        else
+                append(out, "Memory=%s wanted, has %s left of %s", wanted,
+                       memory_format(misfit->left_mib, left),
+                       memory_format(machine->memory_mib, all));
 }
 
-static int append_podman(Buf *out, const ClusterUnit *unit, const ClusterMachine *machine) {
-        char text[PODMAN_NEED_TEXT_BYTES];
-
-        return buf_append_string(out, podman_need_format(&unit->file->podman,
-                                                         metadata_get(&machine->merged, "podman"),
-                                                         text));
-}
-
-/* What is in the way on some of the named machines. */
-typedef struct Clause {
-        Buf text;
-        bool has_names_last; /* "TEXT on NAMES" instead of "NAMES: TEXT" */
-        bool is_repeated;    /* an earlier machine has the same */
-} Clause;
-
-static int describe_misfit(Clause *clause, const Reason *reason, const ClusterMachine *machine) {
-        Buf *out = &clause->text;
-        Cluster *cluster = reason->candidates->cluster;
+static void describe_misfit(Clause *clause, const Reason *reason, const ClusterMachine *machine) {
+        char port[PORTS_TEXT_BYTES] = "", podman[PODMAN_NEED_TEXT_BYTES];
+        Text *out = &clause->text;
         const ClusterUnit *unit = reason->unit;
         const Group *group = reason->group;
-        Misfit misfit = group ? fit_together(cluster, group->units, group->n_units, machine, &unit)
-                              : fit_explain(cluster, unit, machine);
+        Misfit misfit = group ? fit_together(reason->cluster, group->units, group->n_units, machine,
+                                             &unit)
+                              : fit_explain(reason->cluster, unit, machine);
 
         switch (misfit.kind) {
         case MISFIT_DRAINED:
-                return buf_append_string(out, "is drained");
+                append(out, "is drained");
+                break;
         case MISFIT_UNHEALTHY:
-                return buf_append_string(out, "is unhealthy (fleetctl doctor)");
+                append(out, "is unhealthy (fleetctl doctor)");
+                break;
         case MISFIT_LEVEL:
-                return buf_printf(out, "its fleetd does not support %s: upgrade it",
-                                  feature_name(fit_feature(unit)));
+                append(out, "its fleetd does not support %s: upgrade it",
+                       feature_name(fit_feature(unit)));
+                break;
         case MISFIT_PODMAN:
-                return append_podman(out, unit, machine);
+                append(out, "%s",
+                       podman_need_format(&unit->file->podman,
+                                          metadata_get(&machine->merged, "podman"), podman));
+                break;
         case MISFIT_MEMORY:
-                return append_memory(out, machine, &misfit);
+                append_memory(out, machine, &misfit);
+                break;
         case MISFIT_REPLACES:
-                return buf_printf(out, "would replace %s", misfit.other->name);
+                append(out, "would replace %s", misfit.other->name);
+                break;
         case MISFIT_METADATA:
-                return append_metadata_misfit(out, unit, machine, misfit.key);
+                append_metadata_misfit(out, unit, machine, misfit.key);
+                break;
         case MISFIT_REFUSED:
-                return buf_append_string(out, misfit.why);
+                append(out, "%s", misfit.why);
+                break;
         case MISFIT_PEER:
-                return buf_printf(out, "%s%s is not there", peer_prefix(unit), misfit.other->name);
+                append(out, "%s%s is not there", peer_prefix(unit), misfit.other->name);
+                break;
         case MISFIT_CONFLICT:
-                return append_conflict(out, unit, misfit.other);
+                if (fit_declares_conflict(unit, misfit.other))
+                        append(out, "conflicts with %s", misfit.other->name);
+                else
+                        append(out, "%s conflicts with it", misfit.other->name);
+                break;
         case MISFIT_PORT:
-                return append_port(out, unit, misfit.other);
+                (void)ports_clash(&unit->requirements->ports, &misfit.other->requirements->ports,
+                                  port);
+                append(out, "port %s is taken by %s", port, misfit.other->name);
+                break;
         case MISFIT_REPLACED:
                 clause->has_names_last = true;
-                return buf_printf(out, "replaced by %s", misfit.other->name);
+                append(out, "replaced by %s", misfit.other->name);
+                break;
         case MISFIT_MACHINE_ID:
-                return buf_printf(out, "MachineID=%s", unit->requirements->machine_id);
+                append(out, "MachineID=%s", unit->requirements->machine_id);
+                break;
         case MISFIT_NONE:
         case MISFIT_ABSENT:
         case MISFIT_HOME: /* explained for the whole unit */
-                break;
+                append(out, "fits by itself");
         }
-        return buf_append_string(out, "fits by itself");
 }
 
 /* Adds a machine to those to be named, once. If there are too many, those with the lowest IDs
@@ -202,82 +220,74 @@ static void list_machine(Reason *reason, const ClusterMachine *machine) {
 }
 
 /* Appends the names of the machines that have the clause of machine `first`. */
-static int append_names(const Reason *reason, Clause *clauses, size_t first, Buf *out) {
-        int r = 0;
-
-        for (size_t i = first; r == 0 && i < reason->n_machines; i++) {
-                if (!streq(clauses[i].text.data ?: "", clauses[first].text.data ?: ""))
+static void append_names(const Reason *reason, Clause *clauses, size_t first, Text *out) {
+        for (size_t i = first; i < reason->n_machines; i++) {
+                if (!streq(clauses[i].text.buf.data ?: "", clauses[first].text.buf.data ?: ""))
                         continue;
                 clauses[i].is_repeated = i > first;
-                r = buf_printf(out, "%s%s", i > first ? ", " : "",
-                               cluster_machine_name(reason->machines[i]).text);
+                append(out, "%s%s", i > first ? ", " : "",
+                       cluster_machine_name(reason->machines[i]).text);
         }
-        return r;
 }
 
-static int append_clause(const Reason *reason, Clause *clauses, size_t i, Buf *out) {
-        size_t share = LIST_BYTES_MAX / reason->n_machines - strlen("; ");
-        int r = buf_append_string(out, i > 0 ? "; " : "");
+static void append_clause(const Reason *reason, Clause *clauses, size_t i, Text *out) {
+        const size_t share = LIST_BYTES_MAX / reason->n_machines - strlen("; ");
 
-        if (clauses[i].has_names_last)
-                return r ?: append_cut(out, &clauses[i].text, share)
-                                     ?: buf_append_string(out, " on ")
-                                     ?: append_names(reason, clauses, i, out);
-        return r ?: append_names(reason, clauses, i, out)
-                             ?: buf_append_string(out, ": ")
-                             ?: append_cut(out, &clauses[i].text, share);
+        if (i > 0)
+                append(out, "; ");
+        if (clauses[i].has_names_last) {
+                append_cut(out, &clauses[i].text, share);
+                append(out, " on ");
+                append_names(reason, clauses, i, out);
+        } else {
+                append_names(reason, clauses, i, out);
+                append(out, ": ");
+                append_cut(out, &clauses[i].text, share);
+        }
 }
 
-static int append_listed(const Reason *reason, Buf *out) {
-        Clause clauses[CANDIDATES_LISTED] = { 0 };
-        int r = 0;
+static void append_listed(const Reason *reason, Text *out) {
+        Clause clauses[CANDIDATES_LISTED];
 
-        for (size_t i = 0; r == 0 && i < reason->n_machines; i++) {
-                clauses[i].text = buf_make(SIZE_MAX / 4);
-                r = describe_misfit(&clauses[i], reason, reason->machines[i]);
+        for (size_t i = 0; i < reason->n_machines; i++) {
+                clauses[i] = (Clause){ .text = text_make() };
+                describe_misfit(&clauses[i], reason, reason->machines[i]);
+                out->error = out->error ?: clauses[i].text.error;
         }
-        for (size_t i = 0; r == 0 && i < reason->n_machines; i++)
+        for (size_t i = 0; i < reason->n_machines; i++) {
                 if (!clauses[i].is_repeated)
-                        r = append_clause(reason, clauses, i, out);
-        for (size_t i = 0; i < reason->n_machines; i++)
-                buf_done(&clauses[i].text);
-        return r;
+                        append_clause(reason, clauses, i, out);
+                text_done(&clauses[i].text);
+        }
 }
 
 /* "; and 412 more: metadata region=eu" */
-static int append_rest(const Reason *reason, size_t n_rest, const Buf *lacks, Buf *out) {
-        int r;
-
+static void append_rest(const Reason *reason, size_t n_rest, const Text *lacks, Text *out) {
         if (n_rest == 0)
-                return 0;
+                return;
 
-        r = buf_printf(out, "%sand %zu more", reason->n_machines > 0 ? "; " : "", n_rest);
-        if (r == 0 && lacks->n_bytes > 0)
-                r = buf_append_string(out, ": ");
-        return r < 0 ? r : append_cut(out, lacks, REST_BYTES_MAX);
+        append(out, "%sand %zu more%s", reason->n_machines > 0 ? "; " : "", n_rest,
+               lacks->buf.n_bytes > 0 ? ": " : "");
+        append_cut(out, lacks, REST_BYTES_MAX);
 }
 
-static int write_named(Reason *reason, Buf *out) {
-        _cleanup_(buf_done) Buf lacks = buf_make(SIZE_MAX / 4);
-        const Cluster *cluster = reason->candidates->cluster;
+static void write_named(Reason *reason, Text *out) {
+        _cleanup_(text_done) Text lacks = text_make();
         const char *machine_id = reason->unit->requirements->machine_id;
         size_t first, n;
-        int r;
 
-        r = buf_printf(&lacks, "MachineID=%s", machine_id);
-        if (r < 0)
-                return r;
-
+        append(&lacks, "MachineID=%s", machine_id);
         candidates_named(reason->candidates, machine_id, &first, &n);
         if (n == 0) {
-                r = append_cut(out, &lacks, LIST_BYTES_MAX);
-                return r < 0 ? r : buf_append_string(out, ": no such machine is registered");
+                append_cut(out, &lacks, LIST_BYTES_MAX);
+                append(out, ": no such machine is registered");
+                return;
         }
 
         for (size_t i = first; i < first + n; i++)
-                list_machine(reason, cluster->by_id[i]);
-        r = append_listed(reason, out);
-        return r < 0 ? r : append_rest(reason, cluster->n_present - n, &lacks, out);
+                list_machine(reason, reason->cluster->by_id[i]);
+        append_listed(reason, out);
+        append_rest(reason, reason->cluster->n_present - n, &lacks, out);
 }
 
 static void list_machines_of(Reason *reason, const ClusterUnit *peer) {
@@ -300,12 +310,11 @@ static size_t n_listed_without(const Reason *reason, const char *key) {
         return n;
 }
 
-static int append_count(Buf *out, size_t n, size_t n_rest, const char *what) {
-        if (n == 0)
-                return 0;
-        if (n == n_rest)
-                return buf_append_string(out, what);
-        return buf_printf(out, "%s%zu %s", out->n_bytes > 0 ? ", " : "", n, what);
+static void append_count(Text *out, size_t n, size_t n_rest, const char *what) {
+        if (n > 0 && n == n_rest)
+                append(out, "%s", what);
+        else if (n > 0)
+                append(out, "%s%zu %s", out->buf.n_bytes > 0 ? ", " : "", n, what);
 }
 
 static bool is_refused_on(const ClusterUnit *unit, const ClusterMachine *machine) {
@@ -323,7 +332,7 @@ static void count_unable(const Reason *reason, const CandidatesPool *pool, size_
         for (size_t i = 0; i < reason->n_machines; i++)
                 may_be_any |= is_refused_on(unit, reason->machines[i]);
         for (size_t i = reason->n_close; may_be_any && i < pool->n_machines; i++) {
-                const ClusterMachine *machine = reason->candidates->cluster->by_id[pool->ranks[i]];
+                const ClusterMachine *machine = reason->cluster->by_id[pool->ranks[i]];
 
                 if (machine->is_drained ||
                     unit->requirements->memory_mib > memory_left_mib(machine, 0))
@@ -336,77 +345,61 @@ static void count_unable(const Reason *reason, const CandidatesPool *pool, size_
 }
 
 /* What is in the way on the unnamed machines of the pool. The named ones are its first. */
-static int append_taken(const Reason *reason, const CandidatesPool *pool, size_t n_rest, Buf *out) {
-        size_t n_drained = pool->n_drained, n_full = pool->n_full, n_old, n_refusing;
-        int r;
+static void append_taken(const Reason *reason, const CandidatesPool *pool, size_t n_rest,
+                         Text *out) {
+        const bool needs_ports = fit_needs_ports(reason->cluster, reason->unit);
+        size_t n_drained = pool->n_drained, n_full = pool->n_full, n_old, n_refusing, n_others;
 
         count_unable(reason, pool, &n_old, &n_refusing);
         for (size_t i = 0; i < reason->n_close; i++) {
-                const ClusterMachine *machine = reason->candidates->cluster->by_id[pool->ranks[i]];
+                const ClusterMachine *machine = reason->cluster->by_id[pool->ranks[i]];
 
                 if (machine->is_drained)
                         n_drained--;
                 else if (reason->unit->requirements->memory_mib > memory_left_mib(machine, 0))
                         n_full--;
         }
-        r = append_count(out, n_drained, n_rest, "drained");
-        if (r == 0)
-                r = append_count(out, n_full, n_rest, "with too little memory left");
-        if (r == 0)
-                r = append_count(out, n_old, n_rest, "with too old a fleetd");
-        if (r == 0)
-                r = append_count(out, n_refusing, n_rest, "unable to run it");
-        return r < 0 ? r
-                     : append_count(out,
-                                    pool->n_machines - reason->n_close - n_drained - n_full -
-                                            n_old - n_refusing,
-                                    n_rest,
-                                    fit_needs_ports(reason->candidates->cluster, reason->unit)
-                                            ? "conflicts or taken ports"
-                                            : "conflicts");
+        n_others = pool->n_machines - reason->n_close - n_drained - n_full - n_old - n_refusing;
+        append_count(out, n_drained, n_rest, "drained");
+        append_count(out, n_full, n_rest, "with too little memory left");
+        append_count(out, n_old, n_rest, "with too old a fleetd");
+        append_count(out, n_refusing, n_rest, "unable to run it");
+        append_count(out, n_others, n_rest, needs_ports ? "conflicts or taken ports" : "conflicts");
 }
 
 /* What the unnamed machines lack, with numbers if they do not all lack the same. */
-static int append_lacks(const Reason *reason, const CandidatesPool *pool, size_t n_rest, Buf *out) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < pool->n_missing; i++) {
+static void append_lacks(const Reason *reason, const CandidatesPool *pool, size_t n_rest,
+                         Text *out) {
+        for (size_t i = 0; i < pool->n_missing; i++) {
                 const CandidatesMissing *missing = &pool->missing[i];
                 size_t n = missing->n_machines - n_listed_without(reason, missing->key);
 
-                if (n == 0)
-                        continue;
-                r = append_count(out, n, n_rest, "metadata ");
-                if (r == 0)
-                        r = append_wanted(out, reason->unit->requirements, missing->key);
+                append_count(out, n, n_rest, "metadata ");
+                if (n > 0)
+                        append_wanted(out, reason->unit->requirements, missing->key);
         }
-        return r < 0 ? r : append_taken(reason, pool, n_rest, out);
+        append_taken(reason, pool, n_rest, out);
 }
 
-/* "no machine has gpu=yes (3 machines)" */
-static int write_unmet(const Reason *reason, const char *key, Buf *out) {
-        _cleanup_(buf_done) Buf wanted = buf_make(SIZE_MAX / 4);
-
-        return append_wanted(&wanted, reason->unit->requirements, key)
-                       ?: buf_append_string(out, "no machine has ")
-                       ?: append_cut(out, &wanted, LIST_BYTES_MAX)
-                       ?: buf_printf(out, " (%zu machines)", reason->candidates->cluster->n_present);
-}
-
-static int write_others(Reason *reason, Buf *out) {
-        _cleanup_(buf_done) Buf lacks = buf_make(SIZE_MAX / 4);
-        const Cluster *cluster = reason->candidates->cluster;
+static void write_others(Reason *reason, Text *out) {
+        _cleanup_(text_done) Text lacks = text_make();
+        const Cluster *cluster = reason->cluster;
         CandidatesPool *pool;
         size_t n_rest;
-        int r;
 
-        r = candidates_pool(reason->candidates, reason->unit, &pool);
-        if (r < 0)
-                return r;
+        out->error = out->error ?: candidates_pool(reason->candidates, reason->unit, &pool);
+        if (out->error != 0)
+                return;
 
+        /* "no machine has gpu=yes (3 machines)" */
         for (size_t i = 0; cluster->n_present > 1 && i < pool->n_missing; i++)
-                if (pool->missing[i].n_machines == cluster->n_present)
-                        return write_unmet(reason, pool->missing[i].key, out);
+                if (pool->missing[i].n_machines == cluster->n_present) {
+                        append_wanted(&lacks, reason->unit->requirements, pool->missing[i].key);
+                        append(out, "no machine has ");
+                        append_cut(out, &lacks, LIST_BYTES_MAX);
+                        append(out, " (%zu machines)", cluster->n_present);
+                        return;
+                }
 
         for (size_t i = 0; i < pool->n_machines && i < CANDIDATES_LISTED; i++)
                 list_machine(reason, cluster->by_id[pool->ranks[i]]);
@@ -416,10 +409,9 @@ static int write_others(Reason *reason, Buf *out) {
                         list_machine(reason, cluster->by_id[i]);
 
         n_rest = cluster->n_present - reason->n_machines;
-        r = append_listed(reason, out);
-        if (r == 0)
-                r = append_lacks(reason, pool, n_rest, &lacks);
-        return r < 0 ? r : append_rest(reason, n_rest, &lacks, out);
+        append_listed(reason, out);
+        append_lacks(reason, pool, n_rest, &lacks);
+        append_rest(reason, n_rest, &lacks, out);
 }
 
 /* Does the peer follow the unit in turn? Units that name each other are placed together or not at
@@ -431,102 +423,96 @@ static bool is_followed_by(const ClusterUnit *unit, const ClusterUnit *peer) {
         return false;
 }
 
-static int write_companion(Reason *reason, Buf *out) {
-        _cleanup_(buf_done) Buf lacks = buf_make(SIZE_MAX / 4);
+static void write_companion(Reason *reason, Text *out) {
+        _cleanup_(text_done) Text lacks = text_make();
         const ClusterUnit *unit = reason->unit;
         char port[PORTS_TEXT_BYTES];
-        int r = 0;
 
-        for (ListNode *node = list_first(&unit->extra->follows); r == 0 && node;
-             node = list_next(&unit->extra->follows, node)) {
-                const ClusterUnit *peer = container_of(node, ClusterLink, companion_node)->peer;
+        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node) {
+                const ClusterUnit *peer = link->peer;
 
                 if (peer != unit && peer->requirements &&
-                    fit_keeps_off(reason->candidates->cluster, peer, unit) == MISFIT_PORT &&
-                    ports_clash(&unit->requirements->ports, &peer->requirements->ports, port))
-                        return buf_printf(out,
-                                          "it must be on the machine of %s, which has port %s, too",
-                                          peer->name, port);
+                    fit_keeps_off(reason->cluster, peer, unit) == MISFIT_PORT &&
+                    ports_clash(&unit->requirements->ports, &peer->requirements->ports, port)) {
+                        append(out, "it must be on the machine of %s, which has port %s, too",
+                               peer->name, port);
+                        return;
+                }
                 if (is_followed_by(unit, peer))
                         continue;
                 if (!cluster_present_assignment(peer)) {
-                        buf_clear(&lacks);
-                        r = buf_printf(&lacks, "%s%s is on no machine", peer_prefix(unit),
-                                       peer->name);
-                        return r < 0 ? r : append_cut(out, &lacks, LIST_BYTES_MAX);
+                        buf_clear(&lacks.buf);
+                        append(&lacks, "%s%s is on no machine", peer_prefix(unit), peer->name);
+                        append_cut(out, &lacks, LIST_BYTES_MAX);
+                        return;
                 }
                 list_machines_of(reason, peer);
-                if (lacks.n_bytes == 0 && !cluster_unit_is_global(peer))
-                        r = buf_printf(&lacks, "%s%s", peer_prefix(unit), peer->name);
+                if (lacks.buf.n_bytes == 0 && !cluster_unit_is_global(peer))
+                        append(&lacks, "%s%s", peer_prefix(unit), peer->name);
         }
-        if (r == 0 && reason->n_machines == 0)
-                return write_others(reason, out);
-        if (r == 0)
-                r = append_listed(reason, out);
-        return r < 0 ? r
-                     : append_rest(reason,
-                                   reason->candidates->cluster->n_present - reason->n_machines,
-                                   &lacks, out);
+        if (reason->n_machines == 0) {
+                write_others(reason, out);
+                return;
+        }
+        append_listed(reason, out);
+        append_rest(reason, reason->cluster->n_present - reason->n_machines, &lacks, out);
 }
 
-static int write_home(Reason *reason, DataAffinity home, Buf *out) {
-        const ClusterMachine *machine = cluster_find_machine(reason->candidates->cluster,
-                                                             home.machine);
-        int r = home.owner == reason->unit ? buf_append_string(out, "its data")
-                                           : buf_printf(out, "the data of %s", home.owner->name);
+static void write_home(Reason *reason, DataAffinity home, Text *out) {
+        const ClusterMachine *machine = cluster_find_machine(reason->cluster, home.machine);
 
-        if (r == 0)
-                r = buf_printf(out, " is on machine %s",
-                               cluster_name_of(reason->candidates->cluster, home.machine).text);
-        if (r < 0)
-                return r;
-        if (!machine || !machine->is_present)
-                return buf_printf(
-                        out,
-                        ", which is %s; to begin elsewhere without the data, destroy %s and start it again",
-                        machine && machine->is_leaving ? "leaving" : "not there", home.owner->name);
+        if (home.owner == reason->unit)
+                append(out, "its data");
+        else
+                append(out, "the data of %s", home.owner->name);
+        append(out, " is on machine %s", cluster_name_of(reason->cluster, home.machine).text);
+        if (!machine || !machine->is_present) {
+                append(out,
+                       ", which is %s; to begin elsewhere without the data, destroy %s and start it again",
+                       machine && machine->is_leaving ? "leaving" : "not there", home.owner->name);
+                return;
+        }
 
         list_machine(reason, machine);
-        r = buf_append_string(out, "; ");
-        return r < 0 ? r : append_listed(reason, out);
+        append(out, "; ");
+        append_listed(reason, out);
 }
 
 int reason_write(Candidates *candidates, const ClusterUnit *unit, const ClusterMachine *lost,
                  Buf *out) {
-        Reason reason = { .candidates = candidates, .unit = unit };
+        Reason reason = { candidates, candidates->cluster, unit };
         DataAffinity home = affinity_of(unit);
-        int r = 0;
+        Text text = { .buf = *out };
 
         assert(out->n_bytes == 0);
 
+        if (lost && !home.machine)
+                append(&text,
+                       "its machine %s is %s, and no other fits: ", cluster_machine_name(lost).text,
+                       lost->is_leaving ? "leaving" : "not there");
         if (home.machine)
-                return write_home(&reason, home, out);
-        if (lost)
-                r = buf_printf(out, "its machine %s is %s, and no other fits: ",
-                               cluster_machine_name(lost).text,
-                               lost->is_leaving ? "leaving" : "not there");
-        if (r < 0)
-                return r;
-
-        if (candidates->cluster->n_present == 0)
-                return buf_append_string(out, !list_is_empty(&candidates->cluster->leaving_machines)
-                                                      ? "no machine is registered that stays"
-                                                      : "no machine is registered");
-        if (unit->requirements->machine_id)
-                return write_named(&reason, out);
-        if (!list_is_empty(&unit->extra->follows))
-                return write_companion(&reason, out);
-        return write_others(&reason, out);
+                write_home(&reason, home, &text);
+        else if (reason.cluster->n_present == 0 && list_is_empty(&reason.cluster->leaving_machines))
+                append(&text, "no machine is registered");
+        else if (reason.cluster->n_present == 0)
+                append(&text, "no machine is registered that stays");
+        else if (unit->requirements->machine_id)
+                write_named(&reason, &text);
+        else if (!list_is_empty(&unit->extra->follows))
+                write_companion(&reason, &text);
+        else
+                write_others(&reason, &text);
+        *out = text.buf;
+        return text.error;
 }
 
 int reason_write_staying(Candidates *candidates, const Group *group, Buf *out) {
-        Reason reason = { .candidates = candidates, .unit = group->units[0], .group = group };
+        Reason reason = { candidates, candidates->cluster, group->units[0], group };
         const Cluster *cluster = candidates->cluster;
-        const Buf nothing = { 0 };
+        Text text = { .buf = *out };
         CandidatesPool *pool;
-        int r;
+        int r = candidates_pool(candidates, reason.unit, &pool);
 
-        r = candidates_pool(candidates, reason.unit, &pool);
         if (r < 0)
                 return r;
 
@@ -539,8 +525,8 @@ int reason_write_staying(Candidates *candidates, const Group *group, Buf *out) {
         if (reason.n_machines == 0)
                 return buf_append_string(out, "there is no other machine");
 
-        r = append_listed(&reason, out);
-        return r < 0 ? r
-                     : append_rest(&reason, cluster->n_present - 1 - reason.n_machines, &nothing,
-                                   out);
+        append_listed(&reason, &text);
+        append_rest(&reason, cluster->n_present - 1 - reason.n_machines, &(Text){ 0 }, &text);
+        *out = text.buf;
+        return text.error;
 }
