@@ -56,7 +56,6 @@ engine = static_library('engine', [
     'history/entries.c',
     'history/recorder.c',
     'history/repeats.c',
-    'view/choice.c',
     'view/cluster-refresh.c',
     'view/commit.c',
     'view/long-list.c',

@@ -180,9 +180,8 @@ static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fl
 
         unit_file_free(file->fleet);
         file->fleet = fleet;
-        for (ListNode *node = list_first(&file->units); r == 0 && node;
-             node = list_next(&file->units, node))
-                r = cluster_require(cluster, container_of(node, ClusterUnit, file_node));
+        FOREACH_IN_LIST (ClusterUnit, unit, &file->units, file_node)
+                r = r ?: cluster_require(cluster, unit);
         if (!fleet) {
                 file->shared = requirements_free(file->shared);
                 free(TAKE(file->shared_by));
@@ -190,12 +189,23 @@ static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fl
         return r;
 }
 
-static uint32_t healthy_ms_of(const UnitFile *file) {
-        UpdateOptions options;
+/* `parsed` is NULL if the file is missing or bad. */
+static void file_take_properties(ClusterFile *file, const UnitFile *parsed) {
+        UpdateOptions update = { 0 };
 
+        /* Only a file written without the API has no valid stop time: assume the longest. */
+        if (parsed && exclusive_stop_time(parsed, &file->stop_s, NULL) < 0)
+                file->stop_s = EXCLUSIVE_STOP_MAX_S;
         /* An invalid value leaves the default. */
-        (void)update_options_read(file, &options, NULL);
-        return options.healthy_ms;
+        if (parsed)
+                (void)update_options_read(parsed, &update, NULL);
+        file->healthy_ms = update.healthy_ms;
+        file->has_local_data = parsed && unit_data_is_local(parsed);
+        file->podman = parsed ? podman_need(parsed) : (PodmanNeed){ 0 };
+        file->feature = parsed ? feature_of_content(parsed) : FEATURE_NONE;
+        file->runs_once = parsed && unit_runs_once(parsed);
+        file->has_wait_for = parsed && wait_for_is_used(parsed);
+        file->has_secrets = parsed && secret_is_used(parsed);
 }
 
 static int cluster_apply_file(Cluster *cluster, const Record *record) {
@@ -214,16 +224,7 @@ static int cluster_apply_file(Cluster *cluster, const Record *record) {
                         return r;
         }
 
-        /* Only a file written without the API has no valid stop time: assume the longest. */
-        if (fleet && exclusive_stop_time(parsed, &file->stop_s, NULL) < 0)
-                file->stop_s = EXCLUSIVE_STOP_MAX_S;
-        file->healthy_ms = fleet ? healthy_ms_of(parsed) : 0;
-        file->has_local_data = fleet && unit_data_is_local(parsed);
-        file->podman = fleet ? podman_need(parsed) : (PodmanNeed){ 0 };
-        file->feature = fleet ? feature_of_content(parsed) : FEATURE_NONE;
-        file->runs_once = fleet && unit_runs_once(parsed);
-        file->has_wait_for = fleet && wait_for_is_used(parsed);
-        file->has_secrets = fleet && secret_is_used(parsed);
+        file_take_properties(file, fleet ? parsed : NULL);
         file->mod_revision = record->is_deleted ? 0 : record->mod_revision;
         file->is_missing &= !fleet;
         file_touch(file);
@@ -313,64 +314,41 @@ static int cluster_apply_unit(Cluster *cluster, const Record *record) {
         return cluster_set_file(cluster, unit, record->is_deleted ? NULL : record->unit.file);
 }
 
-/* Configured metadata takes precedence over detected facts. */
-static int own_metadata(const MachineRecord *record, Metadata *ret_metadata) {
-        _cleanup_(metadata_done) Metadata facts = { 0 };
-        int r = machine_record_facts(record, &facts);
-
-        return r < 0 ? r : metadata_merge(&facts, &record->metadata, ret_metadata);
-}
-
-/* Copies what the machine's record says; a deleted or damaged one says nothing. Returns 0, or
- * -ENOMEM, in which case the machine is unchanged. */
-static int machine_take_record(ClusterMachine *machine, const Record *record) {
-        bool is_readable = !record->is_deleted && !record->is_bad;
-        Metadata configured = { 0 }, merged = { 0 };
-        Refusals refused = { 0 }, unstarted = { 0 };
-        int r = is_readable ? own_metadata(&record->machine, &configured) : 0;
-
-        if (r == 0)
-                r = metadata_merge(&configured, &machine->over, &merged);
-        if (r == 0 && is_readable)
-                r = refusals_copy(&record->machine.refused, &refused);
-        if (r == 0 && is_readable)
-                r = refusals_copy(&record->machine.unstarted, &unstarted);
-        if (r < 0) {
-                refusals_done(&refused);
-                metadata_done(&configured);
-                metadata_done(&merged);
-                return r;
-        }
-
-        metadata_done(&machine->configured);
-        metadata_done(&machine->merged);
-        refusals_done(&machine->refused);
-        refusals_done(&machine->unstarted);
-        machine->configured = configured;
-        machine->merged = merged;
-        machine->memory_mib = memory_of_metadata(&merged);
-        machine->refused = refused;
-        machine->unstarted = unstarted;
-        if (is_readable)
-                machine->level = record->machine.level;
-        return 0;
-}
-
-static int machine_take_found(Cluster *cluster, ClusterMachine *machine, const Refusals *found) {
+static int machine_merge_metadata(ClusterMachine *machine) {
         int r;
 
-        refusals_done(&machine->found);
-        list_remove(&machine->found_node);
-        r = refusals_copy(found, &machine->found);
-        if (machine->found.n_entries > 0)
+        metadata_done(&machine->merged);
+        r = metadata_merge(&machine->configured, &machine->over, &machine->merged);
+        machine->memory_mib = memory_of_metadata(&machine->merged);
+        return r;
+}
+
+/* Copies what the machine's record says. Configured metadata takes precedence over detected facts. */
+static int machine_take_record(Cluster *cluster, ClusterMachine *machine,
+                               const MachineRecord *record) {
+        _cleanup_(metadata_done) Metadata facts = { 0 };
+
+        machine->level = record->level;
+        if (machine_record_facts(record, &facts) < 0 ||
+            metadata_merge(&facts, &record->metadata, &machine->configured) < 0 ||
+            refusals_copy(&record->refused, &machine->refused) < 0 ||
+            refusals_copy(&record->unstarted, &machine->unstarted) < 0 ||
+            cluster_set_hostname(cluster, machine, record->hostname) < 0)
+                return -ENOMEM;
+        if (record->is_leaving)
+                return 0;
+
+        if (record->unhealthy)
+                list_append(&cluster->unhealthy_machines, &machine->unhealthy_node);
+        if (record->found.n_entries > 0)
                 list_append(&cluster->finders, &machine->found_node);
-        for (size_t i = 0; i < machine->found.n_entries; i++) {
-                ClusterUnit *unit = cluster_find_unit(cluster, machine->found.entries[i].unit);
+        for (size_t i = 0; i < record->found.n_entries; i++) {
+                ClusterUnit *unit = cluster_find_unit(cluster, record->found.entries[i].unit);
 
                 if (unit)
                         cluster_mark_dirty(cluster, unit);
         }
-        return r;
+        return refusals_copy(&record->found, &machine->found);
 }
 
 static int cluster_apply_machine(Cluster *cluster, const Record *record) {
@@ -378,7 +356,7 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         bool is_leaving = is_there && !record->is_bad && record->machine.is_leaving;
         bool is_present = is_there && !is_leaving;
         ClusterMachine *machine;
-        int r;
+        int r = 0;
 
         /* No machine wrote this record. If the machine exists, it will write its record again; if
          * not, units placed on it would wait for ever. */
@@ -389,19 +367,14 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         if (!machine)
                 return -ENOMEM;
 
-        r = machine_take_record(machine, record);
-        if (r == 0 && is_there && !record->is_bad)
-                r = cluster_set_hostname(cluster, machine, record->machine.hostname);
-        if (r == 0)
-                r = machine_take_found(cluster, machine,
-                                       is_present ? &record->machine.found : &(Refusals){ 0 });
-        if (r < 0)
-                return r;
+        /* A deleted or damaged record says nothing. */
+        cluster_forget_machine_record(machine);
+        if ((is_there && !record->is_bad &&
+             machine_take_record(cluster, machine, &record->machine) < 0) ||
+            machine_merge_metadata(machine) < 0)
+                return -ENOMEM;
         machine->has_record = !record->is_deleted;
         machine->record_revision = record->is_deleted ? 0 : record->mod_revision;
-        list_remove(&machine->unhealthy_node);
-        if (is_present && !record->is_bad && record->machine.unhealthy)
-                list_append(&cluster->unhealthy_machines, &machine->unhealthy_node);
         if (is_leaving && !machine->is_leaving)
                 list_append(&cluster->leaving_machines, &machine->leaving_node);
         else if (!is_leaving)
@@ -420,8 +393,6 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
 
 static int cluster_apply_metadata(Cluster *cluster, const Record *record) {
         ClusterMachine *machine = cluster_machine(cluster, record->key.machine);
-        Metadata over = { 0 }, merged = { 0 };
-        int r = 0;
 
         if (!machine)
                 return -ENOMEM;
@@ -429,22 +400,11 @@ static int cluster_apply_metadata(Cluster *cluster, const Record *record) {
         if (record->is_bad)
                 return 0;
 
-        if (!record->is_deleted)
-                r = metadata_copy(&record->metadata, &over);
-        if (r == 0)
-                r = metadata_merge(&machine->configured, &over, &merged);
-        if (r < 0) {
-                metadata_done(&over);
-                return r;
-        }
-
         metadata_done(&machine->over);
-        metadata_done(&machine->merged);
-        machine->over = over;
-        machine->merged = merged;
-        machine->memory_mib = memory_of_metadata(&merged);
+        if (!record->is_deleted && metadata_copy(&record->metadata, &machine->over) < 0)
+                return -ENOMEM;
         cluster_mark_machine_dirty(cluster, machine);
-        return 0;
+        return machine_merge_metadata(machine);
 }
 
 static int cluster_apply_schedule(Cluster *cluster, const Record *record) {

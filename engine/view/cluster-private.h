@@ -15,6 +15,9 @@ ClusterUnit *cluster_unit(Cluster *cluster, const char *name);
 /* Note a machine's host name; NULL forgets it. Returns 0 or -ENOMEM. */
 int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *hostname);
 
+/* Drop what the view has copied from a machine's record, except its host name and its level. */
+void cluster_forget_machine_record(ClusterMachine *machine);
+
 /* Free a machine that is not present, and has no assignments. */
 void cluster_machine_free(Cluster *cluster, ClusterMachine *machine);
 

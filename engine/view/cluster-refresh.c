@@ -146,11 +146,9 @@ int cluster_refresh_end(Cluster *cluster) {
         int r = cluster_revert(cluster);
 
         FOREACH_IN_MAP_SAFE (ClusterFile, file, &cluster->files, node)
-                if (r == 0)
-                        r = sweep_file(cluster, file);
+                r = r ?: sweep_file(cluster, file);
         FOREACH_IN_MAP_SAFE (ClusterMachine, machine, &cluster->machines, node)
-                if (r == 0)
-                        r = sweep_machine(cluster, machine);
+                r = r ?: sweep_machine(cluster, machine);
         return r;
 }
 
@@ -190,7 +188,7 @@ int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment) {
         return key ? shared_text_get(&cluster->removed, key, &shared) : -ENOMEM;
 }
 
-/* May say no of a record that is rare. */
+/* Says no of any record with a rollout or with restarts, which are rare. */
 static bool unit_is_as_listed(const ClusterUnit *unit, const Record *record) {
         const UnitRecord *listed = &record->unit;
         const ClusterRequest *known = &unit->record;
@@ -206,8 +204,7 @@ static bool unit_is_as_listed(const ClusterUnit *unit, const Record *record) {
 }
 
 static int correct_unit(Cluster *cluster, const Record *record, int64_t changed_at) {
-        if (changed_at > cluster->corrected_revision)
-                cluster->corrected_revision = changed_at;
+        cluster->corrected_revision = MAX(cluster->corrected_revision, changed_at);
         return cluster_apply(cluster, record);
 }
 

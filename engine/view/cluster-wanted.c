@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-wanted.h"
@@ -84,13 +85,10 @@ static int add_assignment_origins(const Cluster *cluster, StrList *origins,
 
 /* Adds all leaving machines. Each may have a copy that was to end once the unit runs elsewhere, and
  * ends now instead; the assignments of successors do not name these machines. */
-static int add_leaving(const Cluster *cluster, StrList *origins) {
-        int r = 0;
-
+static void add_leaving(const Cluster *cluster, StrList *origins) {
         FOREACH_IN_LIST (ClusterMachine, machine, &cluster->leaving_machines, leaving_node)
-                if (r == 0)
-                        r = add_origin(cluster, origins, machine->id);
-        return r;
+                if (add_origin(cluster, origins, machine->id) < 0)
+                        return;
 }
 
 /* The machines that the unit comes from when it is placed on `machine`: those it has assignments on,
@@ -133,8 +131,7 @@ static uint64_t assignment_keeps(const ClusterAssignment *assignment, uint64_t g
         /* A request for another machine has made the record forget that. */
         if (keeps == generation_before && wanted->keeps > 0)
                 keeps = wanted->keeps;
-        if (keeps < wanted->restart)
-                keeps = wanted->restart;
+        keeps = MAX(keeps, wanted->restart);
         return keeps < wanted->generation ? keeps : 0;
 }
 
@@ -198,8 +195,7 @@ static void assignment_set_wanted(ClusterAssignment *assignment, AssignmentRole 
                                 streq(wanted->file, file);
 
         if (role == ASSIGNMENT_OUTGOING)
-                generation = restart > record->rollout->generation ? restart
-                                                                   : record->rollout->generation;
+                generation = MAX(restart, record->rollout->generation);
         if (!may_have_dropped || generation > wanted->generation)
                 wanted->generation = generation;
         if (!may_have_dropped || restart > wanted->restart)
@@ -339,7 +335,7 @@ void cluster_unwant_assignment(Cluster *cluster, ClusterAssignment *assignment) 
                 if (!cluster_unit_is_global(unit) && may_be_ending(cluster, assignment) &&
                     cluster_extend_unit(unit) == 0 &&
                     add_assignment_origins(cluster, &unit->extra->left, assignment, NULL) == 0)
-                        (void)add_leaving(cluster, &unit->extra->left);
+                        add_leaving(cluster, &unit->extra->left);
                 cluster_count_assignment(cluster, assignment, false);
                 cluster_mark_companions_dirty(cluster, unit);
                 cluster_mark_waiting_dirty(cluster);
@@ -525,11 +521,9 @@ int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *mach
                 .home = affinity_to_keep(cluster, unit, machine),
                 .generation = unit->record.generation,
         };
-        int r;
 
-        r = carry_move(cluster, unit, &record);
-        if (r < 0)
-                return r;
+        if (carry_move(cluster, unit, &record) < 0)
+                return -ENOMEM;
         forget_left(cluster, unit, machine);
         record.left = unit->extra->left;
         if (!machine && !why && !record.home && record.left.n_items == 0)
@@ -567,19 +561,16 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
 
         assert(assignment->is_wanted);
 
-        r = cluster_want_assignment(cluster, unit, to, cluster_find_assignment(unit, to));
-        if (r < 0)
-                return r;
+        if (cluster_want_assignment(cluster, unit, to, cluster_find_assignment(unit, to)) < 0)
+                return -ENOMEM;
         successor = cluster_find_assignment(unit, to);
-        r = successor_skip_origin(cluster, successor, from);
-        if (r < 0)
-                return r;
+        if (successor_skip_origin(cluster, successor, from) < 0)
+                return -ENOMEM;
         if (!is_return)
                 assignment_watch_successor(successor);
         cluster_unwant_assignment(cluster, assignment);
-        r = cluster_want_placement(cluster, unit, to->id, NULL);
-        if (r < 0)
-                return r;
+        if (cluster_want_placement(cluster, unit, to->id, NULL) < 0)
+                return -ENOMEM;
 
         /* On a machine it has no `left`, so there is nothing to allocate or to free. */
         (void)cluster_placement_to_record(unit->wanted, &record);

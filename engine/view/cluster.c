@@ -115,17 +115,21 @@ MachineName cluster_name_of(const Cluster *cluster, const char *id) {
         return machine ? cluster_machine_name(machine) : machine_name(id, NULL, false);
 }
 
-void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
-        (void)cluster_set_hostname(cluster, machine, NULL);
-        list_remove(&machine->leaving_node);
+void cluster_forget_machine_record(ClusterMachine *machine) {
         metadata_done(&machine->configured);
-        metadata_done(&machine->over);
-        metadata_done(&machine->merged);
         refusals_done(&machine->refused);
         refusals_done(&machine->unstarted);
         refusals_done(&machine->found);
         list_remove(&machine->found_node);
         list_remove(&machine->unhealthy_node);
+}
+
+void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
+        (void)cluster_set_hostname(cluster, machine, NULL);
+        cluster_forget_machine_record(machine);
+        list_remove(&machine->leaving_node);
+        metadata_done(&machine->over);
+        metadata_done(&machine->merged);
         keyed_free(&cluster->machines, machine);
 }
 
@@ -314,15 +318,17 @@ int cluster_link_peer(Cluster *cluster, ClusterUnit *unit, ClusterUnit *peer) {
         return 0;
 }
 
+static void link_free(ClusterLink *link) {
+        list_remove(&link->companion_node);
+        list_remove(&link->peer_node);
+        free(link);
+}
+
 void cluster_unlink_peers(Cluster *cluster, ClusterUnit *unit) {
-        ListNode *node;
+        FOREACH_IN_LIST_SAFE (ClusterLink, link, &unit->extra->follows, companion_node) {
+                ClusterUnit *peer = link->peer;
 
-        while ((node = list_pop(&unit->extra->follows))) {
-                ClusterLink *follow = container_of(node, ClusterLink, companion_node);
-                ClusterUnit *peer = follow->peer;
-
-                list_remove(&follow->peer_node);
-                free(follow);
+                link_free(link);
                 if (peer != unit)
                         cluster_collect_unit(cluster, peer);
         }
@@ -445,17 +451,11 @@ void cluster_init(Cluster *cluster, uint64_t seed) {
 /* Frees the assignments and the links between units first, so that freeing a unit touches no other. */
 static void cluster_unlink_all(Cluster *cluster) {
         FOREACH_IN_MAP (ClusterUnit, unit, &cluster->units, node) {
-                ListNode *link;
-
                 list_remove(&unit->extra->activator_node);
-                while ((link = list_first(&unit->assignments)))
-                        cluster_assignment_free(container_of(link, ClusterAssignment, unit_node));
-                while ((link = list_pop(&unit->extra->follows))) {
-                        ClusterLink *follow = container_of(link, ClusterLink, companion_node);
-
-                        list_remove(&follow->peer_node);
-                        free(follow);
-                }
+                FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &unit->assignments, unit_node)
+                        cluster_assignment_free(assignment);
+                FOREACH_IN_LIST_SAFE (ClusterLink, link, &unit->extra->follows, companion_node)
+                        link_free(link);
         }
 }
 
@@ -550,8 +550,8 @@ bool cluster_has_evictable(const ClusterMachine *machine) {
                  * nowhere else. */
                 if (unit->is_known && !unit->is_bad && unit->requirements &&
                     !unit->requirements->global && unit->record.desired != JOB_STATE_INACTIVE &&
-                    unit->has_stored && unit->stored.machine && !unit->stored.why &&
-                    streq(unit->stored.machine, machine->id))
+                    unit->has_stored && !unit->stored.why &&
+                    streq_optional(unit->stored.machine, machine->id))
                         return true;
         }
         return false;

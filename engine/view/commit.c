@@ -12,9 +12,9 @@
 #include "engine/view/commit.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <syslog.h>
 
-#include "engine/view/choice.h"
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-refresh.h"
 #include "engine/view/cluster-wanted.h"
@@ -31,7 +31,16 @@ enum {
         COMMIT_BYTES_MAX = STORE_REQUEST_MAX_BYTES / 2,
         /* From here on, a transaction cannot bring each machine a unit. */
         COMMIT_MANY_MACHINES = STORE_TXN_OPS_MAX / 2,
+        CHOICE_TEXT_BYTES = 512, /* has room for the name of a unit */
 };
+
+/* A transaction that is being filled. */
+typedef struct Fill {
+        Cluster *cluster;     /* borrowed */
+        RegistryWrite *write; /* borrowed */
+        CommitCounts counts;
+        bool is_cut; /* it had no room for all of a unit, which stays uncommitted */
+} Fill;
 
 /* A record as it was before the commit. Its unit and machine may have left the view since. */
 typedef struct CommitUndo {
@@ -91,9 +100,9 @@ int commit_end(Cluster *cluster, bool is_undone) {
         return r;
 }
 
-static bool commit_is_full(const RegistryWrite *write) {
-        return registry_write_size(write) >= COMMIT_OPS_MAX ||
-               registry_write_bytes(write) >= COMMIT_BYTES_MAX;
+static bool commit_is_full(const Fill *fill) {
+        return fill->is_cut || registry_write_size(fill->write) >= COMMIT_OPS_MAX ||
+               registry_write_bytes(fill->write) >= COMMIT_BYTES_MAX;
 }
 
 /* Is there room for one more assignment of the unit that is being written? */
@@ -125,9 +134,8 @@ static int put_assignment(const Cluster *cluster, const ClusterAssignment *assig
         return 0;
 }
 
-static int commit_assignment(Cluster *cluster, const ClusterUnit *unit,
-                             ClusterAssignment *assignment, RegistryWrite *write,
-                             CommitCounts *counts) {
+static int commit_assignment(Fill *fill, ClusterAssignment *assignment) {
+        const ClusterUnit *unit = assignment->unit;
         LogSubject subject = { .unit = unit->name, .machine = assignment->machine->id };
         const char *why = assignment->machine->is_present   ? ""
                           : assignment->machine->is_leaving ? ", which is leaving"
@@ -137,49 +145,98 @@ static int commit_assignment(Cluster *cluster, const ClusterUnit *unit,
                 if (!assignment->is_stored)
                         log_about(LOG_DEBUG, &subject, "Scheduling %s to machine %s", unit->name,
                                   cluster_machine_name(assignment->machine).text);
-                if (put_assignment(cluster, assignment, write) < 0)
+                if (put_assignment(fill->cluster, assignment, fill->write) < 0)
                         return -ENOMEM;
-                counts->n_assignments_put++;
+                fill->counts.n_assignments_put++;
         } else {
                 log_about(assignment->machine->is_present ? LOG_DEBUG : LOG_INFO, &subject,
                           "Unscheduling %s from machine %s%s", unit->name,
                           cluster_machine_name(assignment->machine).text, why);
-                registry_write_delete(write, (RecordKey){ .kind = RECORD_SCHEDULE,
-                                                          .machine = assignment->machine->id,
-                                                          .unit = unit->name });
-                counts->n_assignments_deleted++;
+                registry_write_delete(
+                        fill->write,
+                        (RecordKey){ RECORD_SCHEDULE, assignment->machine->id, unit->name });
+                fill->counts.n_assignments_deleted++;
         }
-        if (note_undo(cluster, unit, assignment) < 0 ||
-            cluster_note_written(cluster, assignment) < 0)
+        if (note_undo(fill->cluster, unit, assignment) < 0 ||
+            cluster_note_written(fill->cluster, assignment) < 0)
                 return -ENOMEM;
         cluster_assignment_stored(assignment);
         return 0;
 }
 
-/* Returns 0 or -ENOMEM; `ret_is_complete` says whether all assignments went in that the unit's rollout
- * reaches, or all others. */
-static int commit_assignments(Cluster *cluster, ClusterUnit *unit, bool are_reached,
-                              RegistryWrite *write, CommitCounts *counts, bool *ret_is_complete) {
-        ListNode *node = list_first(&unit->assignments);
-        int r = 0;
-
-        while (r == 0 && node) {
-                ClusterAssignment *assignment = container_of(node, ClusterAssignment, unit_node);
-
-                node = list_next(&unit->assignments, node);
+/* Commits the assignments that the unit's rollout reaches, or the others. Returns 0 or -ENOMEM. */
+static int commit_assignments(Fill *fill, ClusterUnit *unit, bool are_reached) {
+        FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &unit->assignments, unit_node) {
                 if (unit_rollout_reaches(unit->extra->rollout, assignment->machine->id) !=
                             are_reached ||
                     !cluster_assignment_differs(assignment))
                         continue;
-                if (!commit_has_room(write)) {
-                        *ret_is_complete = false;
-                        return 0;
-                }
-                r = commit_assignment(cluster, unit, assignment, write, counts);
+                fill->is_cut = !commit_has_room(fill->write);
+                if (fill->is_cut)
+                        break;
+                if (commit_assignment(fill, assignment) < 0)
+                        return -ENOMEM;
         }
+        return 0;
+}
 
-        *ret_is_complete = true;
-        return r;
+/* Why it has left the machine before; empty if it had none. */
+static const char *cause_of(const Cluster *cluster, const ClusterUnit *unit) {
+        const ClusterMachine *before;
+
+        if (!unit->stored.machine)
+                return "";
+
+        before = cluster_find_machine(cluster, unit->stored.machine);
+        if (before && before->is_leaving)
+                return "its machine left the cluster; ";
+        if (!before || !before->is_present)
+                return "its machine was lost; ";
+        if (before->is_drained)
+                return "its machine was drained; ";
+        if (streq_optional(unit->wanted->from, before->id))
+                return "the cluster was rebalanced; ";
+        if (refusals_get(&before->refused, unit->name, unit->record.generation))
+                return "its machine refused it; ";
+        if (list_node_is_linked(&before->unhealthy_node))
+                return "its machine was unhealthy; ";
+        return "it no longer fitted on its machine; ";
+}
+
+static const char *rule_of(const Cluster *cluster, const ClusterUnit *unit) {
+        const ClusterMachine *machine = cluster_find_machine(cluster, unit->wanted->machine);
+        const Requirements *requirements = unit->requirements;
+
+        if (machine && refusals_get(&machine->found, unit->name, unit->record.generation))
+                return "it was running there already";
+        if (requirements && requirements->machine_id)
+                return "MachineID= names this machine";
+        if (streq_optional(unit->stored.home, unit->wanted->machine))
+                return "its data is there";
+        if (machine && list_node_is_linked(&machine->unhealthy_node))
+                return "no healthy machine fitted";
+        if (!list_is_empty(&unit->extra->companions) || !list_is_empty(&unit->extra->activators))
+                return "it fits there together with the units that must run beside it";
+        if (requirements && unit->family && requirements->spread.n_items > 0)
+                return "fewest instances by Spread= of the machines that fit";
+        return unit->family ? "fewest instances of the machines that fit"
+                            : "fewest units of the machines that fit";
+}
+
+/* Why the unit has got another machine than the stored one, in words for the history. They name the rule
+ * that decided (engine/schedule/ranking.h), and no machine. They are made only now, from the view, so that
+ * planning keeps nothing for them. */
+static const char *choice_describe(const Cluster *cluster, const ClusterUnit *unit,
+                                   char text[static CHOICE_TEXT_BYTES]) {
+        const ListNode *link = list_first(&unit->extra->follows);
+        const char *peer = link ? container_of(link, const ClusterLink, companion_node)->peer->name
+                                : NULL;
+
+        if (unit->wanted->is_return)
+                return "it did not come up on the other machine, and went back";
+        (void)snprintf(text, CHOICE_TEXT_BYTES, "%s%s%s", cause_of(cluster, unit),
+                       peer ? "it follows " : "", peer ?: rule_of(cluster, unit));
+        return text;
 }
 
 static int put_placement(const Cluster *cluster, const ClusterUnit *unit, RegistryWrite *write) {
@@ -203,48 +260,40 @@ static int put_placement(const Cluster *cluster, const ClusterUnit *unit, Regist
         return r;
 }
 
-static int commit_placement(Cluster *cluster, ClusterUnit *unit, RegistryWrite *write,
-                            CommitCounts *counts) {
+static int commit_placement(Fill *fill, ClusterUnit *unit) {
         if (!cluster_placement_differs(unit))
                 return 0;
 
-        if (!unit->has_wanted)
-                registry_write_delete(write,
-                                      (RecordKey){ .kind = RECORD_PLACEMENT, .unit = unit->name });
-        else {
-                if (unit->wanted->why)
-                        log_unit(LOG_INFO, unit->name, "%s cannot be placed: %s", unit->name,
-                                 unit->wanted->why);
-                if (put_placement(cluster, unit, write) < 0)
-                        return -ENOMEM;
+        if (unit->wanted->why) {
+                log_unit(LOG_INFO, unit->name, "%s cannot be placed: %s", unit->name,
+                         unit->wanted->why);
+                fill->counts.n_explained++;
         }
-
-        counts->n_placements++;
-        counts->n_explained += unit->has_wanted && unit->wanted->why;
-        if (note_undo(cluster, unit, NULL) < 0)
+        if (!unit->has_wanted)
+                registry_write_delete(fill->write,
+                                      (RecordKey){ RECORD_PLACEMENT, .unit = unit->name });
+        else if (put_placement(fill->cluster, unit, fill->write) < 0)
                 return -ENOMEM;
-        unit->list_number = cluster->list_number;
+
+        if (note_undo(fill->cluster, unit, NULL) < 0)
+                return -ENOMEM;
+        unit->list_number = fill->cluster->list_number;
         cluster_placement_stored(unit);
         return 0;
 }
 
-/* Returns 0 or -ENOMEM. If the transaction has no room for all of the unit, it stays uncommitted, and
- * `ret_is_complete` is false. */
-static int commit_unit(Cluster *cluster, ClusterUnit *unit, RegistryWrite *write,
-                       CommitCounts *counts, bool *ret_is_complete) {
-        int r = 0;
+/* Returns 0 or -ENOMEM. */
+static int commit_unit(Fill *fill, ClusterUnit *unit) {
+        int r = unit->extra->rollout ? commit_assignments(fill, unit, false) : 0;
 
-        *ret_is_complete = true;
-        if (unit->extra->rollout)
-                r = commit_assignments(cluster, unit, false, write, counts, ret_is_complete);
-        if (r == 0 && *ret_is_complete)
-                r = commit_assignments(cluster, unit, true, write, counts, ret_is_complete);
-        if (r < 0 || !*ret_is_complete)
+        if (r == 0 && !fill->is_cut)
+                r = commit_assignments(fill, unit, true);
+        if (r < 0 || fill->is_cut)
                 return r;
-        r = commit_placement(cluster, unit, write, counts);
+        r = commit_placement(fill, unit);
         list_remove(&unit->commit_node);
         cluster_trim_unit(unit);
-        cluster_collect_unit(cluster, unit);
+        cluster_collect_unit(fill->cluster, unit);
         return r;
 }
 
@@ -270,38 +319,32 @@ static ClusterMachine *machine_to_fill(const Cluster *cluster, const ClusterUnit
 }
 
 /* Commits the machine's latest arrivals, in the order in which they were planned. */
-static int commit_arrivals(Cluster *cluster, ClusterMachine *machine, RegistryWrite *write,
-                           CommitCounts *counts) {
+static int commit_arrivals(Fill *fill, ClusterMachine *machine) {
         const ListNode *head = &machine->assignments.head;
         ListNode *node = head->prev;
-        bool is_complete = true;
         int r = 0;
 
         while (node != head && is_arrival(container_of(node, ClusterAssignment, machine_node)))
                 node = node->prev;
-        for (node = node->next; node != head && r == 0 && is_complete && !commit_is_full(write);
-             node = node->next)
-                r = commit_unit(cluster, container_of(node, ClusterAssignment, machine_node)->unit,
-                                write, counts, &is_complete);
+        for (node = node->next; node != head && r == 0 && !commit_is_full(fill); node = node->next)
+                r = commit_unit(fill, container_of(node, ClusterAssignment, machine_node)->unit);
         return r;
 }
 
 int commit_fill(Cluster *cluster, RegistryWrite *write, CommitCounts *ret_counts) {
-        CommitCounts counts = { 0 };
-        bool is_complete = true;
+        Fill fill = { .cluster = cluster, .write = write };
         ListNode *node;
         int r = 0;
 
-        while (r == 0 && is_complete && !commit_is_full(write) &&
-               (node = list_first(&cluster->uncommitted))) {
+        while (r == 0 && !commit_is_full(&fill) && (node = list_first(&cluster->uncommitted))) {
                 ClusterUnit *unit = container_of(node, ClusterUnit, commit_node);
                 ClusterMachine *machine = machine_to_fill(cluster, unit);
 
-                r = commit_unit(cluster, unit, write, &counts, &is_complete);
-                if (r == 0 && is_complete && machine)
-                        r = commit_arrivals(cluster, machine, write, &counts);
+                r = commit_unit(&fill, unit);
+                if (r == 0 && machine)
+                        r = commit_arrivals(&fill, machine);
         }
 
-        *ret_counts = counts;
+        *ret_counts = fill.counts;
         return r;
 }

@@ -12,8 +12,7 @@
 typedef struct CommitCounts {
         size_t n_assignments_put;
         size_t n_assignments_deleted;
-        size_t n_placements;
-        size_t n_explained; /* of the placements, those with the reason why a unit fits nowhere */
+        size_t n_explained; /* placements with the reason why a unit fits nowhere */
 } CommitCounts;
 
 /* Fill a transaction, which the caller has begun and fenced, with as many differences as fit. A

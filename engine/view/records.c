@@ -72,19 +72,15 @@ void cluster_schedule_done(ClusterSchedule *schedule) {
 
 int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
                                   ClusterPlacement *ret_placement) {
-        int r;
-
         *ret_placement = (ClusterPlacement){ .generation = record->generation,
                                              .moved_s = record->moved_s & INT64_MAX,
                                              .is_return = record->is_return };
-        r = shared_text_get(texts, record->machine, &ret_placement->machine);
-        if (r == 0)
-                r = shared_text_get(texts, record->why, &ret_placement->why);
-        if (r == 0)
-                r = shared_text_get(texts, record->home, &ret_placement->home);
-        if (r == 0)
-                r = shared_text_get(texts, record->from, &ret_placement->from);
-        return r < 0 ? r : shared_text_join(texts, &record->left, &ret_placement->left);
+        if (shared_text_get(texts, record->machine, &ret_placement->machine) < 0 ||
+            shared_text_get(texts, record->why, &ret_placement->why) < 0 ||
+            shared_text_get(texts, record->home, &ret_placement->home) < 0 ||
+            shared_text_get(texts, record->from, &ret_placement->from) < 0)
+                return -ENOMEM;
+        return shared_text_join(texts, &record->left, &ret_placement->left);
 }
 
 int cluster_placement_to_record(const ClusterPlacement *placement, PlacementRecord *ret_record) {
