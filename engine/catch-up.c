@@ -2,6 +2,8 @@
 
 #include "engine/catch-up.h"
 
+#include <sys/param.h>
+
 static void on_timer(LoopTimer *timer) {
         CatchUp *catch_up = container_of(timer, CatchUp, timer);
 
@@ -11,7 +13,7 @@ static void on_timer(LoopTimer *timer) {
 
 static void end_if_caught_up(CatchUp *catch_up) {
         if (timer_is_set(&catch_up->timer) && catch_up->seen >= catch_up->awaited)
-                timer_set_in(registry_loop(catch_up->registry), &catch_up->timer, 0);
+                timer_set_in(term_loop(catch_up->term), &catch_up->timer, 0);
 }
 
 static void on_machines(RegistryRead *read, int status, const RegistryPage *page) {
@@ -22,15 +24,13 @@ static void on_machines(RegistryRead *read, int status, const RegistryPage *page
 
         catch_up->awaited = 0;
         for (size_t i = 0; i < page->n_records; i++)
-                if (page->records[i].mod_revision > catch_up->awaited)
-                        catch_up->awaited = page->records[i].mod_revision;
+                catch_up->awaited = MAX(catch_up->awaited, page->records[i].mod_revision);
         end_if_caught_up(catch_up);
 }
 
-void catch_up_init(CatchUp *catch_up, Registry *registry, StoreScope *scope,
-                   void (*done)(CatchUp *catch_up)) {
-        *catch_up = (CatchUp){ .registry = registry, .done = done, .timer.fn = on_timer };
-        store_scope_bind(scope, &catch_up->read.request);
+void catch_up_init(CatchUp *catch_up, const Term *term, void (*done)(CatchUp *catch_up)) {
+        *catch_up = (CatchUp){ .term = term, .done = done, .timer.fn = on_timer };
+        store_scope_bind(term->scope, &catch_up->read.request);
 }
 
 void catch_up_begin(CatchUp *catch_up, int64_t revision, uint64_t age_us) {
@@ -43,11 +43,11 @@ void catch_up_begin(CatchUp *catch_up, int64_t revision, uint64_t age_us) {
 
         catch_up->seen = revision;
         catch_up->awaited = INT64_MAX;
-        timer_set_in(registry_loop(catch_up->registry), &catch_up->timer,
-                     age_us < CATCH_UP_MAX_US ? age_us : CATCH_UP_MAX_US);
+        timer_set_in(term_loop(catch_up->term), &catch_up->timer, MIN(age_us, CATCH_UP_MAX_US));
         /* Without an answer, the timer decides. */
         if (!registry_read_is_pending(&catch_up->read))
-                (void)registry_read(catch_up->registry, &catch_up->read, &machines, on_machines);
+                (void)registry_read(catch_up->term->registry, &catch_up->read, &machines,
+                                    on_machines);
 }
 
 void catch_up_on_record(CatchUp *catch_up, const Record *record) {

@@ -8,8 +8,7 @@
  * when a machine's record was last written, and waits until the watch has come that far. If that takes
  * as long as the list did, or CATCH_UP_MAX_US, it plans anyway. */
 
-#include "lib/registry/registry.h"
-#include "lib/store/scope.h"
+#include "engine/term.h"
 
 enum {
         CATCH_UP_FRESH_US = US_PER_S, /* a list of at most this age needs no catching up */
@@ -20,7 +19,7 @@ typedef struct CatchUp CatchUp;
 
 /* Embed it; call catch_up_init() once. */
 struct CatchUp {
-        Registry *registry;              /* borrowed */
+        const Term *term;                /* borrowed */
         void (*done)(CatchUp *catch_up); /* the leader may plan */
         RegistryRead read;
         LoopTimer timer; /* set while it waits */
@@ -28,9 +27,8 @@ struct CatchUp {
         int64_t awaited; /* revision up to which it must; INT64_MAX while unknown */
 };
 
-/* Set up. Its requests belong to `scope`. */
-void catch_up_init(CatchUp *catch_up, Registry *registry, StoreScope *scope,
-                   void (*done)(CatchUp *catch_up));
+/* Set up. It borrows `term`. */
+void catch_up_init(CatchUp *catch_up, const Term *term, void (*done)(CatchUp *catch_up));
 
 /* The list as of `revision` is complete, and `age_us` old. Calls `done`: at once for a fresh list, else
  * from the loop. */

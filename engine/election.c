@@ -23,6 +23,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 #include <syslog.h>
 
 #include "lib/base/backoff.h"
@@ -50,7 +51,7 @@ static void election_set_leading(Election *election, int64_t fence) {
                 return;
 
         election->fence = fence;
-        election->fn(election, fence > 0);
+        election->fn(election);
 }
 
 static void election_stand_soon(Election *election) {
@@ -133,7 +134,7 @@ static void election_put(Election *election, RegistryWriteDone done) {
 }
 
 static void election_create(Election *election) {
-        int64_t known = election->seen > election->listed ? election->seen : election->listed;
+        int64_t known = MAX(election->seen, election->listed);
 
         election->epoch = (uint64_t)(registry_base(election->registry) + known) + 1;
         election->wanted_ttl_s = election->ttl_s;
@@ -159,7 +160,7 @@ static bool election_has_stale_record(const Election *election) {
                 return false;
 
         /* With a record that does not parse nobody leads, and nobody could be elected. */
-        return election->is_bad || (election->leader && streq(election->leader, election->machine));
+        return election->is_bad || streq_optional(election->leader, election->machine);
 }
 
 /* Whatever the outcome, the watch reports what the record has become. Until then, the comparison refuses

@@ -13,7 +13,7 @@
 typedef struct Election Election;
 
 /* Called from the loop when leading began (election->fence is set) or ended (it is 0). */
-typedef void (*ElectionFn)(Election *election, bool is_leading);
+typedef void (*ElectionFn)(Election *election);
 
 /* A candidate; embed it, zero it before the first use. */
 struct Election {

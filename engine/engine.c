@@ -37,7 +37,6 @@
 #include "engine/election.h"
 #include "engine/failure/eviction-pause.h"
 #include "engine/failure/failover.h"
-#include "engine/failure/gone-machines.h"
 #include "engine/failure/lease-scan.h"
 #include "engine/failure/locks.h"
 #include "engine/failure/ttl-choice.h"
@@ -74,8 +73,7 @@ typedef enum ViewState {
 
 struct Engine {
         Term term;
-        Loop *loop;    /* borrowed */
-        char *machine; /* owned */
+        Loop *loop; /* borrowed */
         Election election;
         Cluster cluster;
         Locks locks; /* of Exclusive units (engine/failure/locks.h) */
@@ -111,6 +109,7 @@ struct Engine {
         bool is_pause_in_flight; /* the commit writes engine/brake */
         void (*closed)(Engine *engine, void *userdata);
         void *closed_userdata;
+        char machine[]; /* this one's ID */
 };
 
 /* Stops planning until the next list is complete. */
@@ -451,12 +450,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         set_index_on_record(engine->sets, record);
         catch_up_on_record(&engine->catch_up, record);
         r = engine_apply(engine, record);
-        if (r == 0)
-                r = locks_apply(&engine->locks, record);
-        if (r == 0)
-                r = operations_apply(&engine->operations, record);
-        if (r == 0)
-                r = pause_on_record(&engine->pause, record);
+        r = r ?: locks_apply(&engine->locks, record);
+        r = r ?: operations_apply(&engine->operations, record);
+        r = r ?: pause_on_record(&engine->pause, record);
         if (r == 0 && record->key.kind == RECORD_MACHINE && record->is_deleted) {
                 scan_on_loss(&engine->scan);
                 engine->failover.is_due = true;
@@ -556,20 +552,6 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_SCHEDULE }, .is_long = true, .is_noticed = true },
 };
 
-/* Runs the recorder while this machine leads and keeps the history; stops it otherwise. */
-static void engine_update_recorder(Engine *engine, bool is_elected_now) {
-        const bool records = engine_is_leading(engine) && engine->keeps_history;
-
-        if (records && !engine->recorder)
-                engine->recorder = recorder_new(&engine->term);
-        if (!engine->recorder)
-                return;
-        if (records)
-                recorder_start(engine->recorder, is_elected_now);
-        else
-                recorder_stop(engine->recorder);
-}
-
 static void engine_begin(Engine *engine) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
@@ -582,7 +564,7 @@ static void engine_begin(Engine *engine) {
         engine->ttl = (TtlChoice){ .n_small = engine->ttl.n_small };
         unused_blobs_begin(&engine->blobs);
         compactor_restart(&engine->compactor);
-        engine_update_recorder(engine, true);
+        recorder_set_running(&engine->recorder, &engine->term, engine->keeps_history, true);
         engine->stats.n_elections++;
         engine->stats.leader_since_us = env_wall_us(loop_env(engine->loop));
         r = registry_follow_start(engine->term.registry, &engine->follow, followed,
@@ -614,17 +596,17 @@ static void engine_end(Engine *engine) {
         unused_blobs_end(&engine->blobs);
         unused_secrets_end(&engine->secrets);
         compactor_restart(&engine->compactor);
-        engine_update_recorder(engine, false);
+        recorder_set_running(&engine->recorder, &engine->term, false, false);
         scan_stop(&engine->scan);
         operations_end(&engine->operations);
         cluster_done(&engine->cluster);
 }
 
-static void on_leading(Election *election, bool is_leading) {
+static void on_leading(Election *election) {
         Engine *engine = container_of(election, Engine, election);
 
         engine->term.fence = election->fence;
-        if (is_leading)
+        if (engine_is_leading(engine))
                 engine_begin(engine);
         else
                 engine_end(engine);
@@ -643,21 +625,18 @@ static void engine_init(Engine *engine, Registry *registry, uint64_t seed) {
                 .repair.fn = on_repair,
                 .list = { registry, &engine->cluster },
                 .reread = { &engine->list, &engine->cluster, on_reread_failed },
-                .scan = { .registry = registry,
-                          .scope = &engine->scope,
-                          .cluster = &engine->cluster,
-                          .missing_set = &engine->pause.missing_set },
+                .scan = { &engine->term, &engine->cluster, &engine->pause.missing_set },
         };
         store_scope_bind(&engine->scope, &engine->commit.request);
         cluster_init(&engine->cluster, seed);
-        catch_up_init(&engine->catch_up, registry, &engine->scope, on_caught_up);
-        stopped_copies_init(&engine->stopped, registry, &engine->scope, &engine->cluster);
+        catch_up_init(&engine->catch_up, &engine->term, on_caught_up);
+        stopped_copies_init(&engine->stopped, &engine->term, &engine->cluster);
         operations_init(&engine->operations, registry, &engine->cluster);
         locks_init(&engine->locks, &engine->term, &engine->cluster, &engine->pause.missing_set);
 }
 
 int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *options) {
-        Engine *engine = calloc(1, sizeof(*engine));
+        Engine *engine = calloc(1, sizeof(*engine) + strlen(options->machine) + 1);
         uint64_t seed;
         int r;
 
@@ -666,17 +645,15 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
 
         env_random_bytes(loop_env(registry_loop(registry)), &seed, sizeof(seed));
         engine_init(engine, registry, seed);
-        engine->machine = strdup(options->machine);
-        r = engine->machine ? election_start(&engine->election, registry, engine->machine,
-                                             options->is_disabled, on_leading)
-                            : -ENOMEM;
+        memcpy(engine->machine, options->machine, strlen(options->machine) + 1);
+        r = election_start(&engine->election, registry, engine->machine, options->is_disabled,
+                           on_leading);
         if (r < 0) {
-                free(engine->machine);
                 free(engine);
                 return r;
         }
 
-        pause_init(&engine->pause, registry, &engine->scope, engine->machine, seed);
+        pause_init(&engine->pause, &engine->term, engine->machine, seed);
         unused_blobs_init(&engine->blobs, &engine->term, &engine->list);
         unused_secrets_init(&engine->secrets, &engine->term);
         compactor_init(&engine->compactor, &engine->term);
@@ -701,7 +678,8 @@ void engine_set_compaction(Engine *engine, uint64_t after_us) {
 
 void engine_set_history(Engine *engine, bool keeps_history) {
         engine->keeps_history = keeps_history;
-        engine_update_recorder(engine, false);
+        recorder_set_running(&engine->recorder, &engine->term,
+                             keeps_history && engine_is_leading(engine), false);
 }
 
 void engine_set_lease(Engine *engine, int64_t lease) {
@@ -775,7 +753,6 @@ Engine *engine_free(Engine *engine) {
         unused_secrets_done(&engine->secrets);
         registry_write_clear(&engine->commit);
         locks_done(&engine->locks);
-        free(engine->machine);
         free(engine);
         return NULL;
 }

@@ -41,7 +41,6 @@ engine = static_library('engine', [
     'failure/eviction-pause.c',
     'failure/eviction-rule.c',
     'failure/failover.c',
-    'failure/gone-machines.c',
     'failure/lease-probe.c',
     'failure/lease-scan.c',
     'failure/locks.c',

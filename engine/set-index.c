@@ -65,7 +65,7 @@ static void begin_again(SetIndex *index, uint64_t delay_us) {
         (void)long_list_stop(index->list, index);
         keyed_free_all(&index->differences);
         index->state = INDEX_DUE;
-        timer_set_in(registry_loop(index->term->registry), &index->timer, delay_us);
+        timer_set_in(term_loop(index->term), &index->timer, delay_us);
 }
 
 static void fail(SetIndex *index, int status) {
@@ -206,7 +206,7 @@ static void on_timer(LoopTimer *timer) {
         SetIndex *index = container_of(timer, SetIndex, timer);
 
         if (registry_write_is_pending(&index->write)) {
-                timer_set_in(registry_loop(index->term->registry), timer, 10 * US_PER_MS);
+                timer_set_in(term_loop(index->term), timer, 10 * US_PER_MS);
                 return;
         }
         term_write_begin(index->term, &index->write);

@@ -13,6 +13,11 @@ typedef struct Term {
         int64_t fence;      /* creation revision of the leader's record; 0 = not leading */
 } Term;
 
+/* The loop that the duties run in. Borrowed. */
+static inline Loop *term_loop(const Term *term) {
+        return registry_loop(term->registry);
+}
+
 /* Does this machine lead? */
 static inline bool term_is_leading(const Term *term) {
         return term->fence > 0;

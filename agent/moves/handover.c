@@ -28,7 +28,7 @@
  * run (agent/units/timer.c).
  *
  * A global unit has no placement. While the machine was away for long, its assignment here may have
- * been removed (engine/failure/gone-machines.h); the leader writes it again when it sees the machine
+ * been removed (engine/failure/failover.h); the leader writes it again when it sees the machine
  * return. So a machine that has just returned also reads the unit's own record, and keeps a unit that
  * is to run for a while.
  *

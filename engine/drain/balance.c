@@ -11,6 +11,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 enum { HEIGHT_FULL = 1 << 16 /* of a machine's whole memory */ };
 
@@ -164,8 +165,7 @@ static int examine(Planner *planner, const ClusterAssignment *assignment, Aim ai
                 try_move(planner, &group, to);
                 return group_list(&group, &balance->planned, entry);
         }
-        if (rest_s > balance->rest_s)
-                balance->rest_s = rest_s;
+        balance->rest_s = MAX(balance->rest_s, rest_s);
         entry.state = PROGRESS_RESTING;
         return group_list(&group, &balance->resting, entry);
 }

@@ -52,7 +52,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                         state.why = state.waits = NULL;
                 copy_take(copy, &state);
         }
-        move->moves->changed(move->moves);
+        move->moves->has_changes = true;
 }
 
 static void on_reset(RegistryFollow *follow) {
@@ -63,22 +63,16 @@ static void on_reset(RegistryFollow *follow) {
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
-        Moves *moves = container_of(follow, Move, follow)->moves;
-
         (void)revision;
-        moves->changed(moves);
+        container_of(follow, Move, follow)->moves->has_changes = true;
 }
 
 static void on_move_deadline(LoopTimer *timer) {
-        Moves *moves = container_of(timer, Move, deadline)->moves;
-
-        moves->changed(moves);
+        container_of(timer, Move, deadline)->moves->has_changes = true;
 }
 
 static void on_confirmation_overdue(LoopTimer *timer) {
-        Moves *moves = container_of(timer, Move, confirmation)->moves;
-
-        moves->changed(moves);
+        container_of(timer, Move, confirmation)->moves->has_changes = true;
 }
 
 static void move_free(Move *move) {
@@ -158,10 +152,8 @@ int moves_watch(Moves *moves) {
 }
 
 void moves_stop(Moves *moves) {
-        ListNode *node;
-
-        while ((node = list_pop(&moves->all)))
-                move_free(container_of(node, Move, node));
+        FOREACH_IN_LIST_SAFE (Move, move, &moves->all, node)
+                move_free(move);
 }
 
 /* Evaluating */
@@ -276,13 +268,11 @@ static void evaluate_group(Move *move, const Group *group) {
 }
 
 static int report_ended(Moves *moves, const Move *move) {
-        MachineName from, to;
+        const MachineName from = cluster_machine_name(move->from.machine),
+                          to = cluster_machine_name(move->to.machine);
 
         if (move->is_return)
                 return 0;
-
-        from = cluster_machine_name(move->from.machine);
-        to = cluster_machine_name(move->to.machine);
         if (move->stage == MOVE_FAILED)
                 log_unit(LOG_WARNING, move->unit,
                          "%s stays on machine %s, since it does not run on %s: %s", move->unit,
@@ -311,16 +301,15 @@ static int take_back(Moves *moves, const Move *move) {
 }
 
 int moves_turn(Moves *moves) {
-        const List *all = &moves->all;
         int r = moves_watch(moves);
         Group group;
 
-        FOREACH_IN_LIST (Move, move, all, node)
+        FOREACH_IN_LIST (Move, move, &moves->all, node)
                 if (group_find(&group, moves->cluster, move->unit))
                         evaluate_group(move, &group);
-        for (ListNode *node = list_first(all); r == 0 && node; node = list_next(all, node)) {
-                const Move *move = container_of(node, Move, node);
-
+        FOREACH_IN_LIST (const Move, move, &moves->all, node) {
+                if (r < 0)
+                        break;
                 if (move->stage == MOVE_OVER) {
                         cluster_end_move(moves->cluster,
                                          cluster_find_unit(moves->cluster, move->unit));

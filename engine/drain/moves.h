@@ -68,17 +68,16 @@ typedef struct Move {
         char unit[];
 } Move;
 
-/* Embed it; zero it except for the borrowed members and the callbacks. */
+/* Embed it; zero it except for the borrowed members and the callback. */
 struct Moves {
         Registry *registry; /* borrowed */
         Cluster *cluster;   /* borrowed */
-        /* A state has changed: call moves_turn(). */
-        void (*changed)(Moves *moves);
         /* A move that was no return is over (MOVE_OVER), or is being taken back (MOVE_FAILED). Returns
          * 0 or -ENOMEM. */
         int (*ended)(Moves *moves, const Move *move);
         List all;
         size_t n_moves;
+        bool has_changes; /* moves_turn() is due; whoever calls it clears this */
 };
 
 /* Watch the moves that the view has, and no others. Returns 0 or a negative errno. */

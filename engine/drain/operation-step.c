@@ -73,23 +73,20 @@ int operation_note(Operation *operation, const Move *move) {
 
 static int list_moves(Advance *advance, const Moves *moves) {
         ProgressRecord *progress = &advance->operation->progress;
-        int r = 0;
 
-        for (ListNode *node = list_first(&moves->all); r == 0 && node;
-             node = list_next(&moves->all, node)) {
-                const Move *move = container_of(node, Move, node);
+        FOREACH_IN_LIST (const Move, move, &moves->all, node) {
+                const bool is_open = move->stage == MOVE_OPEN;
 
                 /* In the whole cluster: two of them may be members of one quorum. */
-                advance->moves_exclusive |= move->is_exclusive && move->stage == MOVE_OPEN;
-                if (!operation_owns(advance->operation, move))
-                        continue;
-                if (move->stage == MOVE_OPEN)
-                        r = progress_list_add(&advance->moving, entry_of(move, PROGRESS_MOVING));
-                else
-                        r = progress_list_add(&progress->units, entry_of(move, PROGRESS_STUCK));
+                advance->moves_exclusive |= move->is_exclusive && is_open;
+                if (operation_owns(advance->operation, move) &&
+                    progress_list_add(is_open ? &advance->moving : &progress->units,
+                                      entry_of(move, is_open ? PROGRESS_MOVING : PROGRESS_STUCK)) <
+                            0)
+                        return -ENOMEM;
         }
         advance->n_elsewhere = moves->n_moves - advance->moving.n_items;
-        return r;
+        return 0;
 }
 
 static bool has_turn(const Advance *advance) {
@@ -119,15 +116,13 @@ static int list_pinned(Advance *advance, const Group *group) {
         _cleanup_(buf_done) Buf with = buf_make(REASON_BYTES_MAX);
         int r = buf_printf(&with, "it goes with %s", group_pinned_unit(group)->name);
 
-        for (size_t i = 0; r == 0 && i < group->n_units; i++) {
-                const char *why = group_why_pinned(group->units[i]);
-
-                r = progress_list_add(&advance->pinned,
-                                      (ProgressUnit){ .unit = group->units[i]->name,
-                                                      .from = group->machine->id,
-                                                      .why = why ? why : with.data,
-                                                      .state = PROGRESS_PINNED });
-        }
+        for (size_t i = 0; r == 0 && i < group->n_units; i++)
+                r = progress_list_add(
+                        &advance->pinned,
+                        (ProgressUnit){ .unit = group->units[i]->name,
+                                        .from = group->machine->id,
+                                        .why = group_why_pinned(group->units[i]) ?: with.data,
+                                        .state = PROGRESS_PINNED });
         return r;
 }
 
@@ -186,13 +181,11 @@ static int drain_group(Advance *advance, const Group *group) {
                 return list_misfit(advance, group, group->why_broken);
         if (group_pinned_unit(group))
                 return list_pinned(advance, group);
-        if (!group->machine->is_present) {
-                const char *why = group->units[0]->wanted->why;
-
+        if (!group->machine->is_present)
                 return list_misfit(
                         advance, group,
-                        why ? why : "its machine is missing, and keeps its units (fleetctl evict)");
-        }
+                        group->units[0]->wanted->why
+                                ?: "its machine is missing, and keeps its units (fleetctl evict)");
         r = list_tried(advance->operation, group, &tried);
         if (r < 0)
                 return r;

@@ -14,6 +14,7 @@
 #include "engine/drain/operations.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/drain/operation-step.h"
 
@@ -73,7 +74,7 @@ static void note_change(Operations *operations, const Record *record) {
 static void on_calm(LoopTimer *timer) {
         Operations *operations = container_of(timer, Operations, calm);
 
-        operations->has_changes = true;
+        operations->moves.has_changes = true;
         if (operations->automatic->operation.phase == OPERATION_FINISHED) {
                 operations->automatic->operation.phase = OPERATION_AWAITS_CALM;
                 timer_set_in(operations_loop(operations), &operations->calm, OPERATIONS_CALM_US);
@@ -118,8 +119,7 @@ static void entry_free(Operations *operations, Entry *entry) {
 }
 
 static int entry_new(Operations *operations, const Record *record, OperationVerb verb) {
-        const uint64_t n_parallel = record->operation.n_parallel > 0 ? record->operation.n_parallel
-                                                                     : OPERATION_PARALLEL_DEFAULT;
+        const uint64_t n_parallel = record->operation.n_parallel ?: OPERATION_PARALLEL_DEFAULT;
         Entry *entry = calloc(1, sizeof(*entry) + strlen(record->key.machine) + 1);
 
         if (!entry)
@@ -129,8 +129,7 @@ static int entry_new(Operations *operations, const Record *record, OperationVerb
         entry->operation = (Operation){
                 .verb = verb,
                 .machine = entry->machine,
-                .n_parallel = n_parallel < OPERATION_PARALLEL_MAX ? n_parallel
-                                                                  : OPERATION_PARALLEL_MAX,
+                .n_parallel = MIN(n_parallel, OPERATION_PARALLEL_MAX),
                 .progress.operation = (uint64_t)record->mod_revision,
         };
         list_append(&operations->all, &entry->node);
@@ -143,10 +142,9 @@ static int entry_new(Operations *operations, const Record *record, OperationVerb
 
 static int apply_operation(Operations *operations, const Record *record) {
         const OperationVerb verb = operation_verb_from_string(record->key.unit);
-        Entry *entry = entry_find(&operations->unlisted, record->key.machine, verb);
+        Entry *entry = entry_find(&operations->unlisted, record->key.machine, verb)
+                               ?: entry_find(&operations->all, record->key.machine, verb);
 
-        if (!entry)
-                entry = entry_find(&operations->all, record->key.machine, verb);
         if (entry && !record->is_deleted &&
             entry->operation.progress.operation == (uint64_t)record->mod_revision) {
                 list_remove(&entry->node);
@@ -166,21 +164,17 @@ static int apply_operation(Operations *operations, const Record *record) {
 int operations_apply(Operations *operations, const Record *record) {
         const RecordKind kind = record->key.kind;
 
-        operations->has_changes = true;
+        operations->moves.has_changes = true;
         if (kind == RECORD_MACHINE || kind == RECORD_UNIT || kind == RECORD_OPERATION)
                 note_change(operations, record);
         return kind == RECORD_OPERATION ? apply_operation(operations, record) : 0;
 }
 
 void operations_on_planned(Operations *operations) {
-        operations->has_changes = true;
+        operations->moves.has_changes = true;
 }
 
 /* Turns */
-
-static void on_move_changed(Moves *moves) {
-        container_of(moves, Operations, moves)->has_changes = true;
-}
 
 static int on_move_ended(Moves *moves, const Move *move) {
         const List *all = &container_of(moves, Operations, moves)->all;
@@ -195,9 +189,8 @@ static int on_move_ended(Moves *moves, const Move *move) {
 static int note_progress(Entry *entry) {
         _cleanup_(freep) char *json = NULL;
         char digest[UNIT_HASH_BYTES];
-        int r;
+        int r = progress_record_encode(&entry->operation.progress, &json);
 
-        r = progress_record_encode(&entry->operation.progress, &json);
         if (r < 0)
                 return r;
         unit_text_hash(json, strlen(json), digest);
@@ -259,8 +252,8 @@ int operations_turn(Operations *operations, bool is_troubled) {
         if (timer_is_set(&operations->pause))
                 return 0;
 
-        if (operations->has_changes) {
-                operations->has_changes = false;
+        if (operations->moves.has_changes) {
+                operations->moves.has_changes = false;
                 FOREACH_IN_LIST (Entry, entry, &operations->all, node)
                         entry->is_due = true;
                 if (operations->automatic)
@@ -290,8 +283,7 @@ void operations_fill(Operations *operations, RegistryWrite *write) {
                                 operation_verb_to_string(operation->verb) };
 
         registry_write_if_modified_at(write, key, (int64_t)operation->progress.operation);
-        registry_write_put(write, &(Record){ { RECORD_PROGRESS, operation->machine,
-                                               operation_verb_to_string(operation->verb) },
+        registry_write_put(write, &(Record){ { RECORD_PROGRESS, key.machine, key.unit },
                                              .progress = operation->progress });
         if (operation->phase == OPERATION_FINISHED && operation->verb != OPERATION_AUTO)
                 registry_write_delete(write, key);
@@ -315,10 +307,7 @@ static void on_pause_over(LoopTimer *timer) {
 
 void operations_init(Operations *operations, Registry *registry, Cluster *cluster) {
         *operations = (Operations){
-                .moves = { .registry = registry,
-                           .cluster = cluster,
-                           .changed = on_move_changed,
-                           .ended = on_move_ended },
+                .moves = { .registry = registry, .cluster = cluster, .ended = on_move_ended },
                 .pause.fn = on_pause_over,
                 .calm.fn = on_calm,
         };
@@ -335,10 +324,8 @@ void operations_reset(Operations *operations) {
 }
 
 void operations_synced(Operations *operations) {
-        ListNode *node;
-
-        while ((node = list_pop(&operations->unlisted)))
-                entry_free(operations, container_of(node, Entry, node));
+        FOREACH_IN_LIST_SAFE (Entry, entry, &operations->unlisted, node)
+                entry_free(operations, entry);
 }
 
 void operations_end(Operations *operations) {

@@ -13,7 +13,7 @@ enum { OPERATIONS_CALM_US = 30 * US_PER_S };
 
 /* Embed it. The members are private. */
 typedef struct Operations {
-        Moves moves;
+        Moves moves;   /* its `has_changes` is set for any change since the last turn */
         List all;      /* the one whose turn is next comes first */
         List unlisted; /* while the view is read again: those that have not been seen yet */
         struct OperationsEntry *automatic; /* OPERATION_AUTO, or NULL */
@@ -22,7 +22,6 @@ typedef struct Operations {
         LoopTimer calm;                    /* until automatic rebalancing may begin */
         int64_t newest_change;             /* revision */
         int64_t newest_member;             /* creation revision of a machine's record */
-        bool has_changes;                  /* something has changed since the last turn */
 } Operations;
 
 /* Both arguments are borrowed. */

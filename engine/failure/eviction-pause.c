@@ -15,6 +15,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <syslog.h>
 
 #include "lib/base/log.h"
@@ -28,27 +29,19 @@ enum {
         PAUSE_MACHINES_PER_S = 500,
 };
 
-static Loop *pause_loop(const EvictionPause *pause) {
-        return registry_loop(pause->registry);
-}
-
 static uint64_t now_us(const EvictionPause *pause) {
-        return loop_now_us(pause_loop(pause));
+        return loop_now_us(term_loop(pause->term));
 }
 
 static uint64_t wall_us(const EvictionPause *pause) {
-        return env_wall_us(loop_env(pause_loop(pause)));
+        return env_wall_us(loop_env(term_loop(pause->term)));
 }
 
 /* The store */
 
 /* How much later than the store says we may learn that a lease has ended. */
 static uint64_t slack_us(const EvictionPause *pause) {
-        return PAUSE_SLACK_US + registry_polling_us(pause->registry);
-}
-
-static void pause_came_back(EvictionPause *pause) {
-        pause->back_us = now_us(pause);
+        return PAUSE_SLACK_US + registry_polling_us(pause->term->registry);
 }
 
 static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
@@ -56,13 +49,13 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
 
         (void)detail;
         if (is_connected && pause->was_away)
-                pause_came_back(pause);
+                pause->back_us = now_us(pause);
         pause->was_away = !is_connected;
 }
 
 void pause_set_lease(EvictionPause *pause, int64_t lease) {
         if (lease != 0 && pause->lease == 0 && pause->had_lease)
-                pause_came_back(pause);
+                pause->back_us = now_us(pause);
         pause->had_lease |= lease != 0;
         pause->lease = lease;
 }
@@ -79,28 +72,30 @@ static bool store_is_fresh(const EvictionPause *pause) {
 
 /* Probing leases */
 
+/* How many machines may vanish at once. */
+static size_t missing_limit(const MissingSet *missing_set) {
+        return evict_limit(missing_set->rule, missing_set->n_present + missing_set->n_missing);
+}
+
 /* Evaluates a lease probe, and gives the machines that caused it time to return, if there is reason
  * to. */
 static void on_probe(LeaseProbe *probe) {
         EvictionPause *pause = container_of(probe, EvictionPause, probe);
         MissingSet *missing_set = &pause->missing_set;
         size_t n_others = missing_set->n_present > 0 ? missing_set->n_present - 1 : 0;
-        size_t n_silent = probe->n_others > 0 ? (probe->n_silent * n_others + probe->n_others - 1) /
-                                                        probe->n_others
+        size_t n_silent = probe->n_others > 0 ? howmany(probe->n_silent * n_others, probe->n_others)
                                               : 0;
-        bool is_mass = missing_set->n_missing + n_silent >
-                       evict_limit(missing_set->rule,
-                                   missing_set->n_present + missing_set->n_missing);
+        bool is_mass = missing_set->n_missing + n_silent > missing_limit(missing_set);
 
         FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node) {
-                int64_t left_s = probe_left_s(probe, machine->lease);
+                int64_t left_s = probe_result(probe, machine->lease).left_s;
                 uint64_t until_us;
 
                 if (!machine->awaits_probe || machine->probe_us > pause->probe_us)
                         continue;
                 machine->awaits_probe = false;
-                if (is_mass && probe->silent_left_s > left_s)
-                        left_s = probe->silent_left_s;
+                if (is_mass)
+                        left_s = MAX(left_s, probe->silent_left_s);
                 until_us = now_us(pause) + (uint64_t)left_s * US_PER_S + slack_us(pause);
                 if ((is_mass || left_s > 0) && machine->retain_until_us < until_us)
                         machine->retain_until_us = until_us;
@@ -121,7 +116,7 @@ static void pause_probe(EvictionPause *pause) {
                 return;
 
         pause->probe_us = now_us(pause);
-        r = probe_begin(&pause->probe, registry_store(pause->registry), pause->scope, on_probe);
+        r = probe_begin(&pause->probe, pause->term, on_probe);
         if (r == 0) {
                 FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node)
                         if (machine->awaits_probe)
@@ -145,13 +140,11 @@ void pause_begin(EvictionPause *pause, const char *predecessor) {
         strlist_done(&pause->given_up);
         free(TAKE(pause->predecessor));
         pause->predecessor = predecessor ? strdup(predecessor) : NULL;
-        pause->is_leading = true;
         pause->is_synced = pause->is_recorded = false;
         pause->written_version = 0;
 }
 
 void pause_end(EvictionPause *pause) {
-        pause->is_leading = false;
         timer_clear(&pause->timer);
         timer_clear(&pause->write_delay);
         probe_drop(&pause->probe);
@@ -272,8 +265,8 @@ int pause_on_synced(EvictionPause *pause, const Cluster *cluster) {
                 return 0;
 
         r = pause_find_missing(pause, cluster);
-        if (store_is_fresh(pause) && pause->back_us + MISSING_RETURN_US > until_us)
-                until_us = pause->back_us + MISSING_RETURN_US;
+        if (store_is_fresh(pause))
+                until_us = MAX(until_us, pause->back_us + MISSING_RETURN_US);
         if (!pause_lost_leader_only(pause))
                 missing_give_time(&pause->missing_set, until_us);
         return r;
@@ -286,12 +279,13 @@ static void pause_format_names(const EvictionPause *pause, char *names, size_t n
         size_t n_named = 0, used = 0;
 
         names[0] = '\0';
-        for (ListNode *node = list_first(&missing_set->missing); node && n_named < PAUSE_NAMES_MAX;
-             node = list_next(&missing_set->missing, node), n_named++)
-                used += (size_t)snprintf(
-                        names + used, n_bytes - used, "%s%s", n_named > 0 ? ", " : "",
-                        pause_name_of(pause, container_of(node, KnownMachine, missing_node)->id)
-                                .text);
+        FOREACH_IN_LIST (const KnownMachine, machine, &missing_set->missing, missing_node) {
+                used += (size_t)snprintf(names + used, n_bytes - used, "%s%s",
+                                         n_named > 0 ? ", " : "",
+                                         pause_name_of(pause, machine->id).text);
+                if (++n_named == PAUSE_NAMES_MAX)
+                        break;
+        }
         if (missing_set->n_missing > n_named)
                 (void)snprintf(names + used, n_bytes - used, " and %zu more",
                                missing_set->n_missing - n_named);
@@ -316,8 +310,7 @@ static void pause_log(const EvictionPause *pause) {
                  "(eviction_limit): no unit is moved away from them. Check the network and etcd. "
                  "This ends when the machines are back. To move the units of machines that will "
                  "not come back: fleetctl evict MACHINE...",
-                 missing_set->n_missing, n_machines, names,
-                 evict_limit(missing_set->rule, n_machines));
+                 missing_set->n_missing, n_machines, names, missing_limit(missing_set));
 }
 
 void pause_turn(EvictionPause *pause, Cluster *cluster) {
@@ -347,7 +340,7 @@ void pause_turn(EvictionPause *pause, Cluster *cluster) {
         next_us = r < 0 ? now_us(pause) + PAUSE_RETRY_US
                         : missing_next_us(missing_set, now_us(pause));
         if (next_us > 0)
-                (void)timer_set_at(pause_loop(pause), &pause->timer, next_us);
+                (void)timer_set_at(term_loop(pause->term), &pause->timer, next_us);
         else
                 timer_clear(&pause->timer);
 }
@@ -400,26 +393,22 @@ static void pause_put(const EvictionPause *pause, RegistryWrite *write) {
         _cleanup_(freep) Machine *machines = calloc(missing_set->n_missing + 1, sizeof(Machine));
         PauseRecord record = {
                 .since_s = missing_set->since_s,
-                .limit = evict_limit(missing_set->rule,
-                                     missing_set->n_present + missing_set->n_missing),
+                .limit = missing_limit(missing_set),
                 .machines = machines,
         };
 
-        for (ListNode *node = list_first(&missing_set->missing); machines && node;
-             node = list_next(&missing_set->missing, node)) {
-                KnownMachine *machine = container_of(node, KnownMachine, missing_node);
-
-                machines[record.n_machines++] = (Machine){
-                        .id = machine->id,
-                        .primary_ip = machine->address,
-                        .metadata = machine->metadata,
-                        .facts = { .entries = &machine->name,
-                                   .n_entries = machine->name.value ? 1 : 0 },
-                        .missing_since_s = machine->missing_since_s,
-                };
-        }
-        if (machines)
+        if (machines) {
+                FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node)
+                        machines[record.n_machines++] = (Machine){
+                                .id = machine->id,
+                                .primary_ip = machine->address,
+                                .metadata = machine->metadata,
+                                .facts = { .entries = &machine->name,
+                                           .n_entries = machine->name.value ? 1 : 0 },
+                                .missing_since_s = machine->missing_since_s,
+                        };
                 qsort(machines, record.n_machines, sizeof(Machine), compare_machines);
+        }
         (void)pause_record_shorten(&record); /* if memory is out, so it is for the write */
         registry_write_put(write, &(Record){ { RECORD_PAUSE }, .pause = record });
 }
@@ -432,7 +421,8 @@ void pause_fill(EvictionPause *pause, const Cluster *cluster, RegistryWrite *wri
                 uint64_t pause_s = pause->missing_set.n_missing / PAUSE_MACHINES_PER_S;
 
                 if (pause_s > 0)
-                        timer_set_in(pause_loop(pause), &pause->write_delay, pause_s * US_PER_S);
+                        timer_set_in(term_loop(pause->term), &pause->write_delay,
+                                     pause_s * US_PER_S);
                 pause_put(pause, write);
                 pause->is_recorded = true;
                 pause->written_version = pause->missing_set.version;
@@ -459,27 +449,22 @@ void pause_unwritten(EvictionPause *pause) {
 
 /* Public */
 
-void pause_init(EvictionPause *pause, Registry *registry, StoreScope *scope, const char *machine,
-                uint64_t seed) {
+void pause_init(EvictionPause *pause, const Term *term, const char *machine, uint64_t seed) {
         *pause = (EvictionPause){
-                .registry = registry,
-                .scope = scope,
+                .term = term,
                 .machine = machine,
                 .timer.fn = on_timer,
                 .write_delay.fn = on_write_delay_over,
         };
         missing_init(&pause->missing_set, seed);
-        store_listen(registry_store(registry), &pause->connection, on_connection);
+        store_listen(registry_store(term->registry), &pause->connection, on_connection);
 }
 
 void pause_done(EvictionPause *pause) {
         assert(!probe_is_pending(&pause->probe));
 
         store_unlisten(&pause->connection);
-        timer_clear(&pause->timer);
-        timer_clear(&pause->write_delay);
-        missing_done(&pause->missing_set);
-        strlist_done(&pause->given_up);
+        pause_end(pause);
         free(TAKE(pause->predecessor));
 }
 

@@ -18,9 +18,8 @@
 
 #include "engine/failure/lease-probe.h"
 #include "engine/failure/missing-machines.h"
+#include "engine/term.h"
 #include "engine/view/cluster.h"
-#include "lib/base/collections/strlist.h"
-#include "lib/registry/write.h"
 
 enum {
         /* How long a new leader waits for machines that it finds missing: enough for those to
@@ -32,8 +31,7 @@ enum {
 
 /* Embed it; pause_init() first. */
 typedef struct EvictionPause {
-        Registry *registry;  /* borrowed */
-        StoreScope *scope;   /* borrowed */
+        const Term *term;    /* borrowed */
         const char *machine; /* borrowed: this machine's ID */
         MissingSet missing_set;
         LeaseProbe probe;
@@ -50,16 +48,13 @@ typedef struct EvictionPause {
         int64_t lease;            /* this machine's; 0 = none */
         bool had_lease;           /* ever */
         bool was_away;            /* the store is unreachable */
-        bool is_leading;
-        bool is_synced;   /* the list of machines has been complete since leading began */
-        bool is_recorded; /* engine/brake exists */
-        bool is_dirty;    /* something changed since the last decision */
+        bool is_synced;           /* the list of machines has been complete since leading began */
+        bool is_recorded;         /* engine/brake exists */
+        bool is_dirty;            /* something changed since the last decision */
 } EvictionPause;
 
-/* Set up. `registry` and `machine` are borrowed; `seed` is for its hash maps. Its requests
- * belong to `scope`. */
-void pause_init(EvictionPause *pause, Registry *registry, StoreScope *scope, const char *machine,
-                uint64_t seed);
+/* Set up. `term` and `machine` are borrowed; `seed` is for its hash maps. */
+void pause_init(EvictionPause *pause, const Term *term, const char *machine, uint64_t seed);
 
 /* Free everything; nothing may be pending. */
 void pause_done(EvictionPause *pause);

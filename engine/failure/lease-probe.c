@@ -13,14 +13,17 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/base/collections/foreach.h"
 
 enum { PROBE_TIMEOUT_US = US_PER_S };
 
-int probe_begin(LeaseProbe *probe, Store *store, StoreScope *scope, ProbeFn fn) {
+int probe_begin(LeaseProbe *probe, const Term *term, ProbeFn fn) {
         if (probe_is_pending(probe))
                 return -EBUSY;
 
-        *probe = (LeaseProbe){ .store = store, .scope = scope, .fn = fn };
+        *probe = (LeaseProbe){ .term = term, .fn = fn };
         probe->leases = calloc(PROBE_LEASES_MAX, sizeof(*probe->leases));
         return probe->leases ? 0 : -ENOMEM;
 }
@@ -40,27 +43,18 @@ static void probe_clear(LeaseProbe *probe) {
         probe->n_leases = 0;
 }
 
-static void probe_count(LeaseProbe *probe, const ProbedLease *entry) {
-        if (entry->is_missing)
-                return;
-
-        probe->n_others++;
-        if (entry->is_alive && !entry->is_overdue)
-                return;
-        probe->n_silent++;
-        if (entry->left_s > probe->silent_left_s)
-                probe->silent_left_s = entry->left_s;
-}
-
 static void on_lease_read(StoreRequest *request, int status, const StoreReply *reply) {
         ProbedLease *entry = container_of(request, ProbedLease, request);
         LeaseProbe *probe = entry->probe;
 
-        entry->is_alive = status == 0;
         entry->left_s = status == 0 ? reply->lease_left_s : 0;
         entry->is_overdue = status == 0 ? 2 * entry->left_s < reply->lease_ttl_s
                                         : status == STORE_E_NO_LEASE;
-        probe_count(probe, entry);
+        probe->n_others += !entry->is_missing;
+        if (!entry->is_missing && (status != 0 || entry->is_overdue)) {
+                probe->n_silent++;
+                probe->silent_left_s = MAX(probe->silent_left_s, entry->left_s);
+        }
         if (--probe->n_pending > 0)
                 return;
         if (!probe->is_dropped)
@@ -72,9 +66,10 @@ int probe_send(LeaseProbe *probe) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < probe->n_leases; i++) {
-                store_scope_bind(probe->scope, &probe->leases[i].request);
-                r = store_lease_query(probe->store, &probe->leases[i].request,
-                                      probe->leases[i].lease, PROBE_TIMEOUT_US, on_lease_read);
+                store_scope_bind(probe->term->scope, &probe->leases[i].request);
+                r = store_lease_query(registry_store(probe->term->registry),
+                                      &probe->leases[i].request, probe->leases[i].lease,
+                                      PROBE_TIMEOUT_US, on_lease_read);
                 probe->n_pending += r == 0;
         }
         if (r == 0 && probe->n_pending > 0)
@@ -84,23 +79,11 @@ int probe_send(LeaseProbe *probe) {
         return r < 0 ? r : -ENODATA;
 }
 
-static const ProbedLease *probe_find(const LeaseProbe *probe, int64_t lease) {
-        for (size_t i = 0; i < probe->n_leases; i++)
-                if (probe->leases[i].lease == lease)
-                        return &probe->leases[i];
-        return NULL;
-}
-
-int64_t probe_left_s(const LeaseProbe *probe, int64_t lease) {
-        const ProbedLease *entry = probe_find(probe, lease);
-
-        return entry ? entry->left_s : 0;
-}
-
-bool probe_is_overdue(const LeaseProbe *probe, int64_t lease) {
-        const ProbedLease *entry = probe_find(probe, lease);
-
-        return entry && entry->is_overdue;
+ProbedLease probe_result(const LeaseProbe *probe, int64_t lease) {
+        FOREACH_IN_ARRAY (const ProbedLease, entry, probe->leases, probe->n_leases)
+                if (entry->lease == lease)
+                        return *entry;
+        return (ProbedLease){ 0 };
 }
 
 void probe_drop(LeaseProbe *probe) {

@@ -6,11 +6,7 @@
  * So the leader need not wait to see whether one machine is lost or many.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "lib/store/scope.h"
+#include "engine/term.h"
 
 enum { PROBE_LEASES_MAX = 128 /* leases in one probe; with more machines it is a sample */ };
 
@@ -22,9 +18,8 @@ typedef struct ProbedLease {
         LeaseProbe *probe; /* back pointer */
         int64_t lease;
         bool is_missing; /* its machine has vanished */
-        bool is_alive;   /* the lease has not ended */
         bool is_overdue; /* the store says that it has ended, or was not renewed in time */
-        int64_t left_s;  /* seconds left */
+        int64_t left_s;  /* 0 if it has ended */
 } ProbedLease;
 
 /* Called from the loop when the probe has ended, unless it was dropped. */
@@ -32,8 +27,7 @@ typedef void (*ProbeFn)(LeaseProbe *probe);
 
 /* A probe; embed it, zero it before the first use. */
 struct LeaseProbe {
-        Store *store;      /* borrowed */
-        StoreScope *scope; /* borrowed; for its requests */
+        const Term *term; /* borrowed */
         ProbeFn fn;
         ProbedLease *leases; /* owned during the probe, and while `fn` runs */
         size_t n_leases;
@@ -45,7 +39,7 @@ struct LeaseProbe {
 };
 
 /* Begin a probe, with no leases yet. Returns 0, -EBUSY while another is in flight, or -ENOMEM. */
-int probe_begin(LeaseProbe *probe, Store *store, StoreScope *scope, ProbeFn fn);
+int probe_begin(LeaseProbe *probe, const Term *term, ProbeFn fn);
 
 /* Add a lease, if there is room and the lease is known (not 0). Those of missing machines come
  * first, and get half of the room at most: only the others show whether more are about to vanish. */
@@ -55,11 +49,8 @@ void probe_add(LeaseProbe *probe, int64_t lease, bool is_missing);
  * probe is dropped. */
 int probe_send(LeaseProbe *probe);
 
-/* The seconds that a vanished machine's lease has left; 0 if it has ended. For use in `fn`. */
-int64_t probe_left_s(const LeaseProbe *probe, int64_t lease);
-
-/* Was this lease probed, and found overdue? For use in `fn`. */
-bool probe_is_overdue(const LeaseProbe *probe, int64_t lease);
+/* What the probe has found out about a lease; zeroed if it was not probed. For use in `fn`. */
+ProbedLease probe_result(const LeaseProbe *probe, int64_t lease);
 
 /* Drop the probe: its result is no longer wanted. Requests in flight are cancelled. */
 void probe_drop(LeaseProbe *probe);

@@ -16,10 +16,9 @@
 
 /* Embed it, zero it, and set the members above the gap, which are borrowed. */
 typedef struct LeaseScan {
-        Registry *registry;
+        const Term *term;
         Cluster *cluster;
         const MissingSet *missing_set;
-        StoreScope *scope; /* for its requests */
 
         LeaseProbe probe;        /* the probe in flight */
         LoopDeferred next_probe; /* a probe cannot begin in its own callback */

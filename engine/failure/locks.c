@@ -109,7 +109,7 @@ static int apply_lock(Locks *locks, const Record *record) {
         }
 
         if (lock->revision != record->mod_revision) {
-                lock->seen_us = loop_now_us(registry_loop(locks->term->registry));
+                lock->seen_us = loop_now_us(term_loop(locks->term));
                 list_remove(&lock->due_node);
         }
         lock_record_done(&lock->record);
@@ -122,31 +122,17 @@ static int apply_lock(Locks *locks, const Record *record) {
 }
 
 int locks_apply(Locks *locks, const Record *record) {
-        switch (record->key.kind) {
-        case RECORD_LOCK:
-                locks->is_dirty = true;
-                return apply_lock(locks, record);
-        case RECORD_MACHINE:
-                locks->is_dirty = true;
-                return 0;
-        default:
-                return 0;
-        }
-}
+        const RecordKind kind = record->key.kind;
 
-static bool machine_is_there(const Locks *locks, const char *machine) {
-        const ClusterMachine *found = cluster_find_machine(locks->cluster, machine);
-
-        return found && found->has_record;
+        locks->is_dirty |= kind == RECORD_LOCK || kind == RECORD_MACHINE;
+        return kind == RECORD_LOCK ? apply_lock(locks, record) : 0;
 }
 
 static uint64_t lock_due_us(const Lock *lock, uint64_t absent_us) {
-        uint64_t stop_s = lock->record.stop_s < EXCLUSIVE_STOP_MAX_S ? lock->record.stop_s
-                                                                     : EXCLUSIVE_STOP_MAX_S;
-        uint64_t due_us = (absent_us > lock->seen_us ? absent_us : lock->seen_us) +
-                          stop_s * US_PER_S;
+        const uint64_t stop_s = MIN(lock->record.stop_s, EXCLUSIVE_STOP_MAX_S);
+        const uint64_t due_us = MAX(absent_us, lock->seen_us) + stop_s * US_PER_S;
 
-        return due_us > lock->not_before_us ? due_us : lock->not_before_us;
+        return MAX(due_us, lock->not_before_us);
 }
 
 /* Removing */
@@ -172,7 +158,7 @@ static void on_removed(RegistryWrite *write, int status, int64_t revision) {
         log_line(LOG_NOTICE, "Cannot remove the lock of a lost machine, trying again: %s",
                  registry_outcome_to_string(status));
         if (lock)
-                lock->not_before_us = loop_now_us(registry_loop(locks->term->registry)) +
+                lock->not_before_us = loop_now_us(term_loop(locks->term)) +
                                       registry_retry_us(locks->term->registry, LOCKS_RETRY_US);
 }
 
@@ -186,8 +172,7 @@ static void locks_remove(Locks *locks, Lock *lock) {
                                       lock->revision);
         registry_write_delete_lock(write, lock->unit, machine);
         if (registry_write_commit(write, on_removed) < 0) {
-                lock->not_before_us = loop_now_us(registry_loop(locks->term->registry)) +
-                                      LOCKS_RETRY_US;
+                lock->not_before_us = loop_now_us(term_loop(locks->term)) + LOCKS_RETRY_US;
                 locks->is_dirty = true;
                 return;
         }
@@ -203,14 +188,14 @@ static void locks_remove(Locks *locks, Lock *lock) {
 /* Notes which machines have gone or come back, queues the locks that are due, and sets the timer
  * for the next. */
 static void locks_scan(Locks *locks) {
-        Loop *loop = registry_loop(locks->term->registry);
+        Loop *loop = term_loop(locks->term);
         uint64_t now_us = loop_now_us(loop), next_us = UINT64_MAX;
 
         locks->is_dirty = false;
         FOREACH_IN_MAP (Lock, lock, &locks->by_unit, node) {
                 uint64_t due_us;
 
-                if (machine_is_there(locks, lock->record.machine)) {
+                if (cluster_has_machine(locks->cluster, lock->record.machine)) {
                         list_remove(&lock->due_node);
                         continue;
                 }
@@ -218,7 +203,7 @@ static void locks_scan(Locks *locks) {
                 due_us = lock_due_us(lock, missing_absent_since_us(locks->missing_set,
                                                                    lock->record.machine, now_us));
                 if (due_us > now_us)
-                        next_us = due_us < next_us ? due_us : next_us;
+                        next_us = MIN(next_us, due_us);
                 else if (!list_node_is_linked(&lock->due_node) && lock != locks->removing)
                         list_append(&locks->due, &lock->due_node);
         }
@@ -243,10 +228,8 @@ void locks_turn(Locks *locks) {
 }
 
 void locks_count(const Locks *locks, uint64_t *ret_n_locks, uint64_t *ret_n_lost) {
-        uint64_t n_lost = 0;
-
-        FOREACH_IN_MAP (Lock, lock, &locks->by_unit, node)
-                n_lost += !machine_is_there(locks, lock->record.machine);
         *ret_n_locks = locks->by_unit.n_nodes;
-        *ret_n_lost = n_lost;
+        *ret_n_lost = 0;
+        FOREACH_IN_MAP (Lock, lock, &locks->by_unit, node)
+                *ret_n_lost += !cluster_has_machine(locks->cluster, lock->record.machine);
 }

@@ -19,12 +19,11 @@ void missing_set_own_ttl(MissingSet *missing_set, uint64_t ttl_us) {
         const uint64_t longest_us = (uint64_t)missing_set->longest_ttl_s * US_PER_S;
 
         missing_set->own_ttl_us = ttl_us;
-        missing_set->window_us = 2 * (longest_us > ttl_us ? longest_us : ttl_us);
+        missing_set->window_us = 2 * MAX(longest_us, ttl_us);
 }
 
 static void missing_count_ttl(MissingSet *missing_set, const KnownMachine *machine) {
-        if (machine->ttl_s > missing_set->longest_ttl_s)
-                missing_set->longest_ttl_s = machine->ttl_s;
+        missing_set->longest_ttl_s = MAX(missing_set->longest_ttl_s, machine->ttl_s);
         if (machine->has_auto_ttl && machine->ttl_s > missing_set->longest_auto_ttl_s)
                 missing_set->longest_auto_ttl_s = machine->ttl_s;
 }
@@ -92,13 +91,9 @@ static int machine_set_details(KnownMachine *machine, const char *address, const
         _cleanup_(freep) char *name = hostname ? strdup(hostname) : NULL;
         _cleanup_(freep) char *copy = address ? strdup(address) : NULL;
         Metadata copied;
-        int r;
 
-        if ((address && !copy) || (hostname && !name))
+        if ((address && !copy) || (hostname && !name) || metadata_copy(metadata, &copied) < 0)
                 return -ENOMEM;
-        r = metadata_copy(metadata, &copied);
-        if (r < 0)
-                return r;
 
         metadata_done(&machine->metadata);
         machine->metadata = copied;
@@ -123,21 +118,19 @@ static void missing_return(MissingSet *missing_set, KnownMachine *machine) {
 
 int missing_seen(MissingSet *missing_set, const char *id, const MachineRecord *record,
                  int64_t lease) {
-        KnownMachine *machine = missing_find(missing_set, id);
+        KnownMachine *machine = missing_find(missing_set, id)
+                                        ?: missing_new_machine(missing_set, id);
 
-        if (!machine)
-                machine = missing_new_machine(missing_set, id);
         if (!machine)
                 return -ENOMEM;
 
         missing_return(missing_set, machine);
         machine->lease = lease;
         machine->is_listed = true;
-        if (record)
-                missing_set_ttl(missing_set, machine, record->ttl_s, record->has_auto_ttl);
-        return record ? machine_set_details(machine, record->address, record->hostname,
-                                            &record->metadata)
-                      : 0;
+        if (!record)
+                return 0;
+        missing_set_ttl(missing_set, machine, record->ttl_s, record->has_auto_ttl);
+        return machine_set_details(machine, record->address, record->hostname, &record->metadata);
 }
 
 /* While machines move to another TTL, those with the shorter one vanish first: after two thirds of it
@@ -204,8 +197,6 @@ int missing_add_missing(MissingSet *missing_set, const char *id, const Machine *
                 return -ENOMEM;
 
         missing_mark(missing_set, machine, now_us, wall_us);
-        if (!known)
-                return 0;
         if (known->missing_since_s > 0)
                 machine->missing_since_s = known->missing_since_s;
         return machine_set_details(machine, known->primary_ip, machine_hostname(known),
@@ -305,14 +296,13 @@ static void missing_add_gone(MissingSet *missing_set, const char *id, uint64_t s
 }
 
 void missing_forget(MissingSet *missing_set, uint64_t now_us) {
-        FOREACH_IN_LIST_SAFE (KnownMachine, machine, &missing_set->missing, missing_node) {
+        FOREACH_IN_LIST_SAFE (KnownMachine, machine, &missing_set->missing, missing_node)
                 if (!missing_set->is_retaining && !machine->is_retained &&
                     (machine->is_given_up ||
                      evict_forgets(machine->vanished_us, now_us, missing_set->window_us))) {
                         missing_add_gone(missing_set, machine->id, machine->vanished_us);
                         missing_free_machine(missing_set, machine);
                 }
-        }
 }
 
 uint64_t missing_next_us(const MissingSet *missing_set, uint64_t now_us) {

@@ -97,7 +97,7 @@ void missing_begin_list(MissingSet *missing_set);
 void missing_end_list(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us);
 
 /* Add a missing machine that this leader has never seen, but that assignments or the previous leader
- * name. `known` is what is known of it, or NULL. Does nothing if the machine is in the set. Returns 0
+ * name. `known` is what is known of it. Does nothing if the machine is in the set. Returns 0
  * or -ENOMEM. */
 int missing_add_missing(MissingSet *missing_set, const char *id, const Machine *known,
                         uint64_t now_us, uint64_t wall_us);

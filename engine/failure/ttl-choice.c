@@ -2,6 +2,7 @@
 
 #include "engine/failure/ttl-choice.h"
 
+#include <sys/param.h>
 #include <syslog.h>
 
 #include "lib/base/log.h"
@@ -14,9 +15,7 @@ static uint32_t found_ttl_s(const TtlChoice *choice, const MissingSet *missing_s
         const uint32_t longest_s = missing_set->longest_auto_ttl_s;
         const uint32_t most_s = cluster_ttl_decide(n_known, CLUSTER_TTL_MAX_S, choice->n_small);
 
-        if (longest_s < CLUSTER_TTL_MIN_S)
-                return CLUSTER_TTL_MIN_S;
-        return longest_s < most_s ? longest_s : most_s;
+        return longest_s < CLUSTER_TTL_MIN_S ? CLUSTER_TTL_MIN_S : MIN(longest_s, most_s);
 }
 
 uint32_t ttl_choose(TtlChoice *choice, const MissingSet *missing_set, uint32_t ttl_s,

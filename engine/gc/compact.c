@@ -55,7 +55,7 @@ static void on_timer(LoopTimer *timer) {
         Compactor *compactor = container_of(timer, Compactor, timer);
         int r;
 
-        timer_set_in(registry_loop(compactor->term->registry), timer, compactor->period_us);
+        timer_set_in(term_loop(compactor->term), timer, compactor->period_us);
         if (registry_read_is_pending(&compactor->read) ||
             store_request_is_pending(&compactor->request))
                 return;
@@ -70,7 +70,7 @@ void compactor_restart(Compactor *compactor) {
         registry_read_cancel(&compactor->read);
         store_cancel(&compactor->request);
         if (term_is_leading(compactor->term) && compactor->period_us > 0)
-                timer_set_in(registry_loop(compactor->term->registry), &compactor->timer, 0);
+                timer_set_in(term_loop(compactor->term), &compactor->timer, 0);
 }
 
 void compactor_init(Compactor *compactor, const Term *term) {

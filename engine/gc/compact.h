@@ -6,10 +6,8 @@
 
 #include "engine/term.h"
 
-typedef struct Compactor Compactor;
-
 /* Embed it; call compactor_init() once. It owns no memory. */
-struct Compactor {
+typedef struct Compactor {
         const Term *term; /* borrowed */
         RegistryRead read;
         StoreRequest request;
@@ -17,7 +15,7 @@ struct Compactor {
         uint64_t period_us; /* 0 = off */
         int64_t noted;      /* the revision a period ago; 0 = none */
         int64_t compacted;  /* by the last compaction; 0 = none */
-};
+} Compactor;
 
 /* Set up, with compaction off. It borrows `term`. */
 void compactor_init(Compactor *compactor, const Term *term);

@@ -28,22 +28,16 @@ static void mark_due(StoppedCopies *copies, ClusterUnit *unit) {
                 list_append(&copies->due, &unit->extra->left_due_node);
 }
 
-/* The unit that was read, if it still exists and still waits for that machine; or NULL. */
-static ClusterUnit *polled_unit(const StoppedCopies *copies) {
-        ClusterUnit *unit = cluster_find_unit(copies->cluster, copies->unit);
-
-        return unit && unit->extra->is_being_polled &&
-                               strlist_has(&unit->extra->left, copies->machine)
-                       ? unit
-                       : NULL;
-}
-
 static void on_state(RegistryRead *read, int status, const RegistryPage *page) {
         StoppedCopies *copies = container_of(read, StoppedCopies, read);
-        ClusterUnit *unit = polled_unit(copies);
+        ClusterUnit *unit = cluster_find_unit(copies->cluster, copies->unit);
 
-        if (unit)
+        /* The unit must still be the one that was read, and still wait for that machine. */
+        if (unit && unit->extra->is_being_polled &&
+            strlist_has(&unit->extra->left, copies->machine))
                 unit->extra->is_being_polled = false;
+        else
+                unit = NULL;
         if (unit && status == 0 && page->n_records == 0) {
                 strlist_remove(&unit->extra->left, copies->machine);
                 cluster_mark_dirty(copies->cluster, unit);
@@ -57,15 +51,14 @@ static void on_state(RegistryRead *read, int status, const RegistryPage *page) {
 
 /* Returns 0 or a negative errno. */
 static int read_state(StoppedCopies *copies, ClusterUnit *unit) {
-        RegistryRange range = { .key = { .kind = RECORD_STATE }, .keys_only = true };
+        const RegistryRange range = { { RECORD_STATE, unit->extra->left.items[0], unit->name },
+                                      .keys_only = true };
 
-        copies->unit = strdup(unit->name);
-        copies->machine = strdup(unit->extra->left.items[0]);
+        copies->unit = strdup(range.key.unit);
+        copies->machine = strdup(range.key.machine);
         if (!copies->unit || !copies->machine)
                 return -ENOMEM;
-        range.key.unit = copies->unit;
-        range.key.machine = copies->machine;
-        return registry_read(copies->registry, &copies->read, &range, on_state);
+        return registry_read(copies->term->registry, &copies->read, &range, on_state);
 }
 
 static void read_next(StoppedCopies *copies) {
@@ -94,9 +87,8 @@ static void forget_lost_machines(StoppedCopies *copies, ClusterUnit *unit) {
 }
 
 static void poll_units(StoppedCopies *copies) {
-        List *leaving_units = &copies->cluster->leaving_units;
 
-        FOREACH_IN_LIST (ClusterUnitExtra, leaving, leaving_units, leaving_node) {
+        FOREACH_IN_LIST (ClusterUnitExtra, leaving, &copies->cluster->leaving_units, leaving_node) {
                 ClusterUnit *unit = leaving->unit;
                 uint32_t n = ++unit->extra->n_left_polls;
 
@@ -112,10 +104,9 @@ static void on_timer(LoopTimer *timer) {
         (void)timer;
 }
 
-void stopped_copies_init(StoppedCopies *copies, Registry *registry, StoreScope *scope,
-                         Cluster *cluster) {
-        *copies = (StoppedCopies){ .registry = registry, .cluster = cluster, .timer.fn = on_timer };
-        store_scope_bind(scope, &copies->read.request);
+void stopped_copies_init(StoppedCopies *copies, const Term *term, Cluster *cluster) {
+        *copies = (StoppedCopies){ .term = term, .cluster = cluster, .timer.fn = on_timer };
+        store_scope_bind(term->scope, &copies->read.request);
 }
 
 void stopped_copies_turn(StoppedCopies *copies) {
@@ -123,5 +114,5 @@ void stopped_copies_turn(StoppedCopies *copies) {
                 return;
 
         poll_units(copies);
-        timer_set_in(registry_loop(copies->registry), &copies->timer, POLL_US);
+        timer_set_in(term_loop(copies->term), &copies->timer, POLL_US);
 }

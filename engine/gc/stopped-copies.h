@@ -8,13 +8,13 @@
  * waits there by itself (ScheduleRecord.after).
  */
 
+#include "engine/term.h"
 #include "engine/view/cluster.h"
-#include "lib/store/scope.h"
 
 /* Embed it; call stopped_copies_init() once. */
 typedef struct StoppedCopies {
-        Registry *registry; /* borrowed */
-        Cluster *cluster;   /* borrowed; may be rebuilt at any time */
+        const Term *term; /* borrowed */
+        Cluster *cluster; /* borrowed; may be rebuilt at any time */
         RegistryRead read;
         LoopTimer timer; /* runs between two polls, a second apart */
         List due;        /* ClusterUnit.left_due_node: units to read */
@@ -22,9 +22,8 @@ typedef struct StoppedCopies {
         char *machine;   /* owned: the machine it is read on, or NULL */
 } StoppedCopies;
 
-/* Set up. Its requests belong to `scope`. */
-void stopped_copies_init(StoppedCopies *copies, Registry *registry, StoreScope *scope,
-                         Cluster *cluster);
+/* Set up. It borrows both. */
+void stopped_copies_init(StoppedCopies *copies, const Term *term, Cluster *cluster);
 
 /* Call it in every turn in which the view is complete and matches the store, i.e. no commit is in
  * flight. */

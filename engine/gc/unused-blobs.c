@@ -33,11 +33,6 @@ typedef struct Blob {
         char hash[];
 } Blob;
 
-static void forget_all(UnusedBlobs *blobs) {
-        keyed_free_all(&blobs->unused);
-        free(TAKE(blobs->after));
-}
-
 /* The scan is over, complete or not: the next one follows in an hour. */
 static void scan_ended(UnusedBlobs *blobs, const char *why) {
         if (why)
@@ -46,10 +41,10 @@ static void scan_ended(UnusedBlobs *blobs, const char *why) {
                         "Cannot remove unused former versions of unit files, trying again in an hour: %s",
                         why);
         (void)long_list_stop(blobs->list, blobs);
-        forget_all(blobs);
+        keyed_free_all(&blobs->unused);
         blobs->scanned_at = blobs->revision;
         if (term_is_leading(blobs->term))
-                timer_set_in(registry_loop(blobs->term->registry), &blobs->timer,
+                timer_set_in(term_loop(blobs->term), &blobs->timer,
                              BLOBS_SCAN_S * (uint64_t)US_PER_S);
 }
 
@@ -151,47 +146,34 @@ static void list_versions(UnusedBlobs *blobs) {
         const int r = long_list_start(blobs->list, kinds, ELEMENTSOF(kinds), &fns, blobs);
 
         if (r == -EBUSY)
-                timer_set_in(registry_loop(blobs->term->registry), &blobs->resume, US_PER_S);
+                timer_set_in(term_loop(blobs->term), &blobs->resume, US_PER_S);
         else if (r < 0)
                 scan_ended(blobs, strerror(-r));
 }
 
-static void read_page(UnusedBlobs *blobs);
-
-/* Takes one page. Returns 0 or -ENOMEM. */
-static int take_page(UnusedBlobs *blobs, const RegistryPage *page) {
-        int r = 0;
-
-        blobs->revision = page->revision;
-        for (size_t i = 0; i < page->n_records && r == 0; i++)
-                r = add(blobs, &page->records[i]);
-        free(TAKE(blobs->after));
-        if (r == 0 && page->more) {
-                blobs->after = strdup(page->records[page->n_records - 1].key.unit);
-                r = blobs->after ? 0 : -ENOMEM;
-        }
-        return r;
-}
+static void read_page(UnusedBlobs *blobs, const char *after);
 
 static void on_page(RegistryRead *read, int status, const RegistryPage *page) {
         UnusedBlobs *blobs = container_of(read, UnusedBlobs, read);
-        int r = status == 0 ? take_page(blobs, page) : 0;
+
+        if (status == 0)
+                blobs->revision = page->revision;
+        for (size_t i = 0; status == 0 && i < page->n_records; i++)
+                status = add(blobs, &page->records[i]);
 
         if (status != 0)
                 scan_ended(blobs, failure(status));
-        else if (r < 0)
-                scan_ended(blobs, strerror(-r));
         else if (page->more)
-                read_page(blobs);
+                read_page(blobs, page->records[page->n_records - 1].key.unit);
         else if (blobs->unused.n_nodes > 0 && term_is_leading(blobs->term))
                 list_versions(blobs);
         else
                 scan_ended(blobs, NULL);
 }
 
-static void read_page(UnusedBlobs *blobs) {
+static void read_page(UnusedBlobs *blobs, const char *after) {
         const RegistryRange range = { .key = { .kind = RECORD_BLOB },
-                                      .after = blobs->after,
+                                      .after = after,
                                       .limit = BLOBS_PAGE,
                                       .keys_only = true };
         const int r = registry_read(blobs->term->registry, &blobs->read, &range, on_page);
@@ -201,7 +183,7 @@ static void read_page(UnusedBlobs *blobs) {
 }
 
 static void on_timer(LoopTimer *timer) {
-        read_page(container_of(timer, UnusedBlobs, timer));
+        read_page(container_of(timer, UnusedBlobs, timer), NULL);
 }
 
 static void on_resume(LoopTimer *timer) {
@@ -221,7 +203,7 @@ void unused_blobs_begin(UnusedBlobs *blobs) {
 
         /* A scan of an earlier term may still be ending; it sets the timer. */
         if (!registry_read_is_pending(&blobs->read) && !registry_write_is_pending(&blobs->write))
-                timer_set_in(registry_loop(blobs->term->registry), &blobs->timer,
+                timer_set_in(term_loop(blobs->term), &blobs->timer,
                              BLOBS_SCAN_S * (uint64_t)US_PER_S);
 }
 
@@ -238,6 +220,6 @@ void unused_blobs_end(UnusedBlobs *blobs) {
 }
 
 void unused_blobs_done(UnusedBlobs *blobs) {
-        forget_all(blobs);
+        keyed_free_all(&blobs->unused);
         registry_write_clear(&blobs->write);
 }

@@ -7,10 +7,8 @@
 #include "engine/term.h"
 #include "engine/view/long-list.h"
 
-typedef struct UnusedBlobs UnusedBlobs;
-
 /* Embed it; call unused_blobs_init() once. */
-struct UnusedBlobs {
+typedef struct UnusedBlobs {
         const Term *term; /* borrowed */
         LongList *list;   /* borrowed */
         RegistryRead read;
@@ -18,14 +16,13 @@ struct UnusedBlobs {
         LoopTimer timer;
         LoopTimer resume;   /* set while versions/ waits for another list */
         HashMap unused;     /* Blob.node, by hash: what no version was found to refer to */
-        char *after;        /* owned: the last key of the previous page, or NULL */
         int64_t scanned_at; /* revision of the previous scan, even in an earlier term; 0 = none */
         int64_t revision;   /* of this scan */
         uint64_t n_removed; /* in total */
         /* A scan has seen SECRET_NOTICE_HASH, which it leaves to unused-secrets.h. The owner clears
          * this. */
         bool has_secret_notice;
-};
+} UnusedBlobs;
 
 /* Set up. It borrows `term` and `list`. */
 void unused_blobs_init(UnusedBlobs *blobs, const Term *term, LongList *list);

@@ -7,19 +7,17 @@
 #include "engine/term.h"
 #include "engine/view/cluster.h"
 
-typedef struct UnusedSecrets UnusedSecrets;
-
 /* A scan; `UnusedSecrets` owns it. */
 typedef struct SecretsScan SecretsScan;
 
 /* Embed it; call unused_secrets_init() once. */
-struct UnusedSecrets {
+typedef struct UnusedSecrets {
         const Term *term; /* borrowed */
         RegistryRead read;
         RegistryWrite write;
         SecretsScan *scan; /* NULL between scans */
         StrList unused;    /* "NAME VERSION" of what the last scan found unused */
-};
+} UnusedSecrets;
 
 /* Set up. It borrows `term`. */
 void unused_secrets_init(UnusedSecrets *secrets, const Term *term);

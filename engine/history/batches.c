@@ -6,6 +6,7 @@
 #include "engine/history/batches.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "lib/base/collections/array.h"
 
@@ -26,7 +27,7 @@ void batch_done(Batch *batch) {
 }
 
 int batch_add(Batch *batch, const Event *entry) {
-        const uint64_t last_ms = entry->last_ms > entry->at_ms ? entry->last_ms : entry->at_ms;
+        const uint64_t last_ms = MAX(entry->last_ms, entry->at_ms);
         const size_t n_before = batch->lines.n_bytes;
         HistoryIndexRecord *index = &batch->index;
         int r = event_encode(entry, &batch->lines);
@@ -40,8 +41,7 @@ int batch_add(Batch *batch, const Event *entry) {
 
         if (n_before == 0 || entry->at_ms < index->first_ms)
                 index->first_ms = entry->at_ms;
-        if (last_ms > index->last_ms)
-                index->last_ms = last_ms;
+        index->last_ms = MAX(index->last_ms, last_ms);
         index->has_gap |= entry->kind == EVENT_GAP;
         history_filter_add(&batch->filter, entry);
         return 0;
@@ -90,7 +90,7 @@ static int note_stored(Batches *batches, uint32_t number, uint64_t n_bytes, uint
 
         batches->stored[batches->n_stored - 1] = (StoredBatch){
                 .number = number,
-                .n_bytes = n_bytes < RECORD_MAX_BYTES ? (uint32_t)n_bytes : RECORD_MAX_BYTES,
+                .n_bytes = (uint32_t)MIN(n_bytes, RECORD_MAX_BYTES),
                 .last_s = (uint32_t)(last_ms / 1000),
         };
         return 0;

@@ -330,8 +330,7 @@ int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms) {
         if (repeats_expire(&entries->repeats, &entries->batches, entries->head.at_ms) < 0 ||
             batches_fill(&entries->batches, write, now_ms) < 0)
                 return -ENOMEM;
-        if (entries->head.since_ms < entries->batches.deleted_ms)
-                entries->head.since_ms = entries->batches.deleted_ms;
+        entries->head.since_ms = MAX(entries->head.since_ms, entries->batches.deleted_ms);
         /* The open batch goes with the head, in the last transaction. */
         if (entries->batches.n_unwritten_bytes > 0 ||
             !(entries->repeats.has_changed || entries->has_pause_changed))

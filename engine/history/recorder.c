@@ -24,6 +24,7 @@
 #include "engine/history/recorder.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <syslog.h>
 
 #include "engine/history/entries.h"
@@ -66,8 +67,7 @@ struct Recorder {
         int64_t head_at;        /* its modification revision; 0 = there is none */
         int64_t revision;       /* the entries reach up to this one */
         RecordKind kind;        /* being read... */
-        int64_t read_at;        /* ...at this revision... */
-        char *after;            /* ...after this key; owned, or NULL */
+        int64_t read_at;        /* ...at this revision */
         uint64_t n_machines;    /* CHECKING: members at `revision` */
         uint64_t prompt_us;     /* until then, it is not late for what it has yet to read */
         uint64_t written_us;    /* when the last write began */
@@ -92,7 +92,7 @@ static uint64_t wall_ms(const Recorder *recorder) {
         return env_wall_us(loop_env(recorder->loop)) / US_PER_MS;
 }
 
-void recorder_stop(Recorder *recorder) {
+static void recorder_stop(Recorder *recorder) {
         recorder->state = RECORDER_STOPPED;
         recorder->is_writing = false;
         registry_changes_stop(&recorder->changes);
@@ -102,7 +102,6 @@ void recorder_stop(Recorder *recorder) {
                 registry_write_clear(&recorder->filled[--recorder->n_filled]);
         free(TAKE(recorder->filled));
         timer_clear(&recorder->timer);
-        free(TAKE(recorder->after));
         entries_done(&recorder->entries);
 }
 
@@ -132,9 +131,8 @@ static void schedule(Recorder *recorder) {
             (delay_ms == UINT64_MAX && !entries_are_paused(&recorder->entries)))
                 return;
         if (delay_ms != UINT64_MAX && !store_space(store_of(recorder)).is_full) {
-                due_us = now_us + GATHER_US + delay_ms * US_PER_MS;
-                if (due_us < recorder->written_us + PACE_US)
-                        due_us = recorder->written_us + PACE_US;
+                due_us = MAX(now_us + GATHER_US + delay_ms * US_PER_MS,
+                             recorder->written_us + PACE_US);
                 if (recorder->n_filled > 0 ||
                     recorder->entries.batches.n_unwritten_bytes >= HURRY_BYTES)
                         due_us = now_us;
@@ -271,13 +269,9 @@ static void on_record(RegistryChanges *changes, const Record *record) {
 static void on_commit(RegistryChanges *changes, int64_t revision) {
         Recorder *recorder = container_of(changes, Recorder, changes);
 
-        if (recorder->state == RECORDER_WAITING) {
-                start_over(recorder);
-                return;
-        }
-
         recorder->revision = revision;
-        if (recorder->entries.batches.n_unwritten_bytes >= FILL_BYTES && fill_all(recorder) < 0) {
+        if (recorder->state == RECORDER_WAITING ||
+            (recorder->entries.batches.n_unwritten_bytes >= FILL_BYTES && fill_all(recorder) < 0)) {
                 start_over(recorder);
                 return;
         }
@@ -289,7 +283,7 @@ static void on_commit(RegistryChanges *changes, int64_t revision) {
         schedule(recorder);
 }
 
-static void read_kind(Recorder *recorder, RecordKind kind);
+static void read_page(Recorder *recorder, RecordKind kind, const char *after);
 
 static void on_end(RegistryChanges *changes) {
         Recorder *recorder = container_of(changes, Recorder, changes);
@@ -302,11 +296,10 @@ static void on_end(RegistryChanges *changes) {
         recorder->state = RECORDER_CHECKING;
         recorder->read_at = changes->compacted;
         recorder->has_missed = false;
-        if (recorder->entries.late_until < changes->compacted)
-                recorder->entries.late_until = changes->compacted;
+        recorder->entries.late_until = MAX(recorder->entries.late_until, changes->compacted);
         recorder->n_machines = recorder->entries.head.n_machines;
         entries_forget_members(&recorder->entries);
-        read_kind(recorder, RECORD_CLUSTER);
+        read_page(recorder, RECORD_CLUSTER, NULL);
 }
 
 static void watch(Recorder *recorder) {
@@ -396,7 +389,7 @@ static int advance(Recorder *recorder) {
         int r = 0;
 
         if (recorder->state == RECORDER_LOADING && kind != RECORD_BATCH) {
-                read_kind(recorder, kind == RECORD_HEAD ? RECORD_INDEX : RECORD_BATCH);
+                read_page(recorder, kind == RECORD_HEAD ? RECORD_INDEX : RECORD_BATCH, NULL);
                 return 0;
         }
         if (recorder->state == RECORDER_LOADING) {
@@ -404,7 +397,7 @@ static int advance(Recorder *recorder) {
                 recorder->state = RECORDER_LISTING;
                 recorder->read_at = recorder->revision;
                 if (r == 0)
-                        read_kind(recorder, RECORD_MACHINE);
+                        read_page(recorder, RECORD_MACHINE, NULL);
                 return r;
         }
 
@@ -412,7 +405,7 @@ static int advance(Recorder *recorder) {
                 while (++kind < _RECORD_KIND_MAX)
                         if (ENTRIES_KINDS >> kind & 1 &&
                             (!recorder->has_missed || kind == RECORD_MACHINE)) {
-                                read_kind(recorder, kind);
+                                read_page(recorder, kind, NULL);
                                 return 0;
                         }
                 r = end_check(recorder);
@@ -427,14 +420,12 @@ static int advance(Recorder *recorder) {
 static void on_list_compacted(Recorder *recorder) {
         entries_forget_members(&recorder->entries);
         if (recorder->read_at++ == recorder->revision) {
-                read_kind(recorder, RECORD_MACHINE);
+                read_page(recorder, RECORD_MACHINE, NULL);
                 return;
         }
         recorder->entries.head.n_machines = recorder->head.n_machines;
         watch(recorder);
 }
-
-static void read_page(Recorder *recorder);
 
 static void on_page(RegistryRead *read, int status, const RegistryPage *page) {
         Recorder *recorder = container_of(read, Recorder, read);
@@ -452,13 +443,12 @@ static void on_page(RegistryRead *read, int status, const RegistryPage *page) {
                 recorder->read_at = page->revision;
         if (status == 0 && page->more) {
                 const RecordKey *last = &page->records[page->n_records - 1].key;
+                _cleanup_(freep) char *after = text_format("%s%s%s", last->machine ?: "",
+                                                           last->machine && last->unit ? "/" : "",
+                                                           last->unit ?: "");
 
-                free(recorder->after);
-                recorder->after = text_format("%s%s%s", last->machine ?: "",
-                                              last->machine && last->unit ? "/" : "",
-                                              last->unit ?: "");
-                if (recorder->after) {
-                        read_page(recorder);
+                if (after) {
+                        read_page(recorder, recorder->kind, after);
                         return;
                 }
                 status = -ENOMEM;
@@ -467,29 +457,24 @@ static void on_page(RegistryRead *read, int status, const RegistryPage *page) {
                 start_over(recorder);
 }
 
-static void read_page(Recorder *recorder) {
-        const bool needs_values = recorder->kind == RECORD_MACHINE ||
-                                  (recorder->kind == RECORD_STATE &&
+/* Reads records of this kind: those after the key `after`, or with NULL the first. */
+static void read_page(Recorder *recorder, RecordKind kind, const char *after) {
+        const bool needs_values = kind == RECORD_MACHINE ||
+                                  (kind == RECORD_STATE &&
                                    recorder->entries.repeats.all.n_nodes > 0);
         char open[HISTORY_NUMBER_BYTES];
         const RegistryRange range = {
-                .key = { .kind = recorder->kind,
-                         .unit = recorder->kind == RECORD_BATCH ? open : NULL },
-                .after = recorder->after,
+                .key = { .kind = kind, .unit = kind == RECORD_BATCH ? open : NULL },
+                .after = after,
                 .revision = recorder->read_at,
                 .limit = PAGE_KEYS,
                 .keys_only = recorder->state == RECORDER_CHECKING && !needs_values,
         };
 
+        recorder->kind = kind;
         history_number_print(HISTORY_OPEN_BATCH, open);
         if (registry_read(recorder->term->registry, &recorder->read, &range, on_page) < 0)
                 start_over(recorder);
-}
-
-static void read_kind(Recorder *recorder, RecordKind kind) {
-        recorder->kind = kind;
-        free(TAKE(recorder->after));
-        read_page(recorder);
 }
 
 static void load(Recorder *recorder) {
@@ -505,7 +490,7 @@ static void load(Recorder *recorder) {
         recorder->state = RECORDER_LOADING;
         recorder->head = (HistoryHeadRecord){ 0 };
         recorder->head_at = recorder->read_at = 0;
-        read_kind(recorder, RECORD_HEAD);
+        read_page(recorder, RECORD_HEAD, NULL);
 }
 
 static void on_timer(LoopTimer *timer) {
@@ -519,36 +504,36 @@ static void on_timer(LoopTimer *timer) {
 
 /* Public */
 
-Recorder *recorder_new(const Term *term) {
-        Recorder *recorder = malloc(sizeof(*recorder));
+void recorder_set_running(Recorder **io_recorder, const Term *term, bool runs,
+                          bool is_elected_now) {
+        Recorder *recorder = *io_recorder;
 
-        if (!recorder)
-                return NULL;
-        *recorder = (Recorder){ .term = term,
-                                .loop = registry_loop(term->registry),
-                                .timer.fn = on_timer };
-        store_scope_bind(term->scope, &recorder->read.request);
-        store_scope_bind(term->scope, &recorder->write.request);
-        return recorder;
-}
-
-Recorder *recorder_free(Recorder *recorder) {
-        if (recorder) {
-                recorder_stop(recorder);
-                registry_write_clear(&recorder->write);
+        if (runs && !recorder) {
+                recorder = *io_recorder = malloc(sizeof(*recorder));
+                if (!recorder)
+                        return;
+                *recorder =
+                        (Recorder){ .term = term, .loop = term_loop(term), .timer.fn = on_timer };
+                store_scope_bind(term->scope, &recorder->read.request);
+                store_scope_bind(term->scope, &recorder->write.request);
         }
-        free(recorder);
-        return NULL;
-}
-
-void recorder_start(Recorder *recorder, bool is_elected_now) {
-        if (recorder->state != RECORDER_STOPPED)
+        if (!runs && recorder)
+                recorder_stop(recorder);
+        if (!runs || recorder->state != RECORDER_STOPPED)
                 return;
 
         recorder->state = RECORDER_WAITING;
         recorder->n_failures = 0;
         recorder->prompt_us = is_elected_now ? loop_now_us(recorder->loop) + LATE_US : 0;
         timer_set_in(recorder->loop, &recorder->timer, 0);
+}
+
+void recorder_free(Recorder *recorder) {
+        if (!recorder)
+                return;
+        recorder_stop(recorder);
+        registry_write_clear(&recorder->write);
+        free(recorder);
 }
 
 void recorder_on_synced(Recorder *recorder) {

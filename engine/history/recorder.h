@@ -8,18 +8,13 @@
 
 typedef struct Recorder Recorder;
 
-/* Make one that is stopped. It borrows `term`. Returns NULL if out of memory. */
-Recorder *recorder_new(const Term *term);
+/* Record in the current term, or else stop and leave what is unwritten to the next leader. May be
+ * repeated. Creates `*io_recorder` when it is first needed, which borrows `term`; out of memory, nothing
+ * is recorded. `is_elected_now`: the term has only just begun, so the changes since its fence are recent. */
+void recorder_set_running(Recorder **io_recorder, const Term *term, bool runs, bool is_elected_now);
 
-/* Free it, once the scope is closed. Takes NULL; returns NULL. */
-Recorder *recorder_free(Recorder *recorder);
-
-/* Begin to record in the current term, unless it does already. `is_elected_now`: the term has only just
- * begun, so the changes since its fence are recent. */
-void recorder_start(Recorder *recorder, bool is_elected_now);
-
-/* Stop, and leave what is unwritten to the next leader. May be repeated. */
-void recorder_stop(Recorder *recorder);
+/* Free it, once the scope is closed. Takes NULL. */
+void recorder_free(Recorder *recorder);
 
 /* The engine has listed everything again, as it does after the store has reconnected and when watches
  * are turned on or off. */

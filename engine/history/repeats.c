@@ -66,8 +66,7 @@ static bool is_quiet(const Repeat *repeat, uint64_t now_ms) {
 static void note_change(Repeats *repeats, const Repeat *repeat, uint64_t delay_ms) {
         if (!repeat->is_open)
                 return;
-        if (delay_ms > REPEAT_DELAY_MAX_MS)
-                delay_ms = REPEAT_DELAY_MAX_MS;
+        delay_ms = MIN(delay_ms, REPEAT_DELAY_MAX_MS);
         if (!repeats->has_changed || delay_ms < repeats->delay_ms)
                 repeats->delay_ms = delay_ms;
         repeats->has_changed = true;

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "engine/failure/gone-machines.h"
+#include "engine/failure/failover.h"
 #include "tests/sim/cluster.h"
 #include "tests/unit/fault.h"
 
