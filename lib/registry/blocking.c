@@ -27,8 +27,6 @@ typedef struct Wait {
 } Wait;
 
 static int note_next(Buf *next, const StoreReply *reply) {
-        const StoreBytes *last;
-
         buf_clear(next);
         if (!reply->more)
                 return 0;
@@ -36,8 +34,7 @@ static int note_next(Buf *next, const StoreReply *reply) {
         if (reply->n_kvs == 0)
                 return -EBADMSG;
 
-        last = &reply->kvs[reply->n_kvs - 1].key;
-        return buf_append(next, last->data, last->n_bytes) ?: buf_append(next, "", 1);
+        return record_key_append_next(next, reply->kvs[reply->n_kvs - 1].key);
 }
 
 static void on_done(StoreRequest *request, int status, const StoreReply *reply) {
@@ -99,13 +96,13 @@ int blocking_list(BlockingStore *store, int64_t revision, bool keys_only, Blocki
                   int (*then)(void *userdata, Diag *diag), void *userdata, Diag *diag) {
         _cleanup_(buf_done) Buf next = buf_make(REGISTRY_KEY_MAX_BYTES);
         Wait wait = { .store = store, .take = take, .userdata = userdata, .next = &next };
-        StoreRange range = { blocking_bytes(&store->first), blocking_bytes(&store->end), revision,
+        StoreRange range = { store_bytes_of(&store->first), store_bytes_of(&store->end), revision,
                              PAGE_KEYS, keys_only };
         int r;
 
         do {
                 r = read_range(&wait, &range, diag) ?: (then ? then(userdata, diag) : 0);
-                range.key = blocking_bytes(&next);
+                range.key = store_bytes_of(&next);
         } while (r == 0 && next.n_bytes > 0);
         return r;
 }
@@ -135,14 +132,11 @@ int blocking_read(BlockingStore *store, RecordKind kind, BlockingRecordFn take, 
                                 end = buf_make(REGISTRY_KEY_MAX_BYTES);
         RecordRead read = { store->registry, take, userdata };
         Wait wait = { .store = store, .take = take_record, .userdata = &read };
-        const RecordKey records = { .kind = kind };
-        int r = record_key_encode(store->registry, &records, &key);
+        int r = record_key_range(store->registry, &(RecordKey){ .kind = kind }, &key, &end);
 
-        if (r == 0 && !record_key_is_complete(&records))
-                r = record_key_end(&key, &end);
         if (r < 0)
                 return r;
-        return read_range(&wait, &(StoreRange){ blocking_bytes(&key), blocking_bytes(&end) }, diag);
+        return read_range(&wait, &(StoreRange){ store_bytes_of(&key), store_bytes_of(&end) }, diag);
 }
 
 static int take_any(const StoreKv *kv, void *userdata) {
@@ -152,7 +146,7 @@ static int take_any(const StoreKv *kv, void *userdata) {
 }
 
 int blocking_has(BlockingStore *store, const Buf *key, const Buf *end, bool *ret_has, Diag *diag) {
-        const StoreRange range = { blocking_bytes(key), blocking_bytes(end), .limit = 1,
+        const StoreRange range = { store_bytes_of(key), store_bytes_of(end), .limit = 1,
                                    .keys_only = true };
 
         *ret_has = false;
@@ -210,7 +204,7 @@ int blocking_queue_record(BlockingStore *store, RecordKind kind, const char *res
         int r = buf_printf(&key, "%s%s%s", store->first.data, record_format(kind)->word, rest);
 
         r = r ?: schema_append(record_format(kind)->schema, value, &json);
-        return r ?: blocking_queue(store, blocking_bytes(&key), blocking_bytes(&json), 0);
+        return r ?: blocking_queue(store, store_bytes_of(&key), store_bytes_of(&json), 0);
 }
 
 static void queue_clear(BlockingStore *store) {
@@ -276,8 +270,7 @@ int blocking_init(BlockingStore *store, const char *prefix) {
         int r = registry_new(&store->registry, store->store, store->loop, prefix);
 
         store->first = store->end = store->closed = buf_make(REGISTRY_KEY_MAX_BYTES);
-        r = r ?: buf_append_string(&store->first, store->registry->prefix);
-        r = r ?: record_key_end(&store->first, &store->end);
+        r = r ?: record_word_range(store->registry, "", &store->first, &store->end);
         return r ?: record_key_encode(store->registry, &closed, &store->closed);
 }
 
@@ -303,13 +296,12 @@ int blocking_close_with(BlockingStore *store, StoreTxn *txn, StoreOp *ops, const
         const ClosedRecord record = { .why = why };
         _cleanup_(freep) char *json = NULL;
         bool is_made;
-        int r, status;
+        int status, r = closed_record_encode(&record, &json);
 
-        r = closed_record_encode(&record, &json);
         if (r < 0)
                 return r;
 
-        ops[0] = (StoreOp){ .key = blocking_bytes(&store->closed), .value = store_bytes(json) };
+        ops[0] = (StoreOp){ .key = store_bytes_of(&store->closed), .value = store_bytes(json) };
         txn->ops = ops;
         status = write_once(store, txn, &is_made);
         if (status == 0 && !is_made)
@@ -332,7 +324,7 @@ int blocking_close(BlockingStore *store, const char *why, Diag *diag) {
         StoreTxn txn = { .compares = &compare, .n_compares = 1, .n_ops = ELEMENTSOF(ops) };
         int r = record_key_encode(store->registry, &(RecordKey){ .kind = RECORD_LEADER }, &key);
 
-        ops[1] = (StoreOp){ .kind = STORE_OP_DELETE, .key = blocking_bytes(&key) };
+        ops[1] = (StoreOp){ .kind = STORE_OP_DELETE, .key = store_bytes_of(&key) };
         r = r ?: blocking_close_with(store, &txn, ops, why, diag);
         if (r == -EAGAIN)
                 r = diag_set(diag, -EBUSY, "somebody else is opening or closing %s", store->name);
@@ -340,13 +332,13 @@ int blocking_close(BlockingStore *store, const char *why, Diag *diag) {
 }
 
 StoreCompare blocking_still_closed(const BlockingStore *store) {
-        return (StoreCompare){ .key = blocking_bytes(&store->closed),
+        return (StoreCompare){ .key = store_bytes_of(&store->closed),
                                .target = STORE_COMPARE_MOD,
                                .revision = store->closed_at };
 }
 
 int blocking_reopen(BlockingStore *store, Diag *diag) {
-        const StoreOp op = { .kind = STORE_OP_DELETE, .key = blocking_bytes(&store->closed) };
+        const StoreOp op = { .kind = STORE_OP_DELETE, .key = store_bytes_of(&store->closed) };
         bool is_made;
 
         return conclude(store, write_guarded(store, &op, 1, &is_made), "open", diag);

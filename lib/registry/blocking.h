@@ -29,11 +29,6 @@ typedef struct BlockingStore {
         size_t n_queued;
 } BlockingStore;
 
-/* A buffer's contents, borrowed. */
-static inline StoreBytes blocking_bytes(const Buf *buf) {
-        return (StoreBytes){ .data = buf->data, .n_bytes = buf->n_bytes };
-}
-
 /* Set up for the records below `prefix`. Returns 0, or a negative errno without a message. In
  * either case the caller has to call blocking_done(). */
 int blocking_init(BlockingStore *store, const char *prefix);

@@ -11,16 +11,10 @@
 
 static_assert(_RECORD_KIND_MAX <= 64, "RegistryChangesFns.kinds has a bit for each");
 
-static bool changes_wants(const RegistryChanges *changes, const StoreBytes *key) {
-        const size_t n_prefix = strlen(changes->registry->prefix);
-
-        for (uint64_t kinds = changes->fns->kinds; kinds != 0; kinds &= kinds - 1) {
-                const char *word = record_format((RecordKind)__builtin_ctzll(kinds))->word;
-
-                if (key->n_bytes >= n_prefix + strlen(word) &&
-                    memcmp((const char *)key->data + n_prefix, word, strlen(word)) == 0)
+static bool changes_wants(const RegistryChanges *changes, StoreBytes key) {
+        for (uint64_t kinds = changes->fns->kinds; kinds != 0; kinds &= kinds - 1)
+                if (record_key_has_word(changes->registry, key, (RecordKind)__builtin_ctzll(kinds)))
                         return true;
-        }
         return changes->fns->kinds == 0;
 }
 
@@ -29,7 +23,7 @@ static int changes_report(RegistryChanges *changes, const StoreEvent *event) {
         Record record;
         int r;
 
-        if (!changes_wants(changes, &event->kv.key))
+        if (!changes_wants(changes, event->kv.key))
                 return 0;
         r = record_decode(changes->registry, &event->kv, event->kind == STORE_EVENT_DELETE, false,
                           &record, &strings);
@@ -72,9 +66,7 @@ int registry_changes_start(Registry *registry, RegistryChanges *changes, int64_t
         assert(!changes->registry);
 
         changes->watch.is_background = true;
-        r = buf_append_string(&key, registry->prefix);
-        if (r == 0)
-                r = record_key_end(&key, &end);
+        r = record_word_range(registry, "", &key, &end);
         if (r == 0)
                 r = store_watch_start(registry->store, &changes->watch, store_bytes(key.data),
                                       store_bytes(end.data), revision + 1, on_watch);

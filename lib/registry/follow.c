@@ -28,6 +28,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/backoff.h"
 #include "lib/base/collections/foreach.h"
@@ -85,20 +86,17 @@ static bool follow_report(RegistryFollow *follow, const StoreKv *kv, bool is_del
         _cleanup_(freep) char *strings = NULL;
         bool is_alive = true, *outer = follow->is_alive;
         Record record;
+        int r;
 
         if (!follow_wants(follow, &kv->key))
                 return true;
 
+        r = record_decode(follow->registry, kv, is_deleted, false, &record, &strings);
         /* When out of memory, list again so that the record is not missed. */
-        switch (record_decode(follow->registry, kv, is_deleted, false, &record, &strings)) {
-        case 0:
-                break;
-        case -EBADMSG:
-                return true;
-        default:
+        if (r == -ENOMEM)
                 registry_follow_restart(follow);
+        if (r < 0)
                 return true;
-        }
 
         follow->is_alive = &is_alive;
         follow->fns->on_record(follow, &record);
@@ -123,14 +121,11 @@ static void follow_retry_later(RegistryFollow *follow) {
 
 /* Reports each revision once. */
 static void follow_notice(RegistryFollow *follow, const StoreWatchReport *report) {
-        int64_t last = 0;
+        const StoreEvent *events = report->events;
 
-        for (size_t i = 0; i < report->n_events; i++) {
-                if (report->events[i].kv.mod_revision == last)
-                        continue;
-                last = report->events[i].kv.mod_revision;
-                follow->fns->on_noticed(follow, last);
-        }
+        for (size_t i = 0; i < report->n_events; i++)
+                if (i == 0 || events[i].kv.mod_revision != events[i - 1].kv.mod_revision)
+                        follow->fns->on_noticed(follow, events[i].kv.mod_revision);
 }
 
 /* Takes note of the last change that the store has reported (restore-detect.h), and of the number of
@@ -194,8 +189,7 @@ static int follow_watch(RegistryFollow *follow, bool resumes) {
                 part->watch.is_urgent = !resumes && part->n_urgent > 0;
                 part->n_urgent -= part->watch.is_urgent;
                 r = store_watch_start(follow->registry->store, &part->watch,
-                                      (StoreBytes){ part->key.data, part->key.n_bytes },
-                                      (StoreBytes){ part->end.data, part->end.n_bytes },
+                                      store_bytes_of(&part->key), store_bytes_of(&part->end),
                                       resumes || follow_spares(follow, part)
                                               ? part->watch.next_revision
                                               : follow->revision + 1,
@@ -207,13 +201,9 @@ static int follow_watch(RegistryFollow *follow, bool resumes) {
 }
 
 static void follow_synced(RegistryFollow *follow) {
-        int r = 0;
-
         if (follow->registry->poll_us > 0)
                 follow_poll(follow);
-        else
-                r = follow_watch(follow, false);
-        if (r < 0) {
+        else if (follow_watch(follow, false) < 0) {
                 follow_retry_later(follow);
                 return;
         }
@@ -252,10 +242,8 @@ static size_t follow_next_split(const RegistryFollow *follow,
 }
 
 static int follow_advance(RegistryFollow *follow, const StoreReply *reply) {
-        static const char next = '\0';
         char split[REGISTRY_KEY_MAX_BYTES];
         const size_t n_split = follow_next_split(follow, split);
-        int r;
 
         buf_clear(&follow->from);
         if (!reply->more || reply->n_kvs == 0) {
@@ -266,9 +254,7 @@ static int follow_advance(RegistryFollow *follow, const StoreReply *reply) {
         }
 
         follow->n_keys = count_fitting_keys(follow, reply);
-        r = buf_append(&follow->from, reply->kvs[reply->n_kvs - 1].key.data,
-                       reply->kvs[reply->n_kvs - 1].key.n_bytes);
-        return r < 0 ? r : buf_append(&follow->from, &next, 1);
+        return record_key_append_next(&follow->from, reply->kvs[reply->n_kvs - 1].key);
 }
 
 /* Allows more time for the next page if the store has answered other requests meanwhile: then the
@@ -277,19 +263,8 @@ static int follow_advance(RegistryFollow *follow, const StoreReply *reply) {
 static void follow_grow_timeout(RegistryFollow *follow, const FollowPage *page) {
         bool is_range = follow->parts[follow->i_listing].end.n_bytes > 0;
 
-        if (!is_range || store_answers(follow->registry->store) == page->n_answers)
-                return;
-        follow->timeout_us *= 2;
-        if (follow->timeout_us > STORE_LIST_TIMEOUT_US)
-                follow->timeout_us = STORE_LIST_TIMEOUT_US;
-}
-
-static void follow_on_page_failed(RegistryFollow *follow, int status) {
-        follow->n_keys = 0;
-        if (status == STORE_E_COMPACTED)
-                registry_follow_restart(follow);
-        else
-                follow_retry_later(follow);
+        if (is_range && store_answers(follow->registry->store) != page->n_answers)
+                follow->timeout_us = MIN(2 * follow->timeout_us, STORE_LIST_TIMEOUT_US);
 }
 
 /* Checks the store's history before a page is reported. Returns whether it may be. */
@@ -307,7 +282,7 @@ static bool follow_may_report(RegistryFollow *follow, const FollowPage *page, in
                 return false;
         }
 
-        restore_detect_note_revision(registry, revision);
+        registry_note_revision(registry, revision);
         follow->revision = revision;
         follow->read_us = loop_now_us(registry->loop);
         return true;
@@ -353,14 +328,18 @@ static void on_page(StoreRequest *request, int status, const StoreReply *reply) 
                 return;
 
         follow->page = NULL;
-        if (status != 0) {
-                follow_grow_timeout(follow, page);
-                follow_on_page_failed(follow, status);
+        if (status == 0) {
+                if (follow_may_report(follow, page, reply->revision))
+                        follow_take_page(follow, reply);
                 return;
         }
 
-        if (follow_may_report(follow, page, reply->revision))
-                follow_take_page(follow, reply);
+        follow_grow_timeout(follow, page);
+        follow->n_keys = 0;
+        if (status == STORE_E_COMPACTED)
+                registry_follow_restart(follow);
+        else
+                follow_retry_later(follow);
 }
 
 /* Waits until registry_resume_follows() or a restart. */
@@ -379,13 +358,12 @@ static StoreRange follow_next_range(const RegistryFollow *follow,
         const RegistryFollowPart *part = &follow->parts[follow->i_listing];
         const Buf *from = follow->from.n_bytes > 0 ? &follow->from : &part->key;
 
-        return (StoreRange){ .key = { from->data, from->n_bytes },
-                             .end = n_split > 0 ? (StoreBytes){ split, n_split }
-                                                : (StoreBytes){ part->end.data, part->end.n_bytes },
-                             .revision = follow->revision,
-                             .limit = follow->from.n_bytes > 0 && follow->n_keys > STORE_PAGE_KEYS
-                                              ? follow->n_keys
-                                              : STORE_PAGE_KEYS };
+        return (StoreRange){
+                .key = store_bytes_of(from),
+                .end = n_split > 0 ? (StoreBytes){ split, n_split } : store_bytes_of(&part->end),
+                .revision = follow->revision,
+                .limit = MAX(follow->from.n_bytes > 0 ? follow->n_keys : 0, STORE_PAGE_KEYS)
+        };
 }
 
 /* A single record that takes long in a small cluster is more likely lost than slow. */
@@ -466,14 +444,11 @@ static void follow_resume(RegistryFollow *follow) {
 static void on_retry(LoopTimer *timer) {
         RegistryFollow *follow = container_of(timer, RegistryFollow, retry);
 
-        if (follow->is_paused) {
+        /* After a complete list, either the watches could not be started or were denied, so there is no
+ * position to resume from; or the polling interval has passed. List again. */
+        if (follow->is_paused)
                 follow_resume(follow);
-                return;
-        }
-
-        /* Either the watches could not be started or were denied, so there is no position to resume
-         * from; or the polling interval has passed. List again. */
-        if (follow->i_listing == follow_n_listed(follow))
+        else if (follow->i_listing == follow_n_listed(follow))
                 registry_follow_restart(follow);
         else
                 follow_list_page(follow);
@@ -481,7 +456,7 @@ static void on_retry(LoopTimer *timer) {
 
 /* Drops the pending read and the watches. */
 static void follow_drop_requests(RegistryFollow *follow) {
-        FollowPage *page = follow->page;
+        FollowPage *page = TAKE(follow->page);
 
         for (size_t i = 0; i < follow->n_parts; i++)
                 if (!follow_spares(follow, &follow->parts[i]))
@@ -491,7 +466,6 @@ static void follow_drop_requests(RegistryFollow *follow) {
         follow->is_inherited &= follow->scope == FOLLOW_LISTS_SHORT;
         if (page) {
                 page->follow = NULL;
-                follow->page = NULL;
                 store_cancel(&page->request);
         }
 }
@@ -542,12 +516,11 @@ void registry_follow_keep(RegistryFollow *follow, bool keeps) {
 }
 
 void registry_follow_limit_pages(RegistryFollow *follow, size_t n_bytes) {
-        follow->page_bytes = n_bytes < FOLLOW_PAGE_BYTES ? (uint32_t)n_bytes : FOLLOW_PAGE_BYTES;
+        follow->page_bytes = (uint32_t)MIN(n_bytes, FOLLOW_PAGE_BYTES);
 }
 
 static int follow_add_part(RegistryFollow *follow, const RegistryFollowKey *key) {
         RegistryFollowPart *part = &follow->parts[follow->n_parts++];
-        int r;
 
         *part = (RegistryFollowPart){
                 .follow = follow,
@@ -559,10 +532,7 @@ static int follow_add_part(RegistryFollow *follow, const RegistryFollowKey *key)
                 .n_urgent = key->is_urgent ? FOLLOW_URGENT_LISTS : 0,
                 .is_long = key->is_long,
         };
-        r = record_key_encode(follow->registry, &key->key, &part->key);
-        if (r < 0 || record_key_is_complete(&key->key))
-                return r;
-        return record_key_end(&part->key, &part->end);
+        return record_key_range(follow->registry, &key->key, &part->key, &part->end);
 }
 
 int registry_follow_start(Registry *registry, RegistryFollow *follow, const RegistryFollowKey *keys,

@@ -9,9 +9,9 @@
 
 #include "lib/registry/key.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/text.h"
 #include "lib/unit/options/endpoint.h"
@@ -60,25 +60,42 @@ int registry_key_name(const Registry *registry, const RecordKey *key, char *ret_
         return r;
 }
 
-int record_key_end(const Buf *prefix, Buf *out) {
-        int r;
+/* The first key after all those that begin with `prefix`. That ends in a slash, so its last byte can
+ * always be incremented. */
+static int append_end(const Buf *prefix, Buf *end) {
+        const int r = buf_append(end, prefix->data, prefix->n_bytes);
 
-        assert(prefix->n_bytes > 0);
+        if (r == 0)
+                end->data[end->n_bytes - 1]++;
+        return r;
+}
 
-        r = buf_append(out, prefix->data, prefix->n_bytes);
-        if (r < 0)
-                return r;
+int record_key_range(const Registry *registry, const RecordKey *records, Buf *key, Buf *end) {
+        const int r = record_key_encode(registry, records, key);
 
-        /* An incomplete key ends in a slash, so its last byte can always be incremented. */
-        out->data[out->n_bytes - 1]++;
-        return 0;
+        return r < 0 || record_key_is_complete(records) ? r : append_end(key, end);
+}
+
+int record_word_range(const Registry *registry, const char *word, Buf *key, Buf *end) {
+        return buf_printf(key, "%s%s", registry->prefix, word) ?: append_end(key, end);
+}
+
+int record_key_append_next(Buf *out, StoreBytes key) {
+        return buf_append(out, key.data, key.n_bytes) ?: buf_append(out, "", 1);
+}
+
+bool record_key_has_word(const Registry *registry, StoreBytes key, RecordKind kind) {
+        const size_t n_prefix = strlen(registry->prefix);
+        const char *word = record_format(kind)->word;
+
+        return key.n_bytes >= n_prefix + strlen(word) &&
+               memcmp((const char *)key.data + n_prefix, word, strlen(word)) == 0;
 }
 
 static uint64_t digest_bad(const char *key, int64_t revision) {
         uint64_t digest = (uint64_t)revision * UINT64_C(0x9e3779b97f4a7c15);
 
-        digest = text_digest(digest, key, strlen(key));
-        return digest ? digest : 1;
+        return text_digest(digest, key, strlen(key)) ?: 1;
 }
 
 static void make_printable(char *text) {
@@ -173,40 +190,6 @@ static int record_key_decode(const Registry *registry, char *text, RecordKey *re
         return -EBADMSG;
 }
 
-/* Marks a record as bad. A copy of `why` is stored after the key's parts in `*strings`, which take
- * `n_key_bytes`. Returns 0 or -ENOMEM. */
-static int record_set_bad(Record *record, char **strings, size_t n_key_bytes, const char *why) {
-        size_t n_why_bytes = strlen(why) + 1;
-        char *more = malloc(n_key_bytes + n_why_bytes);
-
-        if (!more)
-                return -ENOMEM;
-
-        memcpy(more, *strings, n_key_bytes);
-        memcpy(more + n_key_bytes, why, n_why_bytes);
-        if (record->key.machine)
-                record->key.machine = more + (record->key.machine - *strings);
-        if (record->key.unit)
-                record->key.unit = more + (record->key.unit - *strings);
-        if (record->key.dns_name)
-                record->key.dns_name = more + (record->key.dns_name - *strings);
-        record->is_bad = true;
-        record->why_bad = more + n_key_bytes;
-        free(*strings);
-        *strings = more;
-        return 0;
-}
-
-/* Cuts a key that is too long to be ours. */
-static char *key_to_text(const StoreBytes *key, char room[REGISTRY_KEY_MAX_BYTES]) {
-        size_t n_bytes = key->n_bytes < REGISTRY_KEY_MAX_BYTES ? key->n_bytes
-                                                               : REGISTRY_KEY_MAX_BYTES - 1;
-
-        memcpy(room, key->data, n_bytes);
-        room[n_bytes] = '\0';
-        return room;
-}
-
 static int value_decode(Record *record, Diag *diag) {
         const RecordFormat *format = record_format(record->key.kind);
         char hash[UNIT_HASH_BYTES];
@@ -234,12 +217,16 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
                 .text = kv->value.data,
                 .n_text_bytes = kv->value.n_bytes,
         };
+        /* A key that is too long to be ours is cut. */
+        const size_t n_key_bytes = MIN(kv->key.n_bytes, REGISTRY_KEY_MAX_BYTES - 1);
         char key[REGISTRY_KEY_MAX_BYTES];
         Diag diag;
         int r;
 
         *diag.message = '\0'; /* zeroing all of it shows in a list of 450,000 records */
-        strings = strdup(key_to_text(&kv->key, key));
+        memcpy(key, kv->key.data, n_key_bytes);
+        key[n_key_bytes] = '\0';
+        strings = strdup(key);
         if (!strings)
                 return -ENOMEM;
 
@@ -249,16 +236,19 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
                 return -EBADMSG;
         }
 
-        if (!is_deleted && !keys_only) {
-                r = value_decode(&record, &diag);
-                if (r == -ENOMEM)
-                        return r;
-                if (r < 0) {
-                        if (record_set_bad(&record, &strings, kv->key.n_bytes + 1, diag.message) <
-                            0)
-                                return -ENOMEM;
-                        registry_report_bad(registry, key, kv->mod_revision, diag.message);
-                }
+        r = is_deleted || keys_only ? 0 : value_decode(&record, &diag);
+        if (r == -ENOMEM)
+                return r;
+        if (r < 0) {
+                /* The reason is kept behind the key, which is split again in its new place. */
+                free(strings);
+                strings = text_format("%s%c%s", key, '\0', diag.message);
+                if (!strings)
+                        return -ENOMEM;
+                (void)record_key_decode(registry, strings, &record.key);
+                record.is_bad = true;
+                record.why_bad = strings + n_key_bytes + 1;
+                registry_report_bad(registry, key, kv->mod_revision, diag.message);
         }
 
         *ret_record = record;

@@ -61,9 +61,19 @@ bool record_key_is_complete(const RecordKey *key);
  * does. */
 int record_key_encode(const Registry *registry, const RecordKey *key, Buf *out);
 
-/* Append the first key after all those that begin with the encoded incomplete key `prefix`. Returns
- * errors as buf_append() does. */
-int record_key_end(const Buf *prefix, Buf *out);
+/* Fill two empty buffers with the range of the records that `records` names; `end` stays empty for a
+ * complete key. Returns errors as buf_append() does. */
+int record_key_range(const Registry *registry, const RecordKey *records, Buf *key, Buf *end);
+
+/* The same for all keys that begin with the registry's prefix and `word`, which ends in a slash or is
+ * empty. */
+int record_word_range(const Registry *registry, const char *word, Buf *key, Buf *end);
+
+/* Append the first key that sorts after `key`. Returns errors as buf_append() does. */
+int record_key_append_next(Buf *out, StoreBytes key);
+
+/* Does the key, which is below the registry's prefix, go on with the word of this kind? */
+bool record_key_has_word(const Registry *registry, StoreBytes key, RecordKind kind);
 
 /* A key as printable text, safe for terminals. The caller frees it. NULL = out of memory. */
 char *record_key_printable(const StoreBytes *key);

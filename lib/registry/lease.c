@@ -17,6 +17,7 @@
 #include "lib/registry/lease.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #include "lib/base/backoff.h"
 #include "lib/model/cluster-ttl.h"
@@ -28,8 +29,6 @@ enum {
         LEASE_BACKOFF_MIN_US = 100 * US_PER_MS,
         LEASE_BACKOFF_MAX_US = 2 * US_PER_S,
 };
-
-static void lease_send(Lease *lease);
 
 static uint64_t lease_third_us(const Lease *lease) {
         return (uint64_t)lease->ttl_s * US_PER_S / 3;
@@ -53,7 +52,7 @@ static uint64_t lease_timeout_us(const Lease *lease) {
                 if (timeout_us < lease_least_timeout_us(lease) || lease->ttl_s <= CLUSTER_TTL_MIN_S)
                         timeout_us = lease_least_timeout_us(lease);
         }
-        return timeout_us < most_us ? timeout_us : most_us;
+        return MIN(timeout_us, most_us);
 }
 
 static void lease_try_in(Lease *lease, uint64_t delay_us) {
@@ -65,8 +64,7 @@ static uint64_t lease_spread_us(const Lease *lease) {
         const uint64_t now_us = loop_now_us(lease->loop), until_us = lease->valid_until_us;
         const uint64_t spread_us = store_ttl_share_us(lease->ttl_s, STORE_SHARE_RENEWAL_PAUSE);
 
-        return now_us < until_us && (until_us - now_us) / 12 < spread_us ? (until_us - now_us) / 12
-                                                                         : spread_us;
+        return now_us < until_us ? MIN(spread_us, (until_us - now_us) / 12) : spread_us;
 }
 
 static void lease_on_failed(Lease *lease, int status) {
@@ -75,10 +73,7 @@ static void lease_on_failed(Lease *lease, int status) {
                                             LEASE_BACKOFF_MIN_US + spread_us,
                                             LEASE_BACKOFF_MAX_US + 4 * spread_us);
 
-        if (delay_us > lease_third_us(lease))
-                delay_us = lease_third_us(lease);
-
-        lease_try_in(lease, delay_us);
+        lease_try_in(lease, MIN(delay_us, lease_third_us(lease)));
         lease->status = status;
         lease->fn(lease, LEASE_FAILED);
 }
@@ -177,7 +172,9 @@ static void on_renewed(StoreRequest *request, int status, const StoreReply *repl
         lease->fn(lease, was_proven ? LEASE_KEPT : LEASE_HELD);
 }
 
-static void lease_send(Lease *lease) {
+/* Sends the next request. */
+static void on_timer(LoopTimer *timer) {
+        Lease *lease = container_of(timer, Lease, timer);
         int r;
 
         if (lease->id == 0 && lease->wanted_ttl_s == 0)
@@ -203,10 +200,6 @@ static void lease_send(Lease *lease) {
                                            lease_timeout_us(lease), on_renewed);
         if (r < 0)
                 lease_on_failed(lease, r);
-}
-
-static void on_timer(LoopTimer *timer) {
-        lease_send(container_of(timer, Lease, timer));
 }
 
 void lease_start(Lease *lease, Store *store, Loop *loop, int64_t ttl_s, int64_t adopt, LeaseFn fn) {

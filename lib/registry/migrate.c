@@ -18,9 +18,10 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/text.h"
 #include "lib/registry/key.h"
 
 /* How a copy treats a record. */
@@ -47,58 +48,42 @@ typedef struct Migration {
 
 /* Selecting records */
 
-static bool key_is(const BlockingStore *store, RecordKey key, const StoreBytes *bytes) {
-        _cleanup_(buf_done) Buf encoded = buf_make(REGISTRY_KEY_MAX_BYTES);
+static bool key_is(const BlockingStore *store, RecordKind kind, const StoreKv *kv) {
+        const size_t n_word_end = store->first.n_bytes + strlen(record_format(kind)->word);
 
-        return record_key_encode(store->registry, &key, &encoded) == 0 &&
-               bytes->n_bytes >= encoded.n_bytes &&
-               (record_key_is_complete(&key) ? bytes->n_bytes == encoded.n_bytes : true) &&
-               memcmp(bytes->data, encoded.data, encoded.n_bytes) == 0;
+        return record_key_has_word(store->registry, kv->key, kind) &&
+               (kv->key.n_bytes == n_word_end ||
+                !record_key_is_complete(&(RecordKey){ .kind = kind }));
 }
 
 /* It is copied. But it lags behind the other records, so its changes are no reason to copy again. */
 static bool is_history(const BlockingStore *store, const StoreKv *kv) {
-        return key_is(store, (RecordKey){ .kind = RECORD_BATCH }, &kv->key) ||
-               key_is(store, (RecordKey){ .kind = RECORD_HEAD }, &kv->key) ||
-               key_is(store, (RecordKey){ .kind = RECORD_INDEX }, &kv->key);
+        return key_is(store, RECORD_BATCH, kv) || key_is(store, RECORD_HEAD, kv) ||
+               key_is(store, RECORD_INDEX, kv);
 }
 
 static Class classify(const BlockingStore *store, const StoreKv *kv) {
         for (RecordKind kind = 0; kind < _RECORD_KIND_MAX; kind++)
-                if (record_format(kind)->flags & RECORD_IS_LOCAL &&
-                    key_is(store, (RecordKey){ .kind = kind }, &kv->key))
+                if (record_format(kind)->flags & RECORD_IS_LOCAL && key_is(store, kind, kv))
                         return CLASS_LOCAL;
         if (kv->lease == 0)
                 return CLASS_LASTING;
-        if (key_is(store, (RecordKey){ .kind = RECORD_MACHINE }, &kv->key))
+        if (key_is(store, RECORD_MACHINE, kv))
                 return CLASS_MACHINE;
-        if (key_is(store, (RecordKey){ .kind = RECORD_ENDPOINT }, &kv->key))
+        if (key_is(store, RECORD_ENDPOINT, kv))
                 return CLASS_ENDPOINT;
-        if (key_is(store, (RecordKey){ .kind = RECORD_STATE }, &kv->key))
+        if (key_is(store, RECORD_STATE, kv))
                 return CLASS_STATE;
         return CLASS_LOCAL;
 }
 
 /* Preparing the stores */
 
-static int machines_range(const BlockingStore *store, Buf *key, Buf *end) {
-        const RecordKey machines = { .kind = RECORD_MACHINE };
-        int r = record_key_encode(store->registry, &machines, key);
-
-        return r < 0 ? r : record_key_end(key, end);
-}
-
 /* Any store that has had a leader has a history. That alone does not keep it from being a target. */
-static int history_range(const BlockingStore *store, Buf *key, Buf *end) {
-        int r = buf_printf(key, "%s" HISTORY_WORD, registry_prefix(store->registry));
-
-        return r < 0 ? r : record_key_end(key, end);
-}
-
 static int has_records(BlockingStore *store, bool *ret_has, Diag *diag) {
         _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES),
                                 end = buf_make(REGISTRY_KEY_MAX_BYTES);
-        int r = history_range(store, &key, &end);
+        int r = record_word_range(store->registry, HISTORY_WORD, &key, &end);
 
         if (r == 0)
                 r = blocking_has(store, &store->first, &key, ret_has, diag);
@@ -123,65 +108,58 @@ static int check_target(Migration *copy, Diag *diag) {
                                 end = buf_make(REGISTRY_KEY_MAX_BYTES);
         BlockingStore *to = copy->to;
         bool has = false;
-        int r;
+        int r = blocking_read_closed(to, diag) ?: has_records(to, &has, diag);
 
-        r = blocking_read_closed(to, diag);
-        if (r == 0)
-                r = has_records(to, &has, diag);
-        if (r == 0 && has && !copy->options->replaces)
-                r = refuse_full(to, diag);
-        if (r == 0 && has && to->closed_at == 0) {
-                r = machines_range(to, &key, &end);
-                if (r == 0)
-                        r = blocking_has(to, &key, &end, &has, diag);
-                if (r == 0 && has)
-                        r = diag_set(
-                                diag, -EBUSY,
-                                "machines are members of the cluster whose records are in %s: nothing is removed there while they are",
-                                to->name);
-        }
-        return r;
+        if (r < 0 || !has)
+                return r;
+        if (!copy->options->replaces)
+                return refuse_full(to, diag);
+        if (to->closed_at > 0)
+                return 0;
+
+        r = record_key_range(to->registry, &(RecordKey){ .kind = RECORD_MACHINE }, &key, &end);
+        r = r ?: blocking_has(to, &key, &end, &has, diag);
+        if (r < 0 || !has)
+                return r;
+        return diag_set(
+                diag, -EBUSY,
+                "machines are members of the cluster whose records are in %s: nothing is removed there while they are",
+                to->name);
 }
 
 /* Closes the target and removes its records. */
 static int close_target(Migration *copy, Diag *diag) {
         BlockingStore *to = copy->to;
-        _cleanup_(freep) char *why = NULL;
+        _cleanup_(freep) char *why = text_format("records are being copied here from %s, by %s",
+                                                 copy->from->name, copy->options->copier);
         _cleanup_(buf_done) Buf behind = buf_make(REGISTRY_KEY_MAX_BYTES),
                                 history = buf_make(REGISTRY_KEY_MAX_BYTES),
                                 history_end = buf_make(REGISTRY_KEY_MAX_BYTES);
         StoreCompare compares[2];
         StoreOp ops[3];
         StoreTxn txn = { .compares = compares };
-        int r;
+        int r = why ? record_key_append_next(&behind, store_bytes_of(&to->closed)) : -ENOMEM;
 
-        if (asprintf(&why, "records are being copied here from %s, by %s", copy->from->name,
-                     copy->options->copier) < 0)
-                return -ENOMEM;
-        r = buf_append(&behind, to->closed.data, to->closed.n_bytes);
-        if (r == 0)
-                r = buf_append(&behind, "", 1);
-        if (r == 0)
-                r = history_range(to, &history, &history_end);
+        r = r ?: record_word_range(to->registry, HISTORY_WORD, &history, &history_end);
         if (r < 0)
                 return r;
 
         if (copy->options->replaces) {
                 compares[0] = blocking_still_closed(to);
                 ops[1] = (StoreOp){ .kind = STORE_OP_DELETE,
-                                    .key = blocking_bytes(&to->first),
-                                    .end = blocking_bytes(&to->closed) };
+                                    .key = store_bytes_of(&to->first),
+                                    .end = store_bytes_of(&to->closed) };
                 ops[2] = (StoreOp){ .kind = STORE_OP_DELETE,
-                                    .key = blocking_bytes(&behind),
-                                    .end = blocking_bytes(&to->end) };
+                                    .key = store_bytes_of(&behind),
+                                    .end = store_bytes_of(&to->end) };
         } else {
-                compares[0] = (StoreCompare){ .key = blocking_bytes(&to->first),
-                                              .end = blocking_bytes(&history) };
-                compares[1] = (StoreCompare){ .key = blocking_bytes(&history_end),
-                                              .end = blocking_bytes(&to->end) };
+                compares[0] = (StoreCompare){ .key = store_bytes_of(&to->first),
+                                              .end = store_bytes_of(&history) };
+                compares[1] = (StoreCompare){ .key = store_bytes_of(&history_end),
+                                              .end = store_bytes_of(&to->end) };
                 ops[1] = (StoreOp){ .kind = STORE_OP_DELETE,
-                                    .key = blocking_bytes(&history),
-                                    .end = blocking_bytes(&history_end) };
+                                    .key = store_bytes_of(&history),
+                                    .end = store_bytes_of(&history_end) };
         }
         txn.n_compares = copy->options->replaces ? 1 : 2;
         txn.n_ops = copy->options->replaces ? 3 : 2;
@@ -192,12 +170,11 @@ static int close_target(Migration *copy, Diag *diag) {
 }
 
 static int close_source(Migration *copy, Diag *diag) {
-        _cleanup_(freep) char *why = NULL;
+        _cleanup_(freep) char *why = text_format(
+                "its records are in %s now, or on their way there, copied by %s", copy->to->name,
+                copy->options->copier);
 
-        if (asprintf(&why, "its records are in %s now, or on their way there, copied by %s",
-                     copy->to->name, copy->options->copier) < 0)
-                return -ENOMEM;
-        return blocking_close(copy->from, why, diag);
+        return why ? blocking_close(copy->from, why, diag) : -ENOMEM;
 }
 
 /* Copying */
@@ -280,15 +257,12 @@ static int count_target(Migration *copy, Diag *diag) {
         const RegistryMigrateReport *report = &copy->report;
         size_t expected = report->n_records + report->n_machines + report->n_states +
                           report->n_endpoints + 2;
-        int r;
+        int r = blocking_list(copy->to, 0, true, take_count, NULL, copy, diag);
 
-        r = blocking_list(copy->to, 0, true, take_count, NULL, copy, diag);
-        if (r < 0)
+        if (r < 0 || copy->n_in_target == expected)
                 return r;
-        return copy->n_in_target == expected
-                       ? 0
-                       : diag_set(diag, -EIO, "%s has %zu records now, instead of %zu",
-                                  copy->to->name, copy->n_in_target, expected);
+        return diag_set(diag, -EIO, "%s has %zu records now, instead of %zu", copy->to->name,
+                        copy->n_in_target, expected);
 }
 
 static int take_changes(const StoreKv *kv, void *userdata) {
@@ -297,18 +271,16 @@ static int take_changes(const StoreKv *kv, void *userdata) {
         if (classify(copy->from, kv) != CLASS_LASTING || is_history(copy->from, kv))
                 return 0;
         copy->n_lasting++;
-        if (copy->last < kv->mod_revision)
-                copy->last = kv->mod_revision;
+        copy->last = MAX(copy->last, kv->mod_revision);
         return 0;
 }
 
 /* Checks whether the source has changed since the copy. Returns 0, REGISTRY_MIGRATE_E_CHANGED or
  * a negative errno. */
 static int recheck_source(Migration *copy, Diag *diag) {
-        int r;
-
         /* With values, because classify() needs the leases. */
-        r = blocking_list(copy->from, 0, false, take_changes, NULL, copy, diag);
+        int r = blocking_list(copy->from, 0, false, take_changes, NULL, copy, diag);
+
         if (r < 0)
                 return r;
         if (copy->n_lasting + copy->n_history == copy->report.n_records &&
@@ -323,41 +295,29 @@ static int recheck_source(Migration *copy, Diag *diag) {
 
 /* Copies into the closed target, checks the result and opens the target. */
 static int copy_records(Migration *copy, Diag *diag) {
-        bool is_changed;
-        int r;
+        int r = read_source_revision(copy, diag);
 
-        r = read_source_revision(copy, diag);
-        if (r == 0)
-                r = blocking_list(copy->from, copy->report.revision, false, take_key, write_page,
-                                  copy, diag);
-        if (r == 0)
-                r = write_origin(copy, diag);
-        if (r == 0)
-                r = count_target(copy, diag);
-        if (r < 0)
-                return r;
-
-        r = recheck_source(copy, diag);
-        is_changed = r == REGISTRY_MIGRATE_E_CHANGED;
-        if (is_changed && copy->options->moves)
+        r = r
+                    ?: blocking_list(copy->from, copy->report.revision, false, take_key, write_page,
+                                     copy, diag);
+        r = r ?: write_origin(copy, diag);
+        r = r ?: count_target(copy, diag);
+        r = r ?: recheck_source(copy, diag);
+        if (r == REGISTRY_MIGRATE_E_CHANGED && copy->options->moves)
                 return diag_wrap(diag, -EIO, "somebody is writing although the store is closed");
         if (r < 0)
                 return r;
-        r = blocking_reopen(copy->to, diag);
-        return r == 0 && is_changed ? REGISTRY_MIGRATE_E_CHANGED : r;
+        return blocking_reopen(copy->to, diag) ?: r;
 }
 
 static int copy_moving(Migration *copy, Diag *diag) {
         Diag trouble = { 0 };
-        int r;
+        int r = close_source(copy, diag);
 
-        r = close_source(copy, diag);
         if (r < 0)
                 return r;
         r = copy_records(copy, diag);
-        if (r == 0)
-                return 0;
-        if (blocking_reopen(copy->from, &trouble) < 0)
+        if (r != 0 && blocking_reopen(copy->from, &trouble) < 0)
                 diag_wrap(diag, r, "%s stays closed (%s)", copy->from->name, trouble.message);
         return r;
 }
@@ -374,18 +334,6 @@ static int check_source(Migration *copy, Diag *diag) {
         return r;
 }
 
-static int copy_all(Migration *copy, Diag *diag) {
-        int r = check_source(copy, diag);
-
-        if (r == 0)
-                r = check_target(copy, diag);
-        if (r == 0)
-                r = close_target(copy, diag);
-        if (r < 0)
-                return r;
-        return copy->options->moves ? copy_moving(copy, diag) : copy_records(copy, diag);
-}
-
 /* Adds a message to an error that has none. */
 static int explain(int r, Diag *diag) {
         if (r < 0 && diag && !diag->message[0])
@@ -396,8 +344,12 @@ static int explain(int r, Diag *diag) {
 int registry_migrate(BlockingStore *from, BlockingStore *to, const RegistryMigrateOptions *options,
                      RegistryMigrateReport *ret_report, Diag *diag) {
         Migration copy = { .options = options, .from = from, .to = to };
-        int r = copy_all(&copy, diag);
+        int r = check_source(&copy, diag);
 
+        r = r ?: check_target(&copy, diag);
+        r = r ?: close_target(&copy, diag);
+        if (r == 0)
+                r = options->moves ? copy_moving(&copy, diag) : copy_records(&copy, diag);
         if (r >= 0)
                 *ret_report = copy.report;
         free(copy.leases);

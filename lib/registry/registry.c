@@ -6,14 +6,10 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 #include "lib/registry/key.h"
 #include "lib/store/load.h"
-
-/* Two minutes more with the longest lease time. */
-static uint64_t refresh_spread_us(const Registry *registry) {
-        return REGISTRY_REFRESH_SPREAD_US + 5 * store_allowance_us(registry->store);
-}
 
 static void on_refresh(LoopTimer *timer) {
         registry_refresh_follows(container_of(timer, Registry, refresh));
@@ -21,6 +17,7 @@ static void on_refresh(LoopTimer *timer) {
 
 static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
         Registry *registry = container_of(listener, Registry, connection);
+        uint64_t spread_us;
 
         (void)detail;
         restore_detect_on_connection(registry, is_connected);
@@ -29,22 +26,22 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
                 return;
         }
 
-        /* The random delay keeps clients from all listing at once when a store comes back. */
+        /* The random delay keeps clients from all listing at once when a store comes back. It is up to two
+ * minutes longer with the longest lease time. */
+        spread_us = REGISTRY_REFRESH_SPREAD_US + 5 * store_allowance_us(registry->store);
         if (registry->was_connected)
                 timer_set_in(registry->loop, &registry->refresh,
                              REGISTRY_REFRESH_US +
-                                     env_random_below(loop_env(registry->loop),
-                                                      refresh_spread_us(registry) + 1));
+                                     env_random_below(loop_env(registry->loop), spread_us + 1));
         registry->was_connected = true;
 }
 
 int registry_new(Registry **ret_registry, Store *store, Loop *loop, const char *prefix) {
-        _cleanup_(registry_freep) Registry *registry = NULL;
+        _cleanup_(freep) Registry *registry = calloc(1, sizeof(*registry));
         Buf text = buf_make(REGISTRY_PREFIX_MAX_BYTES);
         size_t n_bytes = strlen(prefix);
         int r;
 
-        registry = calloc(1, sizeof(*registry));
         if (!registry)
                 return -ENOMEM;
 
@@ -77,9 +74,7 @@ Registry *registry_free(Registry *registry) {
 }
 
 int64_t registry_base(const Registry *registry) {
-        const int64_t least = registry_epoch_base(registry);
-
-        return registry->base > least ? registry->base : least;
+        return MAX(registry->base, registry_epoch_base(registry));
 }
 
 void registry_set_base(Registry *registry, int64_t base) {
@@ -111,10 +106,6 @@ void registry_set_polling(Registry *registry, uint64_t interval_us) {
 
 uint64_t registry_polling_us(const Registry *registry) {
         return registry->poll_us;
-}
-
-void registry_note_revision(Registry *registry, int64_t revision) {
-        restore_detect_note_revision(registry, revision);
 }
 
 Store *registry_store(const Registry *registry) {
@@ -196,15 +187,13 @@ static int record_batch_decode(RegistryRead *read, const StoreReply *reply, Reco
                                       &batch->records[batch->n_records],
                                       &batch->strings[batch->n_records]);
 
-                if (r == -EBADMSG && read->n_foreign++ > 0)
-                        continue;
-                if (r == -EBADMSG) {
-                        read->foreign = record_key_printable(&reply->kvs[i].key);
-                        r = read->foreign ? 0 : -ENOMEM;
-                } else if (r == 0)
+                if (r == 0)
                         batch->n_records++;
-                if (r < 0)
+                else if (r != -EBADMSG)
                         return r;
+                else if (read->n_foreign++ == 0 &&
+                         !(read->foreign = record_key_printable(&reply->kvs[i].key)))
+                        return -ENOMEM;
         }
 
         return 0;
@@ -229,23 +218,16 @@ static int registry_read_send(Registry *registry, RegistryRead *read, const Stor
 
 /* Requests the next part of the range, because the last one had no record of fleet's. */
 static int registry_read_next(RegistryRead *read, const StoreReply *reply) {
-        const StoreBytes *last = &reply->kvs[reply->n_kvs - 1].key;
-        _cleanup_(buf_done) Buf key = buf_make(last->n_bytes + 1);
-        StoreRange args = { .end = { read->end, read->n_end_bytes },
-                            .limit = read->limit,
-                            .keys_only = read->keys_only };
-        int r;
+        const StoreBytes last = reply->kvs[reply->n_kvs - 1].key;
+        _cleanup_(buf_done) Buf key = buf_make(last.n_bytes + 1);
+        const int r = record_key_append_next(&key, last);
+        const StoreRange args = { store_bytes_of(&key),
+                                  { read->end, read->n_end_bytes },
+                                  read->revision,
+                                  read->limit,
+                                  read->keys_only };
 
-        r = buf_append(&key, last->data, last->n_bytes);
-        if (r == 0)
-                r = buf_append(&key, "", 1);
-        if (r < 0)
-                return r;
-
-        read->revision = read->revision > 0 ? read->revision : reply->revision;
-        args.revision = read->revision;
-        args.key = (StoreBytes){ key.data, key.n_bytes };
-        return registry_read_send(read->registry, read, &args);
+        return r ?: registry_read_send(read->registry, read, &args);
 }
 
 static void on_range(StoreRequest *request, int status, const StoreReply *reply) {
@@ -259,51 +241,43 @@ static void on_range(StoreRequest *request, int status, const StoreReply *reply)
                 return;
         }
 
+        read->revision = read->revision ?: reply->revision;
         r = record_batch_decode(read, reply, &batch);
         if (r == 0 && reply->more && reply->n_kvs > 0 && batch.n_records == 0) {
                 r = registry_read_next(read, reply);
                 if (r == 0)
                         return;
         }
-        if (r < 0) {
-                registry_read_end(read, r, NULL);
-                return;
-        }
-
         page = (RegistryPage){
                 .records = batch.records,
                 .n_records = batch.n_records,
-                .revision = read->revision > 0 ? read->revision : reply->revision,
+                .revision = read->revision,
                 .more = reply->more,
                 .n_in_range = reply->n_in_range,
                 .n_foreign = read->n_foreign,
                 .foreign = read->foreign,
         };
-        registry_read_end(read, 0, &page);
-}
-
-/* Appends the first text that sorts after `text`. */
-static int append_next(Buf *key, const char *text) {
-        return buf_append(key, text, strlen(text) + 1);
+        registry_read_end(read, r, r == 0 ? &page : NULL);
 }
 
 static int registry_range_encode(const Registry *registry, const RegistryRange *range, Buf *key,
                                  Buf *end) {
-        const char *prefix = range->prefix ? range->prefix : "";
-        int r;
+        const char *prefix = range->prefix ?: "";
+        int r = record_key_encode(registry, &range->key, key);
 
-        r = record_key_encode(registry, &range->key, key);
         if (r < 0 || record_key_is_complete(&range->key))
                 return r;
 
         r = buf_append(end, key->data, key->n_bytes);
         if (r == 0)
-                r = range->until ? append_next(end, range->until) : buf_append_string(end, prefix);
+                r = range->until ? record_key_append_next(end, store_bytes(range->until))
+                                 : buf_append_string(end, prefix);
         if (r < 0)
                 return r;
         if (!range->until)
                 end->data[end->n_bytes - 1]++;
-        return range->after ? append_next(key, range->after) : buf_append_string(key, prefix);
+        return range->after ? record_key_append_next(key, store_bytes(range->after))
+                            : buf_append_string(key, prefix);
 }
 
 int registry_read(Registry *registry, RegistryRead *read, const RegistryRange *range,
@@ -322,8 +296,8 @@ int registry_read(Registry *registry, RegistryRead *read, const RegistryRange *r
         if (r < 0)
                 return r;
 
-        args.key = (StoreBytes){ key.data, key.n_bytes };
-        args.end = (StoreBytes){ end.data, end.n_bytes };
+        args.key = store_bytes_of(&key);
+        args.end = store_bytes_of(&end);
         r = registry_read_send(registry, read, &args);
         if (r < 0)
                 return r;

@@ -34,23 +34,27 @@
 #include "lib/registry/restore-detect.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "lib/registry/key.h"
 #include "lib/store/load.h"
 
 enum { CHECK_RETRY_US = 500 * US_PER_MS, EPOCH_RETRY_US = 3 * US_PER_S };
 
+/* The reads of a check, in their order. */
+typedef enum CheckStep {
+        CHECK_EPOCH,  /* read the record `cluster` */
+        CHECK_ORIGIN, /* read the record `origin` */
+        CHECK_THEN,   /* read the key at the witness's revision */
+        CHECK_BEFORE, /* read it at the revision before */
+        CHECK_NOW,    /* only learn the store's current revision */
+} CheckStep;
+
 /* The pending read. It outlives a registry that has been freed or has dropped it. */
 struct RestoreCheck {
         StoreRequest request;
         Registry *registry; /* borrowed, or NULL */
-        enum {
-                CHECK_EPOCH,  /* read the record `cluster` */
-                CHECK_ORIGIN, /* read the record `origin` */
-                CHECK_THEN,   /* read the key at the witness's revision */
-                CHECK_BEFORE, /* read it at the revision before */
-                CHECK_NOW,    /* only learn the store's current revision */
-        } step;
+        CheckStep step;
 };
 
 static void set_trusted(Registry *registry, bool is_known) {
@@ -74,30 +78,21 @@ void restore_detect_found_low(Registry *registry, int64_t revision) {
 }
 
 /* Does the answer match the witness? */
-static bool check_matches(const RestoreDetector *history, const RestoreCheck *check,
-                          const StoreReply *reply) {
-        switch (check->step) {
-        case CHECK_THEN:
-                return history->is_deletion ? reply->n_kvs == 0
-                                            : reply->n_kvs > 0 && reply->kvs[0].mod_revision ==
-                                                                          history->revision;
-        case CHECK_BEFORE:
-                return reply->n_kvs > 0;
-        case CHECK_EPOCH:
-        case CHECK_ORIGIN:
-        case CHECK_NOW:
-                break;
-        }
-        return true;
+static bool check_matches(const RestoreDetector *history, CheckStep step, const StoreReply *reply) {
+        if (step != CHECK_THEN)
+                return step != CHECK_BEFORE || reply->n_kvs > 0;
+        if (history->is_deletion)
+                return reply->n_kvs == 0;
+        return reply->n_kvs > 0 && reply->kvs[0].mod_revision == history->revision;
 }
 
-static void check_conclude(Registry *registry, const RestoreCheck *check, const StoreReply *reply) {
+static void check_conclude(Registry *registry, CheckStep step, const StoreReply *reply) {
         RestoreDetector *history = &registry->history;
-        bool is_proven = check->step != CHECK_NOW && history->revision > history->low;
+        bool is_proven = step != CHECK_NOW && history->revision > history->low;
 
         if (reply->revision < history->seen)
                 restore_detect_found_low(registry, reply->revision);
-        else if (!check_matches(history, check, reply))
+        else if (!check_matches(history, step, reply))
                 set_diverged(registry, reply->revision, history->revision);
         else if (history->low > 0 && !is_proven)
                 set_diverged(registry, reply->revision, history->lost);
@@ -109,31 +104,32 @@ static void check_conclude(Registry *registry, const RestoreCheck *check, const 
 
 static void on_answer(StoreRequest *request, int status, const StoreReply *reply);
 
-/* Sends the next read. Takes ownership of the check. */
-static void check_send(RestoreCheck *check) {
-        Registry *registry = check->registry;
-        RestoreDetector *history = &registry->history;
+/* Sends the next read. */
+static void check_send(Registry *registry, CheckStep step) {
+        _cleanup_(freep) RestoreCheck *check = calloc(1, sizeof(*check));
         _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES);
-        StoreRange range = { .key = { history->key.data, history->key.n_bytes },
-                             .keys_only = true };
-        int r = 0;
+        RestoreDetector *history = &registry->history;
+        StoreRange range = { .key = store_bytes_of(&history->key), .keys_only = true };
+        int r = check ? 0 : -ENOMEM;
 
-        if (check->step < CHECK_THEN) {
-                const RecordKey record = { check->step == CHECK_EPOCH ? RECORD_CLUSTER
-                                                                      : RECORD_ORIGIN };
+        if (step < CHECK_THEN) {
+                const RecordKey record = { step == CHECK_EPOCH ? RECORD_CLUSTER : RECORD_ORIGIN };
 
-                r = record_key_encode(registry, &record, &key);
-                range = (StoreRange){ .key = { key.data, key.n_bytes } };
-        } else if (check->step != CHECK_NOW)
-                range.revision = history->revision - (check->step == CHECK_BEFORE);
-        if (r == 0 && store_range(registry->store, &check->request, &range,
-                                  registry->call_timeout_us + store_allowance_us(registry->store),
-                                  on_answer) == 0) {
-                history->check = check;
+                r = r ?: record_key_encode(registry, &record, &key);
+                range = (StoreRange){ .key = store_bytes_of(&key) };
+        } else if (step != CHECK_NOW)
+                range.revision = history->revision - (step == CHECK_BEFORE);
+        r = r
+                    ?: store_range(registry->store, &check->request, &range,
+                                   registry->call_timeout_us + store_allowance_us(registry->store),
+                                   on_answer);
+        if (r < 0) {
+                timer_set_in(registry->loop, &history->retry, CHECK_RETRY_US);
                 return;
         }
-        free(check);
-        timer_set_in(registry->loop, &history->retry, CHECK_RETRY_US);
+        check->registry = registry;
+        check->step = step;
+        history->check = TAKE(check);
 }
 
 /* Reads the epoch or the origin; 0 if there is no record. One that cannot be read changes nothing. */
@@ -161,23 +157,17 @@ static void forget_witness(RestoreDetector *history) {
         history->is_recalled = false;
 }
 
-/* Continues with the next step that applies. Takes ownership of the check. */
-static void check_witness(RestoreCheck *check) {
-        Registry *registry = check->registry;
-
-        if (registry->history.revision == 0) {
+/* Continues with the first step after `last` that applies. */
+static void check_witness(Registry *registry, CheckStep last) {
+        if (registry->history.revision == 0)
                 set_trusted(registry, registry->history.low == 0);
-                free(check);
-                return;
-        }
-        check->step = registry->history.is_recalled && check->step < CHECK_ORIGIN ? CHECK_ORIGIN
-                                                                                  : CHECK_THEN;
-        check_send(check);
+        else if (registry->history.is_recalled && last < CHECK_ORIGIN)
+                check_send(registry, CHECK_ORIGIN);
+        else
+                check_send(registry, CHECK_THEN);
 }
 
-/* Takes ownership of the check. */
-static void check_origin(RestoreCheck *check, const StoreReply *reply) {
-        Registry *registry = check->registry;
+static void check_origin(Registry *registry, const StoreReply *reply) {
         RestoreDetector *history = &registry->history;
         const uint64_t base = (uint64_t)history->recalled_base;
         uint64_t origin = base;
@@ -186,18 +176,15 @@ static void check_origin(RestoreCheck *check, const StoreReply *reply) {
         if (r == 0 && origin >= base) {
                 if (origin > base)
                         forget_witness(history);
-                check_witness(check);
+                check_witness(registry, CHECK_ORIGIN);
                 return;
         }
         timer_set_in(registry->loop, &history->retry, EPOCH_RETRY_US);
         if (r == 0 && history->state != HISTORY_DIVERGED)
                 set_diverged(registry, reply->revision, history->revision);
-        free(check);
 }
 
-/* Takes ownership of the check. */
-static void check_epoch(RestoreCheck *check, const StoreReply *reply) {
-        Registry *registry = check->registry;
+static void check_epoch(Registry *registry, const StoreReply *reply) {
         RestoreDetector *history = &registry->history;
 
         history->store_epoch = history->epoch;
@@ -214,15 +201,14 @@ static void check_epoch(RestoreCheck *check, const StoreReply *reply) {
                         forget_witness(history);
                 history->epoch = history->store_epoch;
                 history->epoch_state = EPOCH_ACCEPTED;
-                check_witness(check);
-                return;
+                check_witness(registry, CHECK_EPOCH);
         }
-        free(check);
 }
 
 static void on_answer(StoreRequest *request, int status, const StoreReply *reply) {
         _cleanup_(freep) RestoreCheck *check = container_of(request, RestoreCheck, request);
         Registry *registry = check->registry;
+        const CheckStep step = check->step;
 
         if (!registry)
                 return;
@@ -232,40 +218,27 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
                 return; /* the store is closing */
         if (status == 0)
                 registry->history.now = reply->revision;
-        if (status == STORE_E_COMPACTED &&
-            (check->step == CHECK_THEN || check->step == CHECK_BEFORE)) {
-                /* The revision is compacted, or in the future: ask for the store's current
-                 * revision. */
-                check->step = CHECK_NOW;
-                check_send(TAKE(check));
-        } else if (status != 0) {
+        /* If the revision is compacted, or in the future, ask for the store's current one. */
+        if (status == STORE_E_COMPACTED && (step == CHECK_THEN || step == CHECK_BEFORE))
+                check_send(registry, CHECK_NOW);
+        else if (status != 0)
                 timer_set_in(registry->loop, &registry->history.retry,
                              store_retry_us(registry->store, 2 * CHECK_RETRY_US));
-        } else if (check->step == CHECK_EPOCH) {
-                check_epoch(TAKE(check), reply);
-        } else if (check->step == CHECK_ORIGIN) {
-                check_origin(TAKE(check), reply);
-        } else if (check->step == CHECK_THEN && registry->history.is_deletion &&
-                   reply->n_kvs == 0) {
-                check->step = CHECK_BEFORE;
-                check_send(TAKE(check));
-        } else {
-                check_conclude(registry, check, reply);
-        }
+        else if (step == CHECK_EPOCH)
+                check_epoch(registry, reply);
+        else if (step == CHECK_ORIGIN)
+                check_origin(registry, reply);
+        else if (step == CHECK_THEN && registry->history.is_deletion && reply->n_kvs == 0)
+                check_send(registry, CHECK_BEFORE);
+        else
+                check_conclude(registry, step, reply);
 }
 
 static void check_begin(Registry *registry) {
-        RestoreCheck *check = calloc(1, sizeof(*check));
-
-        if (!check) {
-                timer_set_in(registry->loop, &registry->history.retry, CHECK_RETRY_US);
-                return;
-        }
-        check->registry = registry;
         if (registry->history.epoch_state == EPOCH_UNCHECKED)
-                check_witness(check);
+                check_witness(registry, CHECK_EPOCH);
         else
-                check_send(check);
+                check_send(registry, CHECK_EPOCH);
 }
 
 static void on_retry(LoopTimer *timer) {
@@ -300,7 +273,7 @@ bool restore_detect_is_trusted(const Registry *registry) {
         return registry->history.state == HISTORY_KNOWN;
 }
 
-void restore_detect_note_revision(Registry *registry, int64_t revision) {
+void registry_note_revision(Registry *registry, int64_t revision) {
         RestoreDetector *history = &registry->history;
 
         if (history->state == HISTORY_KNOWN && history->seen < revision)
@@ -314,7 +287,7 @@ void restore_detect_note_change(Registry *registry, StoreBytes key, int64_t revi
         if (history->state != HISTORY_KNOWN || revision <= history->revision)
                 return;
 
-        restore_detect_note_revision(registry, revision);
+        registry_note_revision(registry, revision);
         buf_clear(&history->key);
         /* If there is no memory for the key, there is no witness until the next change. */
         history->revision = buf_append(&history->key, key.data, key.n_bytes) == 0 ? revision : 0;
@@ -358,8 +331,7 @@ uint64_t registry_epoch(const Registry *registry) {
 int64_t registry_epoch_base(const Registry *registry) {
         const uint64_t max = (UINT64_C(1) << 52) / REGISTRY_EPOCH_REVISIONS; /* as JSON can hold */
 
-        return (int64_t)(registry->history.epoch < max ? registry->history.epoch : max) *
-               REGISTRY_EPOCH_REVISIONS;
+        return (int64_t)MIN(registry->history.epoch, max) * REGISTRY_EPOCH_REVISIONS;
 }
 
 uint64_t registry_store_epoch(const Registry *registry) {

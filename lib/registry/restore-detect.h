@@ -56,9 +56,6 @@ void restore_detect_on_connection(Registry *registry, bool is_connected);
 /* May reports from the store be trusted? */
 bool restore_detect_is_trusted(const Registry *registry);
 
-/* The store has reported this revision. */
-void restore_detect_note_revision(Registry *registry, int64_t revision);
-
 /* The store has reported or confirmed that `key` was written or deleted at `revision`. Ignored
  * while the history is not known to be the same. */
 void restore_detect_note_change(Registry *registry, StoreBytes key, int64_t revision,

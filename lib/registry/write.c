@@ -13,6 +13,7 @@
 #include <errno.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/registry/key.h"
 
 /* A range of bytes in the transaction's buffer. */
@@ -44,48 +45,41 @@ void registry_write_begin(RegistryWrite *write, Registry *registry) {
         buf_clear(&write->bytes);
 }
 
-static WriteItem *write_add(RegistryWrite *write) {
-        WriteItem *item = NULL;
-
-        assert(write->registry);
-
-        if (write->error == 0 && !(item = ARRAY_APPEND(write->items, write->n_items)))
-                write->error = -ENOMEM;
-        return item;
-}
-
 static Span write_key(RegistryWrite *write, const RecordKey *key) {
         Span span = { .offset = write->bytes.n_bytes };
-        int r = record_key_encode(write->registry, key, &write->bytes);
 
-        if (r < 0 && write->error == 0)
-                write->error = r;
+        write->error = write->error ?: record_key_encode(write->registry, key, &write->bytes);
         span.n_bytes = write->bytes.n_bytes - span.offset;
         return span;
 }
 
 static Span write_bytes(RegistryWrite *write, const void *bytes, size_t n_bytes) {
         Span span = { .offset = write->bytes.n_bytes, .n_bytes = n_bytes };
-        int r = buf_append(&write->bytes, bytes, n_bytes);
 
-        if (r < 0 && write->error == 0)
-                write->error = r;
+        write->error = write->error ?: buf_append(&write->bytes, bytes, n_bytes);
         return span;
+}
+
+static void write_add(RegistryWrite *write, WriteItem item) {
+        assert(write->registry);
+
+        write->error = write->error ?: ARRAY_RESERVE(write->items, write->n_items + 1);
+        if (write->error < 0)
+                return;
+        write->items[write->n_items++] = item;
+        write->n_compares += item.is_compare;
+        write->n_ops += !item.is_compare;
 }
 
 static void write_compare(RegistryWrite *write, const RecordKey *key, int target, int result,
                           int64_t revision) {
-        WriteItem *item = write_add(write);
-
-        if (!item)
-                return;
-
         assert(record_key_is_complete(key));
-        *item = (WriteItem){
-                .is_compare = true, .target = target, .result = result, .revision = revision
-        };
-        item->key = write_key(write, key);
-        write->n_compares++;
+
+        write_add(write, (WriteItem){ .is_compare = true,
+                                      .key = write_key(write, key),
+                                      .target = target,
+                                      .result = result,
+                                      .revision = revision });
 }
 
 void registry_write_if_absent(RegistryWrite *write, RecordKey key) {
@@ -123,51 +117,34 @@ void registry_write_if_not_removed_since(RegistryWrite *write, const char *unit,
 
 void registry_write_if_unchanged_since(RegistryWrite *write, RecordKey key, const char *from,
                                        const char *until, int64_t revision) {
-        WriteItem *item = write_add(write);
-        Span tail;
-
-        if (!item)
-                return;
+        WriteItem item = { .is_compare = true,
+                           .target = STORE_COMPARE_MOD,
+                           .result = STORE_COMPARE_LESS,
+                           .revision = revision + 1 };
 
         assert(!record_key_is_complete(&key));
-        *item = (WriteItem){ .is_compare = true,
-                             .target = STORE_COMPARE_MOD,
-                             .result = STORE_COMPARE_LESS,
-                             .revision = revision + 1 };
-        item->key = write_key(write, &key);
-        tail = write_bytes(write, from, strlen(from));
-        item->key.n_bytes += tail.n_bytes;
-        item->end = write_key(write, &key);
-        tail = write_bytes(write, until,
-                           strlen(until) + 1); /* with its NUL: the first key after `until` */
-        item->end.n_bytes += tail.n_bytes;
-        write->n_compares++;
-}
 
-static void write_put(RegistryWrite *write, RecordKey key, const void *value, size_t n_bytes,
-                      int64_t lease) {
-        WriteItem *item = write_add(write);
-
-        if (!item)
-                return;
-
-        assert(record_key_is_complete(&key));
-        *item = (WriteItem){ .kind = STORE_OP_PUT, .lease = lease };
-        item->key = write_key(write, &key);
-        item->value = write_bytes(write, value, n_bytes);
-        write->n_ops++;
+        item.key = write_key(write, &key);
+        item.key.n_bytes += write_bytes(write, from, strlen(from)).n_bytes;
+        item.end = write_key(write, &key);
+        /* With its NUL: the first key after `until`. */
+        item.end.n_bytes += write_bytes(write, until, strlen(until) + 1).n_bytes;
+        write_add(write, item);
 }
 
 void registry_write_put(RegistryWrite *write, const Record *record) {
         const Schema *schema = record_format(record->key.kind)->schema;
+        WriteItem item = { .kind = STORE_OP_PUT, .lease = record->lease };
         _cleanup_(freep) char *json = NULL;
-        int r = schema ? schema_encode(schema, record->value, &json) : 0;
 
-        if (r < 0 && write->error == 0)
-                write->error = r;
-        if (r == 0)
-                write_put(write, record->key, schema ? json : record->text,
-                          schema ? strlen(json) : record->n_text_bytes, record->lease);
+        assert(record_key_is_complete(&record->key));
+
+        if (schema && write->error == 0)
+                write->error = schema_encode(schema, record->value, &json);
+        item.key = write_key(write, &record->key);
+        item.value = json ? write_bytes(write, json, strlen(json))
+                          : write_bytes(write, record->text, record->n_text_bytes);
+        write_add(write, item);
 }
 
 void registry_write_put_lock(RegistryWrite *write, const char *unit, const LockRecord *lock) {
@@ -180,20 +157,13 @@ void registry_write_put_lock(RegistryWrite *write, const char *unit, const LockR
 
 void registry_write_delete_lock(RegistryWrite *write, const char *unit, const char *machine) {
         registry_write_delete(write, (RecordKey){ .kind = RECORD_LOCK, .unit = unit });
-        registry_write_delete(
-                write, (RecordKey){ .kind = RECORD_OWN_LOCK, .machine = machine, .unit = unit });
+        registry_write_delete(write, (RecordKey){ RECORD_OWN_LOCK, machine, unit });
 }
 
 void registry_write_delete(RegistryWrite *write, RecordKey key) {
-        WriteItem *item = write_add(write);
-
-        if (!item)
-                return;
-
         assert(record_key_is_complete(&key));
-        *item = (WriteItem){ .kind = STORE_OP_DELETE };
-        item->key = write_key(write, &key);
-        write->n_ops++;
+
+        write_add(write, (WriteItem){ .kind = STORE_OP_DELETE, .key = write_key(write, &key) });
 }
 
 void registry_write_delete_unit(RegistryWrite *write, const char *unit, const RemovedRecord *note) {
@@ -226,11 +196,9 @@ static StoreBytes write_span(const RegistryWrite *write, Span span) {
 /* Uses the first record written as a witness of the store's history. A deletion is no witness,
  * because the record may not have existed. */
 static void write_note_change(const RegistryWrite *write, int64_t revision) {
-        const WriteItem *items = write->items;
-
-        for (size_t i = 0; i < write->n_items; i++)
-                if (!items[i].is_compare && items[i].kind == STORE_OP_PUT) {
-                        restore_detect_note_change(write->registry, write_span(write, items[i].key),
+        FOREACH_IN_ARRAY (const WriteItem, item, write->items, write->n_items)
+                if (!item->is_compare && item->kind == STORE_OP_PUT) {
+                        restore_detect_note_change(write->registry, write_span(write, item->key),
                                                    revision, false);
                         return;
                 }
@@ -240,7 +208,7 @@ static void on_txn(StoreRequest *request, int status, const StoreReply *reply) {
         RegistryWrite *write = container_of(request, RegistryWrite, request);
 
         if (status == 0)
-                restore_detect_note_revision(write->registry, reply->revision);
+                registry_note_revision(write->registry, reply->revision);
         if (status == 0 && reply->succeeded)
                 write_note_change(write, reply->revision);
         if (status == 0 && !reply->succeeded)
@@ -250,11 +218,7 @@ static void on_txn(StoreRequest *request, int status, const StoreReply *reply) {
 }
 
 static void write_fill(const RegistryWrite *write, StoreCompare *compares, StoreOp *ops) {
-        const WriteItem *items = write->items;
-
-        for (size_t i = 0; i < write->n_items; i++) {
-                const WriteItem *item = &items[i];
-
+        FOREACH_IN_ARRAY (const WriteItem, item, write->items, write->n_items)
                 if (item->is_compare)
                         *compares++ = (StoreCompare){
                                 .key = write_span(write, item->key),
@@ -270,7 +234,6 @@ static void write_fill(const RegistryWrite *write, StoreCompare *compares, Store
                                 .value = write_span(write, item->value),
                                 .lease = item->lease,
                         };
-        }
 }
 
 int registry_write_commit(RegistryWrite *write, RegistryWriteDone done) {

@@ -2,6 +2,8 @@
 
 #include "lib/store/load.h"
 
+#include <sys/param.h>
+
 #include "lib/base/backoff.h"
 #include "lib/store/backend.h"
 
@@ -12,14 +14,6 @@ enum {
         TIMEOUTS_MAX = 4,  /* and grows to this many times its usual value */
         SPREAD_SHARE = 16, /* of the additional time */
 };
-
-static uint64_t smaller(uint64_t a, uint64_t b) {
-        return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b) {
-        return a > b ? a : b;
-}
 
 void store_load_reset(Store *store) {
         store->load = (StoreLoad){ .since_us = loop_now_us(store->loop),
@@ -41,7 +35,7 @@ void store_load_note_end(Store *store, const StoreRequest *request, int status,
             request->kind == STORE_KIND_STATUS || request->kind == STORE_KIND_COMPACT)
                 return;
 
-        load->took_us = larger(now_us - request->started_us, load->took_us - load->took_us / 4);
+        load->took_us = MAX(now_us - request->started_us, load->took_us - load->took_us / 4);
         /* A store that cannot write may still read, and renew leases. */
         if (!has_failed)
                 load->n_failures[request->kind] = 0;
@@ -63,12 +57,12 @@ uint64_t store_ttl_share_us(int64_t ttl_s, StoreShare share) {
 uint64_t store_timeout_us(const Store *store, uint64_t timeout_us) {
         const uint64_t usual_us = timeout_us +
                                   store_ttl_share_us(store->load.lease_ttl_s, STORE_SHARE_TIMEOUT);
-        const uint64_t slow_us = smaller(SLOW_ANSWERS * store_slowness_us(store),
-                                         TIMEOUTS_MAX * usual_us);
+        const uint64_t slow_us = MIN(SLOW_ANSWERS * store_slowness_us(store),
+                                     TIMEOUTS_MAX * usual_us);
 
         if (!store->is_connected)
                 return timeout_us;
-        return larger(timeout_us, smaller(larger(usual_us, slow_us), STORE_LIST_TIMEOUT_US));
+        return MAX(timeout_us, MIN(MAX(usual_us, slow_us), STORE_LIST_TIMEOUT_US));
 }
 
 uint64_t store_allowance_us(const Store *store) {
@@ -76,16 +70,16 @@ uint64_t store_allowance_us(const Store *store) {
 }
 
 uint64_t store_retry_max_us(const Store *store, uint64_t usual_us) {
-        return smaller(store_timeout_us(store, usual_us), STORE_RETRY_MAX_US);
+        return MIN(store_timeout_us(store, usual_us), STORE_RETRY_MAX_US);
 }
 
 uint64_t store_retry_us(const Store *store, uint64_t first_us) {
         const uint8_t *counts = store->load.n_failures;
-        unsigned n_failures = (unsigned)larger(counts[STORE_KIND_RANGE], counts[STORE_KIND_TXN]);
+        unsigned n_failures = (unsigned)MAX(counts[STORE_KIND_RANGE], counts[STORE_KIND_TXN]);
 
         n_failures -= n_failures > 0;
         return backoff_next_us(&n_failures, loop_env(store->loop), first_us,
-                               larger(first_us, store_retry_max_us(store, QUICK_RETRY_MAX_US)));
+                               MAX(first_us, store_retry_max_us(store, QUICK_RETRY_MAX_US)));
 }
 
 uint64_t store_spread_us(const Store *store) {

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/store/backend.h"
 #include "lib/store/scope.h"
 
@@ -81,9 +82,9 @@ int store_range(Store *store, StoreRequest *request, const StoreRange *range, ui
         int r = store_begin(store, request, STORE_KIND_RANGE, done);
 
         assert(range->limit >= 0 && range->revision >= 0);
-        if (r < 0)
-                return r;
-        return store_began(store, request, store->vtable->range(store, request, range, timeout_us));
+        return r
+                       ?: store_began(store, request,
+                                      store->vtable->range(store, request, range, timeout_us));
 }
 
 int store_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us,
@@ -105,10 +106,10 @@ static int start_lease(Store *store, StoreRequest *request, StoreKind kind, int6
         int r = store_begin(store, request, kind, done);
 
         assert(kind == STORE_KIND_LEASE_GRANT ? ttl_s > 0 : lease != 0);
-        if (r < 0)
-                return r;
-        return store_began(store, request,
-                           store->vtable->lease(store, request, lease, ttl_s, timeout_us));
+        return r
+                       ?: store_began(
+                                  store, request,
+                                  store->vtable->lease(store, request, lease, ttl_s, timeout_us));
 }
 
 int store_lease_grant(Store *store, StoreRequest *request, int64_t ttl_s, uint64_t timeout_us,
@@ -140,18 +141,14 @@ int store_lease_query(Store *store, StoreRequest *request, int64_t lease, uint64
 int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done) {
         int r = store_begin(store, request, STORE_KIND_STATUS, done);
 
-        if (r < 0)
-                return r;
-        return store_began(store, request, store->vtable->status(store, request, timeout_us));
+        return r ?: store_began(store, request, store->vtable->status(store, request, timeout_us));
 }
 
 int store_members(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done) {
         int r = store->vtable->members ? store_begin(store, request, STORE_KIND_STATUS, done)
                                        : -EOPNOTSUPP;
 
-        if (r < 0)
-                return r;
-        return store_began(store, request, store->vtable->members(store, request, timeout_us));
+        return r ?: store_began(store, request, store->vtable->members(store, request, timeout_us));
 }
 
 int store_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us,
@@ -160,10 +157,9 @@ int store_compact(Store *store, StoreRequest *request, int64_t revision, uint64_
                                        : -EOPNOTSUPP;
 
         assert(revision > 0);
-        if (r < 0)
-                return r;
-        return store_began(store, request,
-                           store->vtable->compact(store, request, revision, timeout_us));
+        return r
+                       ?: store_began(store, request,
+                                      store->vtable->compact(store, request, revision, timeout_us));
 }
 
 void store_push(Store *store) {
@@ -289,22 +285,14 @@ void store_set_connected(Store *store, bool is_connected, const char *detail) {
         store->is_connected = is_connected;
         store->stats.n_connections += is_connected;
         store_load_reset(store);
-        for (ListNode *node = list_first(&store->listeners); node;
-             node = list_next(&store->listeners, node)) {
-                StoreListener *listener = container_of(node, StoreListener, node);
-
+        FOREACH_IN_LIST (StoreListener, listener, &store->listeners, node)
                 listener->fn(listener, is_connected, detail);
-        }
 }
 
 void store_report_trouble(Store *store, const char *why) {
-        for (ListNode *node = list_first(&store->listeners); node;
-             node = list_next(&store->listeners, node)) {
-                StoreListener *listener = container_of(node, StoreListener, node);
-
+        FOREACH_IN_LIST (StoreListener, listener, &store->listeners, node)
                 if (listener->on_trouble)
                         listener->on_trouble(listener, why);
-        }
 }
 
 const char *store_address(const Store *store) {

@@ -19,6 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/buf.h"
 #include "lib/base/collections/list.h"
 #include "lib/base/macro.h"
 #include "lib/loop/loop.h"
@@ -69,6 +70,11 @@ typedef struct StoreBytes {
 /* The bytes of a string, without its NUL. */
 static inline StoreBytes store_bytes(const char *string) {
         return (StoreBytes){ .data = string, .n_bytes = strlen(string) };
+}
+
+/* A buffer's contents. */
+static inline StoreBytes store_bytes_of(const Buf *buf) {
+        return (StoreBytes){ .data = buf->data, .n_bytes = buf->n_bytes };
 }
 
 /* A key with its value, borrowed. */

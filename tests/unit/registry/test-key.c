@@ -150,8 +150,8 @@ START_TEST(test_key_end) {
         Registry *registry = make_registry(&rig, "/f/", &told);
 
         ck_assert_int_eq(
-                record_key_encode(registry, &(RecordKey){ RECORD_STATE, "m1", NULL }, &key), 0);
-        ck_assert_int_eq(record_key_end(&key, &end), 0);
+                record_key_range(registry, &(RecordKey){ RECORD_STATE, "m1", NULL }, &key, &end),
+                0);
         ck_assert_str_eq(key.data, "/f/state/m1/");
         ck_assert_str_eq(end.data, "/f/state/m10");
         ck_assert_int_lt(strcmp("/f/state/m1", key.data), 0);
