@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "lib/base/collections/array.h"
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 
 enum {
         WRITE_TIMEOUT_US = 10 * US_PER_S, /* removing all records can take long */

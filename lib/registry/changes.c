@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 
 static_assert(_RECORD_KIND_MAX <= 64, "RegistryChangesFns.kinds has a bit for each");
 

@@ -11,7 +11,7 @@
  * Without watches (registry_set_polling()), SYNCED ends after the polling interval, and everything
  * is listed again.
  *
- * Nothing is reported from a store whose history is not the one the registry knows (restore-detect.h).
+ * Nothing is reported from a store whose history is not the one the registry knows (restore-detect.c).
  * While that is being checked, watchers wait before their next page, and their watches are off.
  *
  * Afterwards the watches resume where they were. But to serve a watch from an old revision, etcd reads
@@ -32,7 +32,7 @@
 
 #include "lib/base/backoff.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 #include "lib/store/load.h"
 
 enum {
@@ -128,7 +128,7 @@ static void follow_notice(RegistryFollow *follow, const StoreWatchReport *report
                         follow->fns->on_noticed(follow, events[i].kv.mod_revision);
 }
 
-/* Takes note of the last change that the store has reported (restore-detect.h), and of the number of
+/* Takes note of the last change that the store has reported (restore-detect.c), and of the number of
  * records. */
 static void follow_note_change(RegistryFollow *follow, const StoreWatchReport *report) {
         const StoreEvent *last = &report->events[report->n_events - 1];

@@ -7,13 +7,12 @@
  * is reported once and then ignored, and never prevents other records from being read.
  */
 
-#include "lib/registry/key.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 
 #include "lib/base/text.h"
+#include "lib/registry/private.h"
 #include "lib/unit/options/endpoint.h"
 
 bool record_key_is_complete(const RecordKey *key) {

@@ -22,7 +22,7 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 
 /* How a copy treats a record. */
 typedef enum Class {

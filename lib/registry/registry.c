@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 #include "lib/store/load.h"
 
 static void on_refresh(LoopTimer *timer) {

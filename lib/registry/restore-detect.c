@@ -2,6 +2,10 @@
 
 /* Detects whether the store still has the history that the registry knows, by means of one witness.
  *
+ * A store that was emptied or restored from a snapshot has a different history: changes made after
+ * the snapshot are missing, and their revisions are assigned to other changes. Trusting it would
+ * stop every unit that it does not know.
+ *
  * A revision is only a number, which any other history reaches eventually. What another history
  * does not have is the same change at the same revision. So the registry remembers the newest
  * change that the store has reported, the witness. When a store reconnects, the registry reads the
@@ -31,12 +35,10 @@
  * own state alone, because linearizable reads wait for the others.
  */
 
-#include "lib/registry/restore-detect.h"
-
 #include <errno.h>
 #include <sys/param.h>
 
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 #include "lib/store/load.h"
 
 enum { CHECK_RETRY_US = 500 * US_PER_MS, EPOCH_RETRY_US = 3 * US_PER_S };

@@ -14,7 +14,7 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 
 /* A range of bytes in the transaction's buffer. */
 typedef struct Span {

@@ -69,11 +69,6 @@ struct Store {
         StoreLoad load;
 };
 
-/* For the front-end: a transaction has started; a request is ending. */
-void store_space_note_txn(Store *store, const StoreRequest *request, const StoreTxn *txn);
-void store_space_note_end(Store *store, const StoreRequest *request, int status,
-                          const StoreReply *reply);
-
 /* For the front-end: the connection was made or lost; a request is ending. */
 void store_load_reset(Store *store);
 void store_load_note_end(Store *store, const StoreRequest *request, int status,

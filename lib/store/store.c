@@ -6,7 +6,6 @@
  */
 
 #include "lib/store/store.h"
-#include "lib/store/watch.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -44,6 +43,107 @@ bool store_txn_is_too_large(const StoreTxn *txn) {
                            txn->ops[i].value.n_bytes;
         return n_bytes > STORE_REQUEST_MAX_BYTES;
 }
+
+/* Scopes. A bound request enters its scope when it starts, and leaves it when it ends. */
+
+static void on_closing(LoopDeferred *deferred) {
+        StoreScope *scope = container_of(deferred, StoreScope, closing);
+
+        scope->closed(scope);
+}
+
+void store_scope_bind(StoreScope *scope, StoreRequest *request) {
+        assert(!store_request_is_pending(request));
+
+        request->scope = scope;
+}
+
+void store_scope_ref(StoreScope *scope) {
+        scope->n_pending++;
+        loop_defer_cancel(&scope->closing);
+}
+
+void store_scope_unref(StoreScope *scope) {
+        assert(scope->n_pending > 0);
+
+        if (--scope->n_pending == 0 && store_scope_is_closing(scope))
+                loop_defer(scope->loop, &scope->closing);
+}
+
+void store_scope_close(StoreScope *scope, Loop *loop, void (*closed)(StoreScope *scope)) {
+        assert(!store_scope_is_closing(scope));
+
+        scope->loop = loop;
+        scope->closed = closed;
+        scope->closing.fn = on_closing;
+        FOREACH_IN_LIST (StoreRequest, request, &scope->requests, scope_node)
+                store_cancel(request);
+        if (scope->n_pending == 0)
+                loop_defer(loop, &scope->closing);
+}
+
+bool store_scope_is_closing(const StoreScope *scope) {
+        return scope->loop;
+}
+
+/* Space: the store's size and quota, from its replies */
+
+enum { ETCD_QUOTA_BYTES = 2147483647 }; /* the default of --quota-backend-bytes */
+
+int64_t store_status_quota(const StoreStatus *status) {
+        if (!*status->version)
+                return 0;
+        return status->quota_bytes > 0 ? status->quota_bytes : ETCD_QUOTA_BYTES;
+}
+
+StoreSpace store_space(const Store *store) {
+        return store->space.known;
+}
+
+static void store_space_note_txn(Store *store, const StoreRequest *request, const StoreTxn *txn) {
+        for (size_t i = 0; store->space.known.is_full && !store->space.put && i < txn->n_ops; i++)
+                if (txn->ops[i].kind == STORE_OP_PUT)
+                        store->space.put = request;
+}
+
+static void store_space_note_end(Store *store, const StoreRequest *request, int status,
+                                 const StoreReply *reply) {
+        StoreSpace *known = &store->space.known;
+
+        if (status == STORE_E_NO_SPACE)
+                known->is_full = true;
+        else if (status == 0 && request->kind == STORE_KIND_STATUS && !reply->members)
+                *known = (StoreSpace){ .size_bytes = reply->status.size_bytes,
+                                       .quota_bytes = store_status_quota(&reply->status),
+                                       .is_full = reply->status.is_full };
+        else if (status == 0 && request == store->space.put && reply->succeeded)
+                known->is_full = false;
+        if (request == store->space.put)
+                store->space.put = NULL;
+}
+
+static void on_status(StoreRequest *request, int status, const StoreReply *reply) {
+        Store *store = container_of(request, Store, space.request);
+
+        (void)reply;
+        if (status == STORE_E_DENIED)
+                store->space.denied_at = store->stats.n_connections + 1;
+}
+
+void store_space_refresh(Store *store, uint64_t max_age_us) {
+        uint64_t now_us = loop_now_us(store->loop);
+
+        if (!store->is_connected || store_request_is_pending(&store->space.request) ||
+            store->space.denied_at > store->stats.n_connections ||
+            (store->space.asked_us > 0 && now_us - store->space.asked_us < max_age_us))
+                return;
+
+        store->space.asked_us = now_us;
+        /* After a failure the old figures stay until the next attempt. */
+        (void)store_status(store, &store->space.request, STORE_CALL_TIMEOUT_US, on_status);
+}
+
+/* Requests */
 
 static int store_begin(Store *store, StoreRequest *request, StoreKind kind, StoreDone done) {
         StoreScope *scope = request->scope;
@@ -197,6 +297,8 @@ void store_request_finish(StoreRequest *request, int status, const StoreReply *r
         done(request, status, reply);
 }
 
+/* Watches */
+
 int store_watch_start(Store *store, StoreWatch *watch, StoreBytes key, StoreBytes end,
                       int64_t start_revision, StoreWatchFn fn) {
         int r;
@@ -257,6 +359,8 @@ void store_watch_report(StoreWatch *watch, const StoreWatchReport *report) {
         watch->next_revision = fresh.revision + 1;
         watch->fn(watch, &fresh);
 }
+
+/* The connection */
 
 void store_listen(Store *store, StoreListener *listener, StoreConnectionFn fn) {
         assert(fn);

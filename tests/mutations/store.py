@@ -2,7 +2,7 @@
 """Mutations of lib/store/; `run` says what the columns are."""
 
 MUTATIONS = [
-    ("checkup-ignores-the-quota", "lib/store/space.c",
+    ("checkup-ignores-the-quota", "lib/store/store.c",
      "return status->quota_bytes > 0 ?", "return false ?",
      "tests/unit/api/test-doctor-store", "doctor warns before etcd is full"),
     ("timeouts-ignore-the-load", "lib/store/load.c",

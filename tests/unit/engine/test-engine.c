@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 #include "tests/unit/engine/nodes.h"
 #include "tests/unit/fault.h"
 

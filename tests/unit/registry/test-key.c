@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/registry/key.h"
+#include "lib/registry/private.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/fault.h"
 
