@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Plans the moves that even out a cluster (engine/schedule/target.h). Pure and deterministic. */
+/* Plans the moves that even out a cluster (engine/schedule/group.h). Pure and deterministic. */
 
-#include "engine/schedule/target.h"
+#include "engine/schedule/group.h"
 
 /* Limits of one call. */
 enum {

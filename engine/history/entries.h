@@ -4,7 +4,29 @@
 /* Turns the changes of the store into entries of the history: decides which are worth keeping, and adds
  * times, host names and authors. No I/O. */
 
-#include "engine/history/repeats.h"
+#include "engine/history/batches.h"
+#include "lib/base/collections/hash-map.h"
+
+/* Repeats fold the states of a unit that keeps failing on a machine into one entry with a count.
+ *
+ * From its first failure, the entry is in the open batch, followed by the unit's latest state if that is
+ * no failure. Both move to an ordinary batch when the unit gets another request or leaves the machine,
+ * or has not failed for REPEAT_QUIET_MS. Beyond REPEATS_OPEN_MAX entries, a first failure goes to an
+ * ordinary batch at once, and those after it are written only at the end. */
+enum {
+        REPEAT_QUIET_MS = 15 * 60 * 1000,
+        REPEAT_DELAY_MAX_MS = 60 * 1000, /* until a higher count is written */
+        REPEATS_OPEN_MAX = 128,
+        REPEATS_MAX = 16384, /* the failures of further units are not folded */
+};
+
+/* Zeroed, there are none. */
+typedef struct Repeats {
+        HashMap all; /* by machine and unit */
+        size_t n_open;
+        bool has_changed;  /* the open batch must be written... */
+        uint64_t delay_ms; /* ...within this time */
+} Repeats;
 
 /* The history in memory. Zero it before the first use. */
 typedef struct Entries {
@@ -44,6 +66,9 @@ int entries_list_machine(Entries *entries, const Record *record, bool is_ahead);
 
 /* Take a change. Returns 0 or -ENOMEM. */
 int entries_add(Entries *entries, const Record *record, uint64_t now_ms);
+
+/* Has the unit failed on this machine lately? */
+bool repeats_have(const Repeats *repeats, const char *machine, const char *unit);
 
 /* Mark that these revisions, and the time since the last entry, are missing. Returns 0 or -ENOMEM. */
 int entries_add_gap(Entries *entries, int64_t first, int64_t last, const char *why,

@@ -35,9 +35,9 @@
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/candidates.h"
 #include "engine/schedule/fit.h"
+#include "engine/schedule/group.h"
 #include "engine/schedule/layout.h"
 #include "engine/schedule/reasons.h"
-#include "engine/schedule/target.h"
 #include "engine/view/cluster-wanted.h"
 
 /* One round. */

@@ -199,7 +199,7 @@ struct Cluster {
         HashMap files;
         HashMap hostnames;
         HashMap machines;
-        HashMap texts; /* engine/view/shared-text.h */
+        HashMap texts; /* shared texts (engine/view/records.h) */
         HashMap units;
         ClusterMachine **by_id; /* owned: the present machines; by ID while is_sorted */
         size_t n_present;

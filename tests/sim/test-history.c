@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "engine/history/repeats.h"
+#include "engine/history/entries.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/history.h"
 #include "tests/unit/fault.h"

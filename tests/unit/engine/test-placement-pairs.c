@@ -2,7 +2,6 @@
 
 #include "engine/schedule/group.h"
 #include "engine/schedule/placement.h"
-#include "engine/schedule/target.h"
 #include "tests/unit/engine/table.h"
 #include "tests/unit/fault.h"
 
