@@ -71,6 +71,14 @@ typedef enum ViewState {
         VIEW_COMPLETE, /* the leader may plan */
 } ViewState;
 
+/* What a transaction writes. */
+typedef enum CommitKind {
+        COMMIT_SCHEDULE,
+        COMMIT_PAUSE,    /* the eviction pause's records */
+        COMMIT_PROGRESS, /* of an operation */
+        COMMIT_FILES,    /* the removal of unused ones */
+} CommitKind;
+
 struct Engine {
         Term term;
         Loop *loop; /* borrowed */
@@ -104,9 +112,9 @@ struct Engine {
         StoreScope scope; /* all requests except the election's */
         EngineStats stats;
         CommitCounts in_flight; /* what the commit changes */
+        CommitKind commit_kind;
         ViewState view;
         bool keeps_history;
-        bool is_pause_in_flight; /* the commit writes engine/brake */
         void (*closed)(Engine *engine, void *userdata);
         void *closed_userdata;
         char machine[]; /* this one's ID */
@@ -184,11 +192,15 @@ static void engine_take_back_commit(Engine *engine) {
 static void on_committed(RegistryWrite *write, int status, int64_t revision) {
         Engine *engine = container_of(write, Engine, commit);
 
+        operations_committed(&engine->operations, status == 0);
         if (own_writes_ended(&engine->own, revision))
                 engine_repair_later(engine);
-        if (status != 0 && engine->is_pause_in_flight)
+        if (status != 0 && engine->commit_kind == COMMIT_PAUSE)
                 pause_unwritten(&engine->pause);
-        engine->is_pause_in_flight = false;
+        /* The operation has changed, or a file was written again and stays. The watch reports that. */
+        if (status == REGISTRY_E_CONFLICT &&
+            (engine->commit_kind == COMMIT_PROGRESS || engine->commit_kind == COMMIT_FILES))
+                status = -ECANCELED;
         /* A list that overlapped this commit may lack it: list again. */
         if ((status == 0 || status == -ECANCELED) && engine->view == VIEW_TAINTED &&
             engine_is_leading(engine))
@@ -217,13 +229,14 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
 }
 
 /* Begins a transaction that the store refuses unless we still lead. */
-static void engine_begin_commit(Engine *engine) {
+static void engine_begin_commit(Engine *engine, CommitKind kind) {
+        engine->commit_kind = kind;
         engine->in_flight = (CommitCounts){ 0 };
         term_write_begin(&engine->term, &engine->commit);
 }
 
-static int engine_send_commit(Engine *engine, RegistryWriteDone done) {
-        int r = registry_write_commit(&engine->commit, done);
+static int engine_send_commit(Engine *engine) {
+        int r = registry_write_commit(&engine->commit, on_committed);
 
         engine->stats.n_commits += r == 0;
         return r;
@@ -233,13 +246,13 @@ static void engine_commit(Engine *engine) {
         CommitCounts *counts = &engine->in_flight;
         int r;
 
-        engine_begin_commit(engine);
+        engine_begin_commit(engine, COMMIT_SCHEDULE);
         engine->cluster.explains_choices = engine->keeps_history;
         r = commit_fill(&engine->cluster, &engine->commit, counts);
         if (r == 0 && registry_write_is_empty(&engine->commit))
                 return;
         if (r == 0)
-                r = engine_send_commit(engine, on_committed);
+                r = engine_send_commit(engine);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot commit the schedule: %s", strerror(-r));
                 engine_rebuild_later(engine);
@@ -251,49 +264,25 @@ static void engine_commit(Engine *engine) {
         engine->stats.n_explained += counts->n_explained;
 }
 
-/* Commits the eviction pause's records. */
-static void engine_commit_pause(Engine *engine) {
-        engine_begin_commit(engine);
-        pause_fill(&engine->pause, &engine->cluster, &engine->commit);
-        engine->is_pause_in_flight = engine_send_commit(engine, on_committed) == 0;
-        if (!engine->is_pause_in_flight)
-                engine_rebuild_later(engine);
-}
+/* Commits what is less urgent than the schedule. */
+static void engine_commit_rest(Engine *engine) {
+        if (pause_needs_write(&engine->pause, &engine->cluster)) {
+                engine_begin_commit(engine, COMMIT_PAUSE);
+                pause_fill(&engine->pause, &engine->cluster, &engine->commit);
+        } else if (engine->view == VIEW_COMPLETE && operations_have_progress(&engine->operations)) {
+                engine_begin_commit(engine, COMMIT_PROGRESS);
+                operations_fill(&engine->operations, &engine->commit);
+        } else if (engine->view == VIEW_COMPLETE && !list_is_empty(&engine->cluster.unused)) {
+                engine_begin_commit(engine, COMMIT_FILES);
+                unused_files_fill(&engine->cluster, &engine->commit);
+        } else
+                return;
 
-static void on_files_removed(RegistryWrite *write, int status, int64_t revision) {
-        /* On a conflict a file was written again: it stays, and the watch reports it. */
-        on_committed(write, status == REGISTRY_E_CONFLICT ? -ECANCELED : status, revision);
-}
-
-static void engine_remove_files(Engine *engine) {
-        engine_begin_commit(engine);
-        unused_files_fill(&engine->cluster, &engine->commit);
-        (void)engine_send_commit(engine, on_files_removed);
-}
-
-static void on_progress_written(RegistryWrite *write, int status, int64_t revision) {
-        operations_committed(&container_of(write, Engine, commit)->operations, status == 0);
-        /* On a conflict the operation has changed, and the watch reports it. */
-        on_committed(write, status == REGISTRY_E_CONFLICT ? -ECANCELED : status, revision);
-}
-
-static void engine_commit_progress(Engine *engine) {
-        engine_begin_commit(engine);
-        operations_fill(&engine->operations, &engine->commit);
-        if (engine_send_commit(engine, on_progress_written) < 0) {
+        /* The next scan finds the files again. */
+        if (engine_send_commit(engine) < 0 && engine->commit_kind != COMMIT_FILES) {
                 operations_committed(&engine->operations, false);
                 engine_rebuild_later(engine);
         }
-}
-
-/* Commits what is less urgent than the schedule. */
-static void engine_commit_rest(Engine *engine) {
-        if (pause_needs_write(&engine->pause, &engine->cluster))
-                engine_commit_pause(engine);
-        else if (engine->view == VIEW_COMPLETE && operations_have_progress(&engine->operations))
-                engine_commit_progress(engine);
-        else if (engine->view == VIEW_COMPLETE && !list_is_empty(&engine->cluster.unused))
-                engine_remove_files(engine);
 }
 
 /* Plans one round. Units that it leaves dirty are planned after the commit, or in the next turn if
@@ -417,7 +406,8 @@ static void on_reset(RegistryFollow *follow) {
 /* Logs that a machine leaves or is lost; called before the view changes. */
 static void engine_note_machine(Engine *engine, const Record *record) {
         LogSubject subject = { .machine = record->key.machine };
-        bool was_leaving = cluster_is_leaving(&engine->cluster, record->key.machine);
+        const ClusterMachine *machine = cluster_find_machine(&engine->cluster, record->key.machine);
+        const bool was_leaving = machine && machine->is_leaving;
         const MachineName name = cluster_name_of(&engine->cluster, record->key.machine);
 
         if (record->is_deleted && was_leaving)
@@ -517,14 +507,12 @@ static void on_noticed(RegistryFollow *follow, int64_t revision) {
 }
 
 /* A list that is under way is completed first, so that it ends even if the reasons keep coming. */
-static void engine_read_all_again(Engine *engine) {
+static void on_repair(LoopTimer *timer) {
+        Engine *engine = container_of(timer, Engine, repair);
+
         if (!reread_is_pending(&engine->reread))
                 engine_read_again(engine);
         engine->reread.is_due = true;
-}
-
-static void on_repair(LoopTimer *timer) {
-        engine_read_all_again(container_of(timer, Engine, repair));
 }
 
 static void on_relist(LoopTimer *timer) {

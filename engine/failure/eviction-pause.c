@@ -228,6 +228,22 @@ int pause_on_record(EvictionPause *pause, const Record *record) {
         }
 }
 
+/* Does the machine have a unit that would move if the machine were lost? */
+static bool has_evictable(const ClusterMachine *machine) {
+        FOREACH_IN_LIST (ClusterAssignment, assignment, &machine->assignments, machine_node) {
+                const ClusterUnit *unit = assignment->unit;
+
+                /* A unit with a reason has been planned since the machine was lost, and fits
+                 * nowhere else. */
+                if (unit->is_known && !unit->is_bad && unit->requirements &&
+                    !unit->requirements->global && unit->record.desired != JOB_STATE_INACTIVE &&
+                    unit->has_stored && !unit->stored.why &&
+                    streq_optional(unit->stored.machine, machine->id))
+                        return true;
+        }
+        return false;
+}
+
 /* Adds the machines that a new leader finds missing: absent ones with units that could run
  * elsewhere. */
 static int pause_find_missing(EvictionPause *pause, const Cluster *cluster) {
@@ -239,7 +255,7 @@ static int pause_find_missing(EvictionPause *pause, const Cluster *cluster) {
                                                    .n_entries = name.value ? 1 : 0 } };
 
                 if (r == 0 && !machine->is_present && !machine->is_leaving &&
-                    cluster_has_evictable(machine))
+                    has_evictable(machine))
                         r = missing_add_missing(&pause->missing_set, machine->id, &known,
                                                 now_us(pause), wall_us(pause));
         }

@@ -28,26 +28,23 @@ static void on_compacted(StoreRequest *request, int status, const StoreReply *re
         }
 }
 
-static void compact(Compactor *compactor, int64_t revision) {
-        int r = store_compact(registry_store(compactor->term->registry), &compactor->request,
-                              revision, STORE_LIST_TIMEOUT_US, on_compacted);
+static void on_revision(RegistryRead *read, int status, const RegistryPage *page) {
+        Compactor *compactor = container_of(read, Compactor, read);
+        const int64_t old = compactor->noted;
+        int r;
 
+        if (status != 0 || !timer_is_set(&compactor->timer))
+                return;
+        compactor->noted = page->revision;
+        if (old == 0 || old == compactor->compacted || old > page->revision)
+                return;
+
+        r = store_compact(registry_store(compactor->term->registry), &compactor->request, old,
+                          STORE_LIST_TIMEOUT_US, on_compacted);
         if (r < 0)
                 log_failure(r);
         else
-                compactor->compacted = revision;
-}
-
-static void on_revision(RegistryRead *read, int status, const RegistryPage *page) {
-        Compactor *compactor = container_of(read, Compactor, read);
-
-        if (status == 0 && timer_is_set(&compactor->timer)) {
-                int64_t old = compactor->noted;
-
-                compactor->noted = page->revision;
-                if (old > 0 && old != compactor->compacted && old <= page->revision)
-                        compact(compactor, old);
-        }
+                compactor->compacted = old;
 }
 
 static void on_timer(LoopTimer *timer) {

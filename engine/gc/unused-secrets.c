@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <syslog.h>
 
 #include "lib/base/log.h"
@@ -22,23 +23,13 @@ enum {
         PIN_BYTES = SECRET_NAME_MAX_BYTES + 1 + SECRET_VERSION_BYTES,
 };
 
-struct SecretsScan {
-        Term term;              /* in which it began: a read may end too late to be cancelled */
-        int64_t files_revision; /* of the newest file in the view */
-        StrList pinned;         /* "NAME VERSION", sorted */
-        StrList current;        /* likewise; only the name if its record is damaged */
-};
-
 static void scan_ended(UnusedSecrets *secrets, int status) {
         if (status != 0 && status != -ECANCELED && status != REGISTRY_E_CONFLICT)
                 log_line(LOG_INFO,
                          "Cannot remove unused versions of secrets, trying again in an hour: %s",
                          registry_outcome_to_string(status));
-        if (secrets->scan) {
-                strlist_done(&secrets->scan->pinned);
-                strlist_done(&secrets->scan->current);
-        }
-        free(TAKE(secrets->scan));
+        strlist_done(&secrets->pinned);
+        strlist_done(&secrets->current);
         registry_write_clear(&secrets->write);
 }
 
@@ -59,7 +50,6 @@ static void on_removed(RegistryWrite *write, int status, int64_t revision) {
 /* Adds the removals to the transaction. Returns 0 or -ENOMEM. */
 static int decide(UnusedSecrets *secrets, const RegistryPage *page) {
         _cleanup_(strlist_done) StrList before = secrets->unused;
-        const SecretsScan *scan = secrets->scan;
         bool has_others = false;
         int r = 0;
 
@@ -70,10 +60,10 @@ static int decide(UnusedSecrets *secrets, const RegistryPage *page) {
                 bool is_unused;
 
                 (void)snprintf(pin, sizeof(pin), "%s %s", key.machine, key.unit);
-                if (sorted_has(&scan->current, pin))
+                if (sorted_has(&secrets->current, pin))
                         continue;
-                is_unused = !sorted_has(&scan->pinned, pin) &&
-                            !sorted_has(&scan->current, key.machine);
+                is_unused = !sorted_has(&secrets->pinned, pin) &&
+                            !sorted_has(&secrets->current, key.machine);
                 if (is_unused && sorted_has(&before, pin))
                         registry_write_delete(&secrets->write, key);
                 else
@@ -94,10 +84,10 @@ static void on_versions(RegistryRead *read, int status, const RegistryPage *page
         int r = status;
 
         if (r == 0) {
-                term_write_begin(&secrets->scan->term, txn);
+                term_write_begin(&secrets->scan_term, txn);
                 registry_write_if_open(txn);
                 registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_FILE }, "0", "g",
-                                                  secrets->scan->files_revision);
+                                                  secrets->files_revision);
                 registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_CURRENT }, "0",
                                                   "{", page->revision);
                 r = decide(secrets, page);
@@ -112,7 +102,7 @@ static void on_versions(RegistryRead *read, int status, const RegistryPage *page
 
 static void on_current(RegistryRead *read, int status, const RegistryPage *page) {
         UnusedSecrets *secrets = container_of(read, UnusedSecrets, read);
-        StrList *current = &secrets->scan->current;
+        StrList *current = &secrets->current;
         int r = status;
 
         for (size_t i = 0; r == 0 && i < page->n_records; i++) {
@@ -133,32 +123,28 @@ static void on_current(RegistryRead *read, int status, const RegistryPage *page)
                 scan_ended(secrets, r);
 }
 
-static int take_pins(SecretsScan *scan, const Cluster *cluster) {
+static int take_pins(UnusedSecrets *secrets, const Cluster *cluster) {
         FOREACH_IN_MAP (ClusterFile, file, &cluster->files, node) {
-                if (file->mod_revision > scan->files_revision)
-                        scan->files_revision = file->mod_revision;
+                secrets->files_revision = MAX(secrets->files_revision, file->mod_revision);
                 for (size_t i = 0; file->fleet && i < file->fleet->n_options; i++)
                         if (secret_is_pin(&file->fleet->options[i]) &&
-                            strlist_add(&scan->pinned, file->fleet->options[i].value) < 0)
+                            strlist_add(&secrets->pinned, file->fleet->options[i].value) < 0)
                                 return -ENOMEM;
         }
-        strlist_sort(&scan->pinned);
+        strlist_sort(&secrets->pinned);
         return 0;
 }
 
 void unused_secrets_scan(UnusedSecrets *secrets, const Cluster *cluster) {
-        int r = -ENOMEM;
+        const RegistryRange range = { .key.kind = RECORD_CURRENT };
+        int r;
 
-        if (secrets->scan)
+        if (registry_read_is_pending(&secrets->read) || registry_write_is_pending(&secrets->write))
                 return;
-        secrets->scan = calloc(1, sizeof(*secrets->scan));
-        if (secrets->scan) {
-                secrets->scan->term = *secrets->term;
-                r = take_pins(secrets->scan, cluster);
-        }
-        if (r == 0)
-                r = registry_read(secrets->term->registry, &secrets->read,
-                                  &(RegistryRange){ .key.kind = RECORD_CURRENT }, on_current);
+        secrets->scan_term = *secrets->term;
+        secrets->files_revision = 0;
+        r = take_pins(secrets, cluster)
+                    ?: registry_read(secrets->term->registry, &secrets->read, &range, on_current);
         if (r < 0)
                 scan_ended(secrets, r);
 }

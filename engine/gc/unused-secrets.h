@@ -7,16 +7,17 @@
 #include "engine/term.h"
 #include "engine/view/cluster.h"
 
-/* A scan; `UnusedSecrets` owns it. */
-typedef struct SecretsScan SecretsScan;
-
 /* Embed it; call unused_secrets_init() once. */
 typedef struct UnusedSecrets {
         const Term *term; /* borrowed */
         RegistryRead read;
         RegistryWrite write;
-        SecretsScan *scan; /* NULL between scans */
-        StrList unused;    /* "NAME VERSION" of what the last scan found unused */
+        StrList unused; /* "NAME VERSION" of what the last scan found unused */
+        /* Of the scan that is under way: */
+        Term scan_term;         /* in which it began: a read may end too late to be cancelled */
+        int64_t files_revision; /* of the newest file in the view */
+        StrList pinned;         /* "NAME VERSION", sorted */
+        StrList current;        /* likewise; only the name if its record is damaged */
 } UnusedSecrets;
 
 /* Set up. It borrows `term`. */

@@ -18,14 +18,6 @@ enum {
         DELETIONS_MAX = 1024,
 };
 
-Batch batch_make(uint32_t number, size_t max_bytes) {
-        return (Batch){ .number = number, .lines = buf_make(max_bytes) };
-}
-
-void batch_done(Batch *batch) {
-        buf_done(&batch->lines);
-}
-
 int batch_add(Batch *batch, const Event *entry) {
         const uint64_t last_ms = MAX(entry->last_ms, entry->at_ms);
         const size_t n_before = batch->lines.n_bytes;
@@ -77,7 +69,7 @@ size_t batch_put(const Batch *batch, RegistryWrite *write) {
 
 void batches_done(Batches *batches) {
         for (size_t i = 0; i < batches->n_queued; i++)
-                batch_done(&batches->queue[i]);
+                buf_done(&batches->queue[i].lines);
         free(batches->queue);
         free(batches->stored);
         *batches = (Batches){ 0 };
@@ -122,11 +114,12 @@ int batches_add(Batches *batches, const Event *entry) {
 
         if (!has_room(batches, entry)) {
                 if (batches->n_unwritten_bytes == 0 && batches->n_queued > 0)
-                        batch_done(&batches->queue[--batches->n_queued]);
+                        buf_done(&batches->queue[--batches->n_queued].lines);
                 batch = ARRAY_APPEND(batches->queue, batches->n_queued);
                 if (!batch)
                         return -ENOMEM;
-                *batch = batch_make(++batches->last_number, BATCH_OPEN_MAX_BYTES);
+                *batch = (Batch){ buf_make(BATCH_OPEN_MAX_BYTES),
+                                  .number = ++batches->last_number };
         }
 
         batch = &batches->queue[batches->n_queued - 1];
@@ -165,7 +158,7 @@ static void dequeue(Batches *batches, size_t n) {
         if (is_all && batches->queue[n - 1].lines.n_bytes < SMALL_BYTES)
                 n--;
         for (size_t i = 0; i < n; i++)
-                batch_done(&batches->queue[i]);
+                buf_done(&batches->queue[i].lines);
         batches->n_queued -= n;
         memmove(batches->queue, batches->queue + n, batches->n_queued * sizeof(Batch));
         batches->n_unwritten_bytes = 0;

@@ -8,19 +8,13 @@
 
 enum { BATCH_OPEN_MAX_BYTES = 256 * 1024 /* of HISTORY_OPEN_BATCH */ };
 
-/* A batch in memory. Make it with batch_make(), and free it with batch_done(). */
+/* A batch in memory. Set `lines` and `number` and zero the rest; only `lines` owns memory. */
 typedef struct Batch {
         Buf lines;
         HistoryIndexRecord index; /* without `names` and `n_bytes` */
         HistoryFilter filter;
         uint32_t number;
 } Batch;
-
-/* An empty batch. */
-Batch batch_make(uint32_t number, size_t max_bytes);
-
-/* Free its lines. */
-void batch_done(Batch *batch);
 
 /* Append an entry. Returns as schema_append(); on error the batch is unchanged. */
 int batch_add(Batch *batch, const Event *entry);

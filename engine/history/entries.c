@@ -111,13 +111,6 @@ static void repeat_free(Repeats *repeats, Repeat *repeat) {
         keyed_free(&repeats->all, repeat);
 }
 
-static void repeats_done(Repeats *repeats) {
-        FOREACH_IN_MAP_SAFE (Repeat, repeat, &repeats->all, node)
-                repeat_free(repeats, repeat);
-        hash_map_done(&repeats->all);
-        repeats->has_changed = false;
-}
-
 static Repeat *repeat_find(const Repeats *repeats, const Event *event, char key[static KEY_BYTES]) {
         (void)snprintf(key, KEY_BYTES, "%s/%s", event->machine, event->unit);
         return keyed_find(&repeats->all, key);
@@ -143,19 +136,6 @@ static Repeat *repeat_new(Repeats *repeats, const char *key, const Event *failur
         repeat->is_open = repeats->n_open < REPEATS_OPEN_MAX;
         repeats->n_open += repeat->is_open;
         return repeat;
-}
-
-/* Takes an entry of the stored open batch, in the order of its lines. Returns 0 or -ENOMEM. */
-static int repeats_load(Repeats *repeats, const Event *entry) {
-        char key[KEY_BYTES];
-        Repeat *repeat;
-
-        if (entry->kind != EVENT_STATE)
-                return 0;
-        repeat = repeat_find(repeats, entry, key);
-        if (repeat)
-                return assign(&repeat->after, entry);
-        return repeat_new(repeats, key, entry) ? 0 : -ENOMEM;
 }
 
 /* Are its states written as they come? */
@@ -262,19 +242,6 @@ static int repeats_expire(Repeats *repeats, Batches *batches, uint64_t now_ms) {
         FOREACH_IN_MAP_SAFE (Repeat, repeat, &repeats->all, node)
                 if (is_quiet(repeat, now_ms) && repeat_end(repeats, batches, repeat) < 0)
                         return -ENOMEM;
-        return 0;
-}
-
-/* Adds the entries to the open batch, as far as it has room. Returns 0 or -ENOMEM. */
-static int repeats_fill(const Repeats *repeats, Batch *open) {
-        FOREACH_IN_MAP (const Repeat, repeat, &repeats->all, node) {
-                int r = repeat->is_open ? batch_add(open, &repeat->failure) : 0;
-
-                if (r == 0 && repeat->is_open && repeat->after.kind == EVENT_STATE)
-                        r = batch_add(open, &repeat->after);
-                if (r == -ENOMEM)
-                        return r;
-        }
         return 0;
 }
 
@@ -550,15 +517,20 @@ int entries_resume(Entries *entries, int64_t revision, uint64_t now_ms) {
 
 /* Loading and writing */
 
+/* Takes an entry of the stored open batch, in the order of its lines. Returns 0 or -ENOMEM. */
 static int on_open_entry(Event *entry, void *userdata) {
         Entries *entries = userdata;
+        char key[KEY_BYTES];
+        Repeat *repeat;
 
-        if (entry->kind != EVENT_GAP)
-                return repeats_load(&entries->repeats, entry);
-        event_done(&entries->pause);
-        entries->pause = *entry;
-        *entry = (Event){ 0 };
-        return 0;
+        if (entry->kind == EVENT_GAP)
+                return assign(&entries->pause, entry);
+        if (entry->kind != EVENT_STATE)
+                return 0;
+        repeat = repeat_find(&entries->repeats, entry, key);
+        if (repeat)
+                return assign(&repeat->after, entry);
+        return repeat_new(&entries->repeats, key, entry) ? 0 : -ENOMEM;
 }
 
 int entries_load(Entries *entries, const Record *record) {
@@ -573,8 +545,27 @@ uint64_t entries_delay_ms(const Entries *entries) {
         return entries->repeats.has_changed ? entries->repeats.delay_ms : UINT64_MAX;
 }
 
+/* Fills the open batch, as far as it has room. Returns 0 or -ENOMEM. */
+static int fill_open(const Entries *entries, Batch *open) {
+        if (entries_are_paused(entries) && batch_add(open, &entries->pause) == -ENOMEM)
+                return -ENOMEM;
+        FOREACH_IN_MAP (const Repeat, repeat, &entries->repeats.all, node) {
+                int r = repeat->is_open ? batch_add(open, &repeat->failure) : 0;
+
+                if (r == 0 && repeat->is_open && repeat->after.kind == EVENT_STATE)
+                        r = batch_add(open, &repeat->after);
+                if (r == -ENOMEM)
+                        return r;
+        }
+        /* Readers choose batches by their times, and this gap reaches to the present. */
+        if (entries_are_paused(entries))
+                open->index.last_ms = HISTORY_ENDLESS_MS;
+        return 0;
+}
+
 int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms) {
-        _cleanup_(batch_done) Batch open = batch_make(HISTORY_OPEN_BATCH, BATCH_OPEN_MAX_BYTES);
+        Batch open = { buf_make(BATCH_OPEN_MAX_BYTES), .number = HISTORY_OPEN_BATCH };
+        int r;
 
         if (repeats_expire(&entries->repeats, &entries->batches, entries->head.at_ms) < 0 ||
             batches_fill(&entries->batches, write, now_ms) < 0)
@@ -585,15 +576,13 @@ int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms) {
             !(entries->repeats.has_changed || entries->has_pause_changed))
                 return 0;
 
-        if ((entries_are_paused(entries) && batch_add(&open, &entries->pause) == -ENOMEM) ||
-            repeats_fill(&entries->repeats, &open) < 0)
-                return -ENOMEM;
-        /* Readers choose batches by their times, and this gap reaches to the present. */
-        if (entries_are_paused(entries))
-                open.index.last_ms = HISTORY_ENDLESS_MS;
-        (void)batch_put(&open, write);
-        entries->repeats.has_changed = entries->has_pause_changed = false;
-        return 0;
+        r = fill_open(entries, &open);
+        if (r == 0) {
+                (void)batch_put(&open, write);
+                entries->repeats.has_changed = entries->has_pause_changed = false;
+        }
+        buf_done(&open.lines);
+        return r;
 }
 
 void entries_done(Entries *entries) {
@@ -601,7 +590,9 @@ void entries_done(Entries *entries) {
         drop_former_members(entries);
         hash_map_done(&entries->machines);
         batches_done(&entries->batches);
-        repeats_done(&entries->repeats);
+        FOREACH_IN_MAP_SAFE (Repeat, repeat, &entries->repeats.all, node)
+                repeat_free(&entries->repeats, repeat);
+        hash_map_done(&entries->repeats.all);
         event_done(&entries->pause);
         removed_record_done(&entries->removal);
         *entries = (Entries){ 0 };

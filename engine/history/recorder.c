@@ -211,14 +211,6 @@ static int fill(Recorder *recorder) {
         return r;
 }
 
-static int fill_all(Recorder *recorder) {
-        int r = 0;
-
-        while (r == 0 && recorder->entries.batches.n_unwritten_bytes > 0)
-                r = fill(recorder);
-        return r;
-}
-
 static void take_filled(Recorder *recorder) {
         registry_write_move(&recorder->write, recorder->filled);
         memmove(recorder->filled, recorder->filled + 1,
@@ -268,10 +260,15 @@ static void on_record(RegistryChanges *changes, const Record *record) {
 
 static void on_commit(RegistryChanges *changes, int64_t revision) {
         Recorder *recorder = container_of(changes, Recorder, changes);
+        const Batches *batches = &recorder->entries.batches;
+        /* on_record() has left this state if it could not add an entry. */
+        int r = recorder->state == RECORDER_WAITING ? -ENOMEM : 0;
 
         recorder->revision = revision;
-        if (recorder->state == RECORDER_WAITING ||
-            (recorder->entries.batches.n_unwritten_bytes >= FILL_BYTES && fill_all(recorder) < 0)) {
+        if (batches->n_unwritten_bytes >= FILL_BYTES)
+                while (r == 0 && batches->n_unwritten_bytes > 0)
+                        r = fill(recorder);
+        if (r < 0) {
                 start_over(recorder);
                 return;
         }

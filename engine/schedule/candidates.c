@@ -43,7 +43,7 @@ void candidates_done(Candidates *candidates) {
                 keyed_free_all(&pool->excluded);
                 free(pool->ranks);
                 for (CandidatesTier tier = 0; tier < _TIER_MAX; tier++)
-                        ranking_free(pool->rankings[tier]);
+                        free(pool->rankings[tier]);
         }
         keyed_free_all(&candidates->pools);
         candidates_init(candidates, candidates->cluster);
@@ -167,11 +167,10 @@ static bool machine_is_better(const ClusterMachine *a, const ClusterMachine *b) 
 static int pool_rank(Candidates *candidates, CandidatesPool *pool, CandidatesTier tier,
                      const ClusterUnit *unit) {
         if (!pool->rankings[tier]) {
-                int r = ranking_new(&pool->rankings[tier], candidates->cluster, pool->ranks,
-                                    pool->n_machines, &unit->requirements->spread);
-
-                if (r < 0)
-                        return r;
+                pool->rankings[tier] = ranking_new(candidates->cluster, pool->ranks,
+                                                   pool->n_machines, &unit->requirements->spread);
+                if (!pool->rankings[tier])
+                        return -ENOMEM;
                 candidates->n_bytes += ranking_bytes(candidates->cluster, pool->n_machines);
         }
         /* With MachineMetadata=hostname=%i, each instance has a pool of its own, and no choice. */

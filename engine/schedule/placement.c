@@ -137,6 +137,15 @@ static void mark_pushed(Cluster *cluster, const ClusterUnit *unit, const Cluster
         }
 }
 
+/* Plans the unit again whenever a machine may have room. Returns 0 or -ENOMEM. */
+static int set_waiting(Cluster *cluster, ClusterUnit *unit) {
+        if (cluster_extend_unit(unit) < 0)
+                return -ENOMEM;
+        if (!list_node_is_linked(&unit->extra->waiting_node))
+                list_append(&cluster->waiting, &unit->extra->waiting_node);
+        return 0;
+}
+
 static void stop_waiting(ClusterUnit *unit) {
         list_remove(&unit->extra->waiting_node);
         list_remove(&unit->extra->unplaced_node);
@@ -278,7 +287,7 @@ static int settle(Cluster *cluster, ClusterUnit *unit) {
 /* The second step: finding places */
 
 static int place_nowhere(Cluster *cluster, ClusterUnit *unit) {
-        if (cluster_set_waiting(cluster, unit) < 0)
+        if (set_waiting(cluster, unit) < 0)
                 return -ENOMEM;
         if (!list_node_is_linked(&unit->extra->unplaced_node))
                 list_append(&cluster->unplaced, &unit->extra->unplaced_node);
@@ -348,7 +357,7 @@ static int place_global(Cluster *cluster, ClusterUnit *unit) {
 
         if (n_machines == cluster->n_present)
                 list_remove(&unit->extra->waiting_node);
-        else if (cluster_set_waiting(cluster, unit) < 0)
+        else if (set_waiting(cluster, unit) < 0)
                 return -ENOMEM;
         list_remove(&unit->extra->unplaced_node);
         return cluster_want_placement(cluster, unit, NULL, NULL);
@@ -436,7 +445,7 @@ static int place_group(Round *round, ClusterUnit *unit, const Group *group) {
                 r = target_find_away(&round->candidates, group, &(StrList){ 0 }, &machine);
         if (r == 0 && !machine)
                 r = place_on(round->cluster, unit, group->machine)
-                            ?: cluster_set_waiting(round->cluster, unit);
+                            ?: set_waiting(round->cluster, unit);
         for (size_t i = 0; r == 0 && machine && i < group->n_units; i++)
                 r = place_on(round->cluster, group->units[i], machine);
         return r;
@@ -491,7 +500,7 @@ static int place_single(Round *round, ClusterUnit *unit) {
         /* Before a layout, which would move the units that it follows, although they run. */
         machine = last_resort(cluster, unit);
         if (machine)
-                return place_on(cluster, unit, machine) ?: cluster_set_waiting(cluster, unit);
+                return place_on(cluster, unit, machine) ?: set_waiting(cluster, unit);
         if (is_placed(unit))
                 drop_assignments(cluster, unit, NULL);
 

@@ -16,7 +16,6 @@
 #include "engine/schedule/ranking.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 typedef __uint128_t Score;
@@ -45,8 +44,8 @@ typedef struct Node {
 } Node;
 
 struct Ranking {
-        const Cluster *cluster;      /* borrowed */
-        uint32_t *leaves;            /* owned: by rank; NO_NODE for machines that take no part */
+        const Cluster *cluster; /* borrowed */
+        uint32_t *leaves; /* behind the nodes: by rank; NO_NODE for machines that take no part */
         const ClusterFamily *family; /* whose instances are counted, or NULL */
         const ListNode *counted;     /* the last of its assignments that was, or NULL */
         uint32_t last_skipped;
@@ -147,41 +146,28 @@ static Entrant entrant_of(const ClusterMachine *machine, char *const *keys, size
         return entrant;
 }
 
-static size_t tree_bytes(size_t n_machines) {
-        return sizeof(Ranking) + 2 * n_machines * sizeof(Node);
-}
-
 size_t ranking_bytes(const Cluster *cluster, size_t n_machines) {
-        return tree_bytes(n_machines) + cluster->n_present * sizeof(uint32_t);
+        return sizeof(Ranking) + 2 * n_machines * sizeof(Node) +
+               cluster->n_present * sizeof(uint32_t);
 }
 
-int ranking_new(Ranking **ret_ranking, const Cluster *cluster, const uint32_t *ranks,
-                size_t n_machines, const StrList *spread) {
-        _cleanup_(ranking_freep) Ranking *ranking = calloc(1, tree_bytes(n_machines));
+Ranking *ranking_new(const Cluster *cluster, const uint32_t *ranks, size_t n_machines,
+                     const StrList *spread) {
+        _cleanup_(freep) Ranking *ranking = calloc(1, ranking_bytes(cluster, n_machines));
         _cleanup_(freep) Entrant *entrants = calloc(n_machines, sizeof(*entrants));
         size_t n_keys = MIN(spread->n_items, REQUIREMENTS_SPREAD_MAX);
 
         assert(n_machines > 0 && cluster->is_sorted);
 
         if (!ranking || !entrants)
-                return -ENOMEM;
+                return NULL;
         ranking->cluster = cluster;
-        ranking->leaves = calloc(cluster->n_present, sizeof(uint32_t));
-        if (!ranking->leaves)
-                return -ENOMEM;
+        ranking->leaves = (uint32_t *)(ranking->nodes + 2 * n_machines);
 
         for (size_t i = 0; i < n_machines; i++)
                 entrants[i] = entrant_of(cluster->by_id[ranks[i]], spread->items, n_keys);
         build(ranking, entrants, n_machines, n_keys);
-        *ret_ranking = TAKE(ranking);
-        return 0;
-}
-
-Ranking *ranking_free(Ranking *ranking) {
-        if (ranking)
-                free(ranking->leaves);
-        free(ranking);
-        return NULL;
+        return TAKE(ranking);
 }
 
 /* Playing */

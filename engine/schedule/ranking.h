@@ -20,13 +20,9 @@
 typedef struct Ranking Ranking;
 
 /* Rank `n_machines` > 0 machines, given as indexes into Cluster.by_id, which must be sorted. Of the
- * keys in `spread`, REQUIREMENTS_SPREAD_MAX count. Returns 0 or -ENOMEM. */
-int ranking_new(Ranking **ret_ranking, const Cluster *cluster, const uint32_t *ranks,
-                size_t n_machines, const StrList *spread);
-
-/* Takes NULL; returns NULL. */
-Ranking *ranking_free(Ranking *ranking);
-DEFINE_CLEANUP(Ranking, ranking_free)
+ * keys in `spread`, REQUIREMENTS_SPREAD_MAX count. Free the result with free(); NULL if out of memory. */
+Ranking *ranking_new(const Cluster *cluster, const uint32_t *ranks, size_t n_machines,
+                     const StrList *spread);
 
 /* How much memory a ranking of so many machines takes. */
 size_t ranking_bytes(const Cluster *cluster, size_t n_machines);

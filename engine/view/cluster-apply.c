@@ -354,9 +354,8 @@ static int machine_take_record(Cluster *cluster, ClusterMachine *machine,
 static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         bool is_there = !record->is_deleted;
         bool is_leaving = is_there && !record->is_bad && record->machine.is_leaving;
-        bool is_present = is_there && !is_leaving;
         ClusterMachine *machine;
-        int r = 0;
+        int r;
 
         /* No machine wrote this record. If the machine exists, it will write its record again; if
          * not, units placed on it would wait for ever. */
@@ -380,10 +379,7 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         else if (!is_leaving)
                 list_remove(&machine->leaving_node);
         machine->is_leaving = is_leaving;
-        if (is_present && !machine->is_present)
-                r = cluster_present_add(cluster, machine);
-        else if (!is_present && machine->is_present)
-                cluster_present_remove(cluster, machine);
+        r = cluster_set_present(cluster, machine, is_there && !is_leaving);
         cluster_mark_machine_dirty(cluster, machine);
         /* A machine that returns is no longer retained, even if it returns only to leave. */
         machine->is_retained &= !machine->has_record;

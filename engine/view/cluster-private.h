@@ -21,26 +21,16 @@ void cluster_forget_machine_record(ClusterMachine *machine);
 /* Free a machine that is not present, and has no assignments. */
 void cluster_machine_free(Cluster *cluster, ClusterMachine *machine);
 
+/* Add a machine to the present ones, or remove it. Returns 0 or -ENOMEM. */
+int cluster_set_present(Cluster *cluster, ClusterMachine *machine, bool is_present);
+
 /* Free a file that has no record and no units; does nothing for others. */
 void cluster_collect_file(Cluster *cluster, ClusterFile *file);
-
-/* Add an assignment for the unit on the machine, which must have none; it is neither wanted nor stored.
- * NULL if out of memory. */
-ClusterAssignment *cluster_assignment_new(ClusterUnit *unit, ClusterMachine *machine);
-
-/* Free an assignment. */
-void cluster_assignment_free(ClusterAssignment *assignment);
-
-/* Let the assignment's `stored` be its `wanted`, or else empty. */
-void cluster_assignment_share(ClusterAssignment *assignment, bool is_stored);
 
 /* Let the unit's wanted placement be the stored one, or else none. */
 void cluster_placement_share(ClusterUnit *unit, bool has_wanted);
 
 /* Marks: engine/view/cluster.c */
-
-/* Compare the unit's wanted assignments and placement with the stored ones in the next commit. */
-void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit);
 
 /* In the next round, plan the units whose MachineOf names this one. */
 void cluster_mark_companions_dirty(Cluster *cluster, ClusterUnit *unit);
@@ -48,16 +38,10 @@ void cluster_mark_companions_dirty(Cluster *cluster, ClusterUnit *unit);
 /* In the next round, plan every unit that a change of the machine may concern. */
 void cluster_mark_machine_dirty(Cluster *cluster, ClusterMachine *machine);
 
-/* The present machines: engine/view/cluster.c */
-
-/* Add a machine to the present ones, or remove it. Adding returns 0 or -ENOMEM. */
-int cluster_present_add(Cluster *cluster, ClusterMachine *machine);
-void cluster_present_remove(Cluster *cluster, ClusterMachine *machine);
-
 /* Wanted assignments: engine/view/cluster-wanted.c */
 
-/* Set whether an assignment is wanted, and update its machine's load. */
-void cluster_count_assignment(Cluster *cluster, ClusterAssignment *assignment, bool is_wanted);
+/* Free an assignment. */
+void cluster_assignment_free(ClusterAssignment *assignment);
 
 /* Count the Conflicts, Replaces and memory of a unit wanted on the machine, in or out. */
 void cluster_count_rules(ClusterMachine *machine, const Requirements *requirements, bool is_in);

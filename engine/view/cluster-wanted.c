@@ -15,7 +15,56 @@
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
 
+static const ClusterSchedule no_schedule = { .file = "" };
+
+/* Has the next commit compare the unit's wanted assignments and placement with the stored ones. */
+static void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit) {
+        if (!list_node_is_linked(&unit->commit_node))
+                list_append(&cluster->uncommitted, &unit->commit_node);
+}
+
 /* Assignments */
+
+/* Adds one that is neither wanted nor stored. Returns NULL if out of memory. */
+static ClusterAssignment *cluster_assignment_new(ClusterUnit *unit, ClusterMachine *machine) {
+        ClusterAssignment *assignment = calloc(1, sizeof(*assignment));
+
+        if (!assignment)
+                return NULL;
+
+        assignment->unit = unit;
+        assignment->machine = machine;
+        assignment->wanted = no_schedule;
+        assignment->stored = &no_schedule;
+        list_append(&unit->assignments, &assignment->unit_node);
+        list_append(&machine->assignments, &assignment->machine_node);
+        unit->n_assignments++;
+        machine->n_assignments++;
+        return assignment;
+}
+
+/* Lets the assignment's `stored` be its `wanted`, or else empty. */
+static void cluster_assignment_share(ClusterAssignment *assignment, bool is_stored) {
+        if (assignment->stored != &assignment->wanted && assignment->stored != &no_schedule) {
+                ClusterSchedule *own = (ClusterSchedule *)assignment->stored;
+
+                cluster_schedule_done(own);
+                free(own);
+        }
+        assignment->stored = is_stored ? &assignment->wanted : &no_schedule;
+        assignment->is_stored = is_stored;
+}
+
+void cluster_assignment_free(ClusterAssignment *assignment) {
+        list_remove(&assignment->unit_node);
+        list_remove(&assignment->machine_node);
+        list_remove(&assignment->family_node);
+        assignment->unit->n_assignments--;
+        assignment->machine->n_assignments--;
+        cluster_assignment_share(assignment, false);
+        cluster_schedule_done(&assignment->wanted);
+        free(assignment);
+}
 
 void cluster_count_rules(ClusterMachine *machine, const Requirements *requirements, bool is_in) {
         if (!requirements)
@@ -28,7 +77,9 @@ void cluster_count_rules(ClusterMachine *machine, const Requirements *requiremen
                                     : -(uint64_t)requirements->memory_hint_mib;
 }
 
-void cluster_count_assignment(Cluster *cluster, ClusterAssignment *assignment, bool is_wanted) {
+/* Sets whether an assignment is wanted, and updates its machine's load. */
+static void cluster_count_assignment(Cluster *cluster, ClusterAssignment *assignment,
+                                     bool is_wanted) {
         ClusterMachine *machine = assignment->machine;
 
         assignment->is_wanted = is_wanted;
@@ -40,6 +91,19 @@ void cluster_count_assignment(Cluster *cluster, ClusterAssignment *assignment, b
                                             : -(uint64_t)assignment->wanted.memory_mib;
         cluster_count_rules(machine, assignment->unit->requirements, is_wanted);
         cluster->n_released += machine->is_present && !is_wanted;
+}
+
+void cluster_shift_assignment(Cluster *cluster, ClusterAssignment *assignment,
+                              ClusterMachine *machine) {
+        assert(assignment->is_wanted && assignment->machine != machine);
+
+        cluster_count_assignment(cluster, assignment, false);
+        list_remove(&assignment->machine_node);
+        assignment->machine->n_assignments--;
+        assignment->machine = machine;
+        list_append(&machine->assignments, &assignment->machine_node);
+        machine->n_assignments++;
+        cluster_count_assignment(cluster, assignment, true);
 }
 
 bool cluster_has_machine(const Cluster *cluster, const char *id) {

@@ -19,7 +19,6 @@
 
 static const ClusterUnitExtra no_extra;
 static const ClusterPlacement no_placement;
-static const ClusterSchedule no_schedule = { .file = "" };
 
 /* Files and machines */
 
@@ -135,28 +134,22 @@ void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
 
 /* The present machines, in an array that is sorted by ID on request */
 
-static void present_place(Cluster *cluster, size_t index, ClusterMachine *machine) {
-        cluster->by_id[index] = machine;
-        machine->rank = (uint32_t)index;
-        cluster->is_sorted = false;
-}
-
-int cluster_present_add(Cluster *cluster, ClusterMachine *machine) {
-        assert(!machine->is_present);
-
-        if (ARRAY_RESERVE(cluster->by_id, cluster->n_present + 1) < 0)
+int cluster_set_present(Cluster *cluster, ClusterMachine *machine, bool is_present) {
+        if (machine->is_present == is_present)
+                return 0;
+        if (is_present && ARRAY_RESERVE(cluster->by_id, cluster->n_present + 1) < 0)
                 return -ENOMEM;
 
-        machine->is_present = true;
-        present_place(cluster, cluster->n_present++, machine);
+        if (is_present) {
+                machine->rank = (uint32_t)cluster->n_present++;
+                cluster->by_id[machine->rank] = machine;
+        } else {
+                cluster->by_id[machine->rank] = cluster->by_id[--cluster->n_present];
+                cluster->by_id[machine->rank]->rank = machine->rank;
+        }
+        machine->is_present = is_present;
+        cluster->is_sorted = false;
         return 0;
-}
-
-void cluster_present_remove(Cluster *cluster, ClusterMachine *machine) {
-        assert(machine->is_present);
-
-        machine->is_present = false;
-        present_place(cluster, machine->rank, cluster->by_id[--cluster->n_present]);
 }
 
 static int compare_machines(const void *a, const void *b) {
@@ -382,58 +375,6 @@ ClusterAssignment *cluster_present_assignment(const ClusterUnit *unit) {
         return NULL;
 }
 
-ClusterAssignment *cluster_assignment_new(ClusterUnit *unit, ClusterMachine *machine) {
-        ClusterAssignment *assignment = calloc(1, sizeof(*assignment));
-
-        if (!assignment)
-                return NULL;
-
-        assignment->unit = unit;
-        assignment->machine = machine;
-        assignment->wanted = no_schedule;
-        assignment->stored = &no_schedule;
-        list_append(&unit->assignments, &assignment->unit_node);
-        list_append(&machine->assignments, &assignment->machine_node);
-        unit->n_assignments++;
-        machine->n_assignments++;
-        return assignment;
-}
-
-void cluster_shift_assignment(Cluster *cluster, ClusterAssignment *assignment,
-                              ClusterMachine *machine) {
-        assert(assignment->is_wanted && assignment->machine != machine);
-
-        cluster_count_assignment(cluster, assignment, false);
-        list_remove(&assignment->machine_node);
-        assignment->machine->n_assignments--;
-        assignment->machine = machine;
-        list_append(&machine->assignments, &assignment->machine_node);
-        machine->n_assignments++;
-        cluster_count_assignment(cluster, assignment, true);
-}
-
-void cluster_assignment_share(ClusterAssignment *assignment, bool is_stored) {
-        if (assignment->stored != &assignment->wanted && assignment->stored != &no_schedule) {
-                ClusterSchedule *own = (ClusterSchedule *)assignment->stored;
-
-                cluster_schedule_done(own);
-                free(own);
-        }
-        assignment->stored = is_stored ? &assignment->wanted : &no_schedule;
-        assignment->is_stored = is_stored;
-}
-
-void cluster_assignment_free(ClusterAssignment *assignment) {
-        list_remove(&assignment->unit_node);
-        list_remove(&assignment->machine_node);
-        list_remove(&assignment->family_node);
-        assignment->unit->n_assignments--;
-        assignment->machine->n_assignments--;
-        cluster_assignment_share(assignment, false);
-        cluster_schedule_done(&assignment->wanted);
-        free(assignment);
-}
-
 /* The whole */
 
 void cluster_init(Cluster *cluster, uint64_t seed) {
@@ -482,22 +423,11 @@ void cluster_done(Cluster *cluster) {
         cluster_init(cluster, seed);
 }
 
-bool cluster_is_leaving(const Cluster *cluster, const char *id) {
-        const ClusterMachine *machine = cluster_find_machine(cluster, id);
-
-        return machine && machine->is_leaving;
-}
-
 /* Marks */
 
 void cluster_mark_dirty(Cluster *cluster, ClusterUnit *unit) {
         if (!list_node_is_linked(&unit->dirty_node))
                 list_append(&cluster->dirty, &unit->dirty_node);
-}
-
-void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit) {
-        if (!list_node_is_linked(&unit->commit_node))
-                list_append(&cluster->uncommitted, &unit->commit_node);
 }
 
 void cluster_mark_waiting_dirty(Cluster *cluster) {
@@ -540,27 +470,4 @@ void cluster_set_just_lost(Cluster *cluster, ClusterMachine *machine, bool is_ju
         if (machine->is_just_lost != is_just_lost)
                 mark_units_dirty(cluster, machine);
         machine->is_just_lost = is_just_lost;
-}
-
-bool cluster_has_evictable(const ClusterMachine *machine) {
-        FOREACH_IN_LIST (ClusterAssignment, assignment, &machine->assignments, machine_node) {
-                const ClusterUnit *unit = assignment->unit;
-
-                /* A unit with a reason has been planned since the machine was lost, and fits
-                 * nowhere else. */
-                if (unit->is_known && !unit->is_bad && unit->requirements &&
-                    !unit->requirements->global && unit->record.desired != JOB_STATE_INACTIVE &&
-                    unit->has_stored && !unit->stored.why &&
-                    streq_optional(unit->stored.machine, machine->id))
-                        return true;
-        }
-        return false;
-}
-
-int cluster_set_waiting(Cluster *cluster, ClusterUnit *unit) {
-        if (cluster_extend_unit(unit) < 0)
-                return -ENOMEM;
-        if (!list_node_is_linked(&unit->extra->waiting_node))
-                list_append(&cluster->waiting, &unit->extra->waiting_node);
-        return 0;
 }

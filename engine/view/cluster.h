@@ -266,9 +266,6 @@ void cluster_set_just_lost(Cluster *cluster, ClusterMachine *machine, bool is_ju
 /* The file with this hash, or NULL. */
 ClusterFile *cluster_find_file(const Cluster *cluster, const char *hash);
 
-/* Does the machine have a unit that would move if the machine were lost? */
-bool cluster_has_evictable(const ClusterMachine *machine);
-
 /* Bring by_id and the machines' ranks up to date. */
 void cluster_sort_machines(Cluster *cluster);
 
@@ -313,9 +310,6 @@ static inline bool cluster_unit_is_global(const ClusterUnit *unit) {
 /* A wanted assignment of the unit on a present machine, or NULL. */
 ClusterAssignment *cluster_present_assignment(const ClusterUnit *unit);
 
-/* Is this machine leaving the cluster? */
-bool cluster_is_leaving(const Cluster *cluster, const char *id);
-
 /* The assignment of a unit on a machine, or NULL. */
 ClusterAssignment *cluster_find_assignment(const ClusterUnit *unit, const ClusterMachine *machine);
 
@@ -323,9 +317,6 @@ ClusterAssignment *cluster_find_assignment(const ClusterUnit *unit, const Cluste
  * Marks nothing; put the assignment back before anything is planned or committed. */
 void cluster_shift_assignment(Cluster *cluster, ClusterAssignment *assignment,
                               ClusterMachine *machine);
-
-/* Plan the unit again whenever a machine may have room. Returns 0 or -ENOMEM. */
-int cluster_set_waiting(Cluster *cluster, ClusterUnit *unit);
 
 /* Is the machine registered? It may be leaving. */
 bool cluster_has_machine(const Cluster *cluster, const char *id);

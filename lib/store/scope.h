@@ -30,6 +30,3 @@ void store_scope_unref(StoreScope *scope);
 /* Cancel the requests in flight; from now on, starting a bound request fails with -ESHUTDOWN. `closed`
  * runs once, from the loop, after the last callback and the last reference. It may free the scope. */
 void store_scope_close(StoreScope *scope, Loop *loop, void (*closed)(StoreScope *scope));
-
-/* Has store_scope_close() been called? */
-bool store_scope_is_closing(const StoreScope *scope);

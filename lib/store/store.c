@@ -66,12 +66,12 @@ void store_scope_ref(StoreScope *scope) {
 void store_scope_unref(StoreScope *scope) {
         assert(scope->n_pending > 0);
 
-        if (--scope->n_pending == 0 && store_scope_is_closing(scope))
+        if (--scope->n_pending == 0 && scope->closed)
                 loop_defer(scope->loop, &scope->closing);
 }
 
 void store_scope_close(StoreScope *scope, Loop *loop, void (*closed)(StoreScope *scope)) {
-        assert(!store_scope_is_closing(scope));
+        assert(!scope->closed);
 
         scope->loop = loop;
         scope->closed = closed;
@@ -80,10 +80,6 @@ void store_scope_close(StoreScope *scope, Loop *loop, void (*closed)(StoreScope 
                 store_cancel(request);
         if (scope->n_pending == 0)
                 loop_defer(loop, &scope->closing);
-}
-
-bool store_scope_is_closing(const StoreScope *scope) {
-        return scope->loop;
 }
 
 /* Space: the store's size and quota, from its replies */
@@ -152,7 +148,7 @@ static int store_begin(Store *store, StoreRequest *request, StoreKind kind, Stor
         assert(done);
         assert(!request->store);
 
-        if (store->is_closing || (scope && store_scope_is_closing(scope)))
+        if (store->is_closing || (scope && scope->closed))
                 return -ESHUTDOWN;
 
         *request = (StoreRequest){ .done = done, .store = store, .kind = kind, .scope = scope };

@@ -127,8 +127,7 @@ MUTATIONS = [
      "",
      "tests/unit/engine/test-engine", "a unit submitted again keeps its content"),
     ("engine-forgets-unwritten-brake", "engine/engine.c",
-     "        if (status != 0 && engine->is_pause_in_flight)\n"
-     "                pause_unwritten(&engine->pause);\n",
+     "if (status != 0 && engine->commit_kind == COMMIT_PAUSE) pause_unwritten(&engine->pause);",
      "",
      "tests/sim/test-brake", "engine/brake says what the leader retains"),
     ("engine-gives-up-when-refused", "engine/engine.c",
