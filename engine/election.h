@@ -3,10 +3,6 @@
 
 /* The election: the machine that creates engine/leader leads until the record goes. */
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "lib/base/macro.h"
 #include "lib/registry/follow.h"
 #include "lib/registry/write.h"
 

@@ -30,7 +30,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <syslog.h>
 
 #include "engine/catch-up.h"
 #include "engine/drain/operations.h"

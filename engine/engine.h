@@ -10,11 +10,7 @@
  * engine/leader to be there still, so a deposed leader cannot write.
  */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "engine/failure/eviction-rule.h"
-#include "lib/base/macro.h"
 #include "lib/base/metrics.h"
 #include "lib/registry/registry.h"
 

@@ -12,7 +12,6 @@
 #include "engine/set-index.h"
 
 #include <errno.h>
-#include <syslog.h>
 
 #include "engine/keyed.h"
 #include "lib/base/log.h"

@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"

@@ -14,9 +14,7 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/param.h>
-#include <syslog.h>
 
 #include "lib/base/log.h"
 

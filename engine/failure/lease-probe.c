@@ -12,7 +12,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "lib/base/collections/foreach.h"

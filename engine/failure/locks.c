@@ -19,7 +19,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <syslog.h>
 
 #include "engine/keyed.h"
 #include "lib/base/log.h"

@@ -4,10 +4,6 @@
 /* The leader removes the locks of lost machines (docs/records.md), so that Exclusive units can
  * start elsewhere, once no process of such a unit can still run there. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "engine/failure/missing-machines.h"
 #include "engine/term.h"
 #include "engine/view/cluster.h"

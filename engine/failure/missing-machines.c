@@ -6,8 +6,6 @@
 #include "engine/failure/missing-machines.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "engine/keyed.h"
 

@@ -19,7 +19,6 @@
 #include "engine/failure/eviction-rule.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
-#include "lib/base/macro.h"
 #include "lib/model/record/record.h"
 
 enum {

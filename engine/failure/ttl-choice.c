@@ -3,7 +3,6 @@
 #include "engine/failure/ttl-choice.h"
 
 #include <sys/param.h>
-#include <syslog.h>
 
 #include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"

@@ -6,7 +6,6 @@
 #include "engine/gc/compact.h"
 
 #include <errno.h>
-#include <syslog.h>
 
 #include "lib/base/log.h"
 #include "lib/store/space.h"

@@ -15,7 +15,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <syslog.h>
 
 #include "engine/keyed.h"
 #include "lib/base/log.h"

@@ -13,7 +13,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
-#include <syslog.h>
 
 #include "lib/base/log.h"
 #include "lib/unit/options/secret.h"

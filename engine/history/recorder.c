@@ -25,7 +25,6 @@
 
 #include <errno.h>
 #include <sys/param.h>
-#include <syslog.h>
 
 #include "engine/history/entries.h"
 #include "lib/base/backoff.h"

@@ -4,8 +4,6 @@
 /* May a unit be on a machine? Applies the rules of section 6 of tests/compatibility.md to one unit
  * and one machine; engine/schedule/placement.h chooses among machines. */
 
-#include <stdbool.h>
-
 #include "engine/view/cluster.h"
 
 /* What keeps a unit off a machine, in the order in which the rules are checked. */

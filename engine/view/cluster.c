@@ -8,7 +8,6 @@
  * stay until they are listed again (engine/view/cluster-refresh.h), which happens regularly.
  */
 
-#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 

@@ -10,14 +10,8 @@
  * ClusterUnitExtra; tests/unit/engine/test-view-size.c counts the bytes.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "engine/view/records.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/env.h"
-#include "lib/base/macro.h"
 #include "lib/model/machine-name.h"
 #include "lib/model/record/record.h"
 #include "lib/registry/registry.h"

@@ -13,7 +13,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <syslog.h>
 
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-refresh.h"

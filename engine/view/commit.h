@@ -3,8 +3,6 @@
 
 /* Turns the differences between the view and the store into transactions. */
 
-#include <stddef.h>
-
 #include "engine/view/cluster.h"
 #include "lib/registry/write.h"
 

@@ -3,10 +3,6 @@
 
 /* Watching records: list, then watch, and list again if the store has compacted the position. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "lib/base/collections/strlist.h"
 #include "lib/registry/registry.h"
 #include "lib/store/watch.h"

@@ -5,9 +5,6 @@
  * renounces it. A machine's membership and all its reports depend on one.
  */
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "lib/loop/loop.h"
 #include "lib/store/store.h"
 

@@ -6,12 +6,6 @@
  * Requests follow the contract of lib/loop/loop.h.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "lib/base/buf.h"
-#include "lib/base/macro.h"
 #include "lib/model/record/record.h"
 #include "lib/store/store.h"
 

@@ -4,10 +4,6 @@
 /* Writing records: a transaction of comparisons and operations that is built step by step and
  * committed as a whole. */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "lib/registry/registry.h"
 
 typedef struct RegistryWrite RegistryWrite;

@@ -9,7 +9,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <string.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/store/backend.h"

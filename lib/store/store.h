@@ -15,13 +15,8 @@
  * no-op, and after STORE_E_UNKNOWN read again before you decide.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/collections/list.h"
-#include "lib/base/macro.h"
 #include "lib/base/metrics.h"
 #include "lib/loop/loop.h"
 

@@ -4,8 +4,6 @@
 /* Watches of the store seam (lib/store/store.h): they report every change of a range of keys from a
  * revision on, each exactly once, even if connections are lost. */
 
-#include <stdint.h>
-
 #include "lib/store/store.h"
 
 typedef struct StoreWatch StoreWatch;
