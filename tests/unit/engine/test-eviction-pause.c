@@ -17,6 +17,7 @@ enum { TTL_S = 16, MACHINES_MAX = 600 };
 typedef struct Fixture {
         Rig rig;
         Cluster cluster;
+        Term term;
         EvictionPause pause;
         LoopHook hook;
         StoreRequest grant;
@@ -66,7 +67,8 @@ static void set_up(Fixture *f, unsigned n_machines, unsigned limit) {
         log_set_max_priority(LOG_CRIT);
         rig_init(&f->rig, 1);
         cluster_init(&f->cluster, 1);
-        pause_init(&f->pause, f->rig.registries[rig_connect(&f->rig)], NULL, "m0", 1);
+        f->term.registry = f->rig.registries[rig_connect(&f->rig)];
+        pause_init(&f->pause, &f->term, "m0", 1);
         pause_set(&f->pause, (EvictRule){ .count = limit }, TTL_S * US_PER_S);
         pause_begin(&f->pause, NULL);
         join(f, 0, n_machines - 1, 4711);

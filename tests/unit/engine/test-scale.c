@@ -12,6 +12,7 @@
 typedef struct Waiter {
         CatchUp catch_up;
         StoreScope scope;
+        Term term;
         unsigned n_done;
 } Waiter;
 
@@ -26,9 +27,8 @@ static void hear(Waiter *waiter, RecordKind kind, int64_t revision) {
 
 static void waiter_init(Waiter *waiter, Rig *rig) {
         rig_init(rig, 1);
-        *waiter = (Waiter){ 0 };
-        catch_up_init(&waiter->catch_up, rig->registries[rig_connect(rig)], &waiter->scope,
-                      on_done);
+        *waiter = (Waiter){ .term = { rig->registries[rig_connect(rig)], &waiter->scope } };
+        catch_up_init(&waiter->catch_up, &waiter->term, on_done);
         rig_set(rig, "machine/m2", "{}");
 }
 
