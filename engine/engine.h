@@ -11,6 +11,7 @@
  */
 
 #include "engine/failure/eviction-rule.h"
+#include "lib/base/macro.h"
 #include "lib/base/metrics.h"
 #include "lib/registry/registry.h"
 

@@ -40,7 +40,6 @@ engine = static_library('engine', [
     'failure/eviction-rule.c',
     'failure/failover.c',
     'failure/lease-probe.c',
-    'failure/lease-scan.c',
     'failure/locks.c',
     'failure/missing-machines.c',
     'failure/ttl-choice.c',

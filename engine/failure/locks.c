@@ -72,7 +72,6 @@ void locks_end(Locks *locks) {
 void locks_done(Locks *locks) {
         assert(locks->by_unit.n_nodes == 0);
 
-        hash_map_done(&locks->by_unit);
         registry_write_clear(&locks->write);
 }
 

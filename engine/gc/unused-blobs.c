@@ -11,7 +11,7 @@
  * previous scan counts as unused.
  */
 
-#include "engine/gc/unused-blobs.h"
+#include "engine/gc/unused.h"
 
 #include <assert.h>
 #include <errno.h>

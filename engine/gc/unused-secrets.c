@@ -7,7 +7,7 @@
  * A version goes only if two scans in a row find it unused, so that a failed rollout can still return to
  * it. With the last version that is not current, the notice in kept/ goes, and the scans end. */
 
-#include "engine/gc/unused-secrets.h"
+#include "engine/gc/unused.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -588,11 +588,9 @@ int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms) {
 void entries_done(Entries *entries) {
         entries_forget_members(entries);
         drop_former_members(entries);
-        hash_map_done(&entries->machines);
         batches_done(&entries->batches);
         FOREACH_IN_MAP_SAFE (Repeat, repeat, &entries->repeats.all, node)
                 repeat_free(&entries->repeats, repeat);
-        hash_map_done(&entries->repeats.all);
         event_done(&entries->pause);
         removed_record_done(&entries->removal);
         *entries = (Entries){ 0 };

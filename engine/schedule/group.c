@@ -55,12 +55,11 @@ void group_gather(Group *group, Cluster *cluster, const ClusterAssignment *assig
         cluster->n_visits++;
         group_add(group, cluster, assignment->unit);
         for (size_t i = 0; !group->why_broken && i < group->n_units; i++) {
-                const List *follows = &group->units[i]->extra->follows,
-                           *companions = &group->units[i]->extra->companions;
+                const ClusterUnitExtra *extra = group->units[i]->extra;
 
-                FOREACH_IN_LIST (ClusterLink, link, follows, companion_node)
+                FOREACH_IN_LIST (ClusterLink, link, &extra->follows, companion_node)
                         group_add(group, cluster, link->peer);
-                FOREACH_IN_LIST (ClusterLink, link, companions, peer_node)
+                FOREACH_IN_LIST (ClusterLink, link, &extra->companions, peer_node)
                         if (!group->why_broken)
                                 group_add(group, cluster, link->companion);
         }

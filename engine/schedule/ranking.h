@@ -4,7 +4,7 @@
 /* Orders machines by how well they suit the next instance of a template. The first machine is the one
  * with, in this order:
  *
- *   a lease that is not known to be overdue (engine/failure/lease-scan.h),
+ *   a lease that is not known to be overdue (engine/failure/lease-probe.h),
  *   the fewest instances in its domain of the first key of Spread (its zone, say),
  *   the fewest in its domain of the next key within that (its rack), and so on,
  *   the fewest instances itself,

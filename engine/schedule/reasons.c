@@ -94,14 +94,12 @@ static void append_comparisons(Text *out, size_t start, const Requirements *requ
                                const char *key, bool are_alternatives) {
         const char *separator = are_alternatives ? " or " : " and ";
 
-        for (size_t i = 0; i < requirements->n_metadata; i++) {
-                const MetadataComparison *wanted = &requirements->metadata[i];
-
+        FOREACH_IN_ARRAY (const MetadataComparison, wanted, requirements->metadata,
+                          requirements->n_metadata)
                 if (streq(wanted->key, key) &&
                     (wanted->kind == COMPARISON_EQUAL) == are_alternatives)
                         append(out, "%s%s%s%s", out->buf.n_bytes > start ? separator : "", key,
                                comparison_sign(wanted), wanted->value);
-        }
 }
 
 /* What MachineMetadata wants of the key: "disk=ssd or disk=hdd", "cores>=4 and cores<=8". */
@@ -370,8 +368,7 @@ static void append_taken(const Reason *reason, const CandidatesPool *pool, size_
 /* What the unnamed machines lack, with numbers if they do not all lack the same. */
 static void append_lacks(const Reason *reason, const CandidatesPool *pool, size_t n_rest,
                          Text *out) {
-        for (size_t i = 0; i < pool->n_missing; i++) {
-                const CandidatesMissing *missing = &pool->missing[i];
+        FOREACH_IN_ARRAY (const CandidatesMissing, missing, pool->missing, pool->n_missing) {
                 size_t n = missing->n_machines - n_listed_without(reason, missing->key);
 
                 append_count(out, n, n_rest, "metadata ");

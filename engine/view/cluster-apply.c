@@ -24,14 +24,11 @@ static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         _cleanup_(unit_file_freep) UnitFile *fleet = NULL;
         int r = unit_file_new(&fleet);
 
-        for (size_t i = 0; r == 0 && i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options)
                 if (streq(option->section, "X-Fleet") || memory_is_hint(option) ||
                     activation_reads(option) || ports_need_option(option) ||
                     quadlet_option_can_name(option))
-                        r = unit_file_add(fleet, option->section, option->name, option->value);
-        }
+                        r = r ?: unit_file_add(fleet, option->section, option->name, option->value);
         if (r < 0)
                 return r;
 

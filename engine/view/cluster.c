@@ -410,11 +410,6 @@ void cluster_done(Cluster *cluster) {
         FOREACH_IN_MAP_SAFE (ClusterMachine, machine, &cluster->machines, node)
                 cluster_machine_free(cluster, machine);
 
-        hash_map_done(&cluster->units);
-        hash_map_done(&cluster->families);
-        hash_map_done(&cluster->files);
-        hash_map_done(&cluster->hostnames);
-        hash_map_done(&cluster->machines);
         keyed_free_all(&cluster->removed);
         keyed_free_all(&cluster->texts);
         free(cluster->undo);

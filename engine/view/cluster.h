@@ -85,7 +85,7 @@ struct ClusterMachine {
         bool is_drained;         /* it gets no more units, except global ones */
         bool is_retained; /* missing, but keeps its units for now (engine/failure/eviction-pause.h) */
         bool is_just_lost; /* less than CLUSTER_UPDATE_WAIT_US ago (engine/failure/failover.h) */
-        bool is_overdue;   /* present, but probably dead (engine/failure/lease-scan.h) */
+        bool is_overdue;   /* present, but probably dead (engine/failure/lease-probe.h) */
         uint32_t rank;     /* its index in Cluster.by_id, while present */
         bool has_record;   /* it has a machine record, so Exclusive units may run there */
         ClusterAssignment *mark; /* scratch of planning a global unit */
@@ -211,7 +211,7 @@ struct Cluster {
         List leaving_units;      /* units without a machine that may still be ending somewhere
                                (ClusterUnit.left) */
         List unplaced;           /* units that found no machine in this round and need a reason */
-        List unused;             /* files to remove (engine/gc/unused-files.h) */
+        List unused;             /* files to remove (engine/gc/unused.h) */
         List moving;             /* units whose wanted placement has `from` */
         uint64_t wall_s;         /* the time, since 1970; whoever plans sets it */
         uint64_t n_work;         /* machines, assignments and pairs of units examined so far */

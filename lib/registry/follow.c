@@ -180,8 +180,7 @@ static void follow_poll(RegistryFollow *follow) {
 
 /* Starts the watches, after the list or where they were. Returns 0 or a negative errno. */
 static int follow_watch(RegistryFollow *follow, bool resumes) {
-        for (size_t i = 0; i < follow->n_parts; i++) {
-                RegistryFollowPart *part = &follow->parts[i];
+        FOREACH_IN_ARRAY (RegistryFollowPart, part, follow->parts, follow->n_parts) {
                 int r;
 
                 if (part->is_list_only || part->watch.store)
@@ -218,9 +217,8 @@ static void follow_synced(RegistryFollow *follow) {
 static int64_t count_fitting_keys(const RegistryFollow *follow, const StoreReply *reply) {
         uint64_t n_bytes = 1;
 
-        for (size_t i = 0; i < reply->n_kvs; i++)
-                n_bytes += sizeof(StoreKv) + reply->kvs[i].key.n_bytes +
-                           reply->kvs[i].value.n_bytes;
+        FOREACH_IN_ARRAY (const StoreKv, kv, reply->kvs, reply->n_kvs)
+                n_bytes += sizeof(StoreKv) + kv->key.n_bytes + kv->value.n_bytes;
         return (int64_t)((uint64_t)follow->page_bytes * reply->n_kvs / n_bytes);
 }
 
@@ -309,9 +307,7 @@ static void follow_take_page(RegistryFollow *follow, const StoreReply *reply) {
                 follow_continue(follow, reply);
                 store_push(follow->registry->store);
         }
-        for (size_t i = 0; i < reply->n_kvs; i++) {
-                const StoreKv *kv = &reply->kvs[i];
-
+        FOREACH_IN_ARRAY (const StoreKv, kv, reply->kvs, reply->n_kvs) {
                 restore_detect_note_change(follow->registry, kv->key, kv->mod_revision, false);
                 if (!follow_report(follow, kv, false))
                         return;

@@ -6,6 +6,7 @@
  * Requests follow the contract of lib/loop/loop.h.
  */
 
+#include "lib/base/macro.h"
 #include "lib/model/record/record.h"
 #include "lib/store/store.h"
 

@@ -17,6 +17,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/collections/list.h"
+#include "lib/base/macro.h"
 #include "lib/base/metrics.h"
 #include "lib/loop/loop.h"
 

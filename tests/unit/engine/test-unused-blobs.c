@@ -2,7 +2,7 @@
 
 /* Former contents of units: which of them the leader removes, and when. */
 
-#include "engine/gc/unused-blobs.h"
+#include "engine/gc/unused.h"
 
 #include <stdio.h>
 #include <syslog.h>

@@ -2,11 +2,9 @@
 
 /* Which versions of secrets the leader removes. */
 
-#include "engine/gc/unused-secrets.h"
-
 #include <syslog.h>
 
-#include "engine/gc/unused-blobs.h"
+#include "engine/gc/unused.h"
 #include "lib/base/log.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/fault.h"
