@@ -2,8 +2,8 @@
 
 /*   DUE --write "building"--> WAITING --> LISTING --> REPAIRING --write "complete"--> COMPLETE
  *    |  ^                        |           |            |                              |
- *    |  +------------------------+-----------+------------+--- a failure; an older member
- *    +--delete engine/sets, if there is an older member--> WITHDRAWN --none is left--> DUE
+ *    |  +------------------------+-----------+------------+--- a failure; an older daemon
+ *    +--delete engine/sets, if there is an older daemon--> WITHDRAWN --none is left--> DUE
  *
  * The list begins after "building" is written, so the API writes the entries of all later changes. An
  * entry too many is harmless. One is removed only if the API has not written it again since the list.
@@ -51,7 +51,7 @@ struct SetIndex {
         IndexState state;
         int64_t announced; /* revision at which "building" was written */
         uint64_t delay_us;
-        bool has_older;     /* a member does not write entries */
+        bool has_older;     /* a daemon of the cluster does not write entries */
         bool has_new_level; /* `has_older` may be out of date */
         HashMap differences;
         LoopTimer timer;
@@ -255,7 +255,7 @@ void set_index_turn(SetIndex **io_index, const Term *term, LongList *list) {
         set_has_older(index, cluster_has_older(cluster));
 }
 
-/* An older member counts at once, since the view may be incomplete for a while. */
+/* An older daemon counts at once, since the view may be incomplete for a while. */
 void set_index_on_record(SetIndex *index, const Record *record) {
         if (!index || index->state == INDEX_STOPPED || record->key.kind != RECORD_MACHINE)
                 return;

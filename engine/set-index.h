@@ -4,7 +4,7 @@
 /* The index of sets (docs/records.md), which spares `plan` and `apply` in a large cluster from reading
  * versions/ of all units. While engine/sets exists, the API writes in-set/ together with versions/.
  * Older daemons do not, and nobody knows what they did under another leader. So each leader checks the
- * index before it calls it complete, and withdraws it while such a daemon is a member. */
+ * index before it calls it complete, and withdraws it while the cluster has such a daemon. */
 
 #include "engine/term.h"
 #include "engine/view/long-list.h"

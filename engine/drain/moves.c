@@ -292,9 +292,9 @@ static int take_back(Moves *moves, const Move *move) {
                 return 0;
 
         for (size_t i = 0; r == 0 && i < group.n_units; i++) {
-                const Move *member = moves_find(moves, group.units[i]);
+                const Move *other = moves_find(moves, group.units[i]);
 
-                r = member ? report_ended(moves, member) : 0;
+                r = other ? report_ended(moves, other) : 0;
         }
         return r < 0 ? r : group_move(&group, moves->cluster, home);
 }

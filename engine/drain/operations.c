@@ -59,8 +59,8 @@ static void await_calm(Operations *operations) {
 /* Records that are only listed again have revisions that were seen before. */
 static void note_change(Operations *operations, const Record *record) {
         if (record->key.kind == RECORD_MACHINE && !record->is_deleted &&
-            record->create_revision > operations->newest_member) {
-                operations->newest_member = record->create_revision;
+            record->create_revision > operations->newest_join) {
+                operations->newest_join = record->create_revision;
                 await_calm(operations);
         }
         if (record->mod_revision <= operations->newest_change)

@@ -21,7 +21,7 @@ typedef struct Operations {
         LoopTimer pause;                   /* between two turns */
         LoopTimer calm;                    /* until automatic rebalancing may begin */
         int64_t newest_change;             /* revision */
-        int64_t newest_member;             /* creation revision of a machine's record */
+        int64_t newest_join;               /* creation revision of a machine's record */
 } Operations;
 
 /* Both arguments are borrowed. */

@@ -12,8 +12,8 @@
  *   or the eviction pause retains all missing machines (eviction-rule.h), and for MISSING_RETURN_US
  *   after that,
  *
- * unless an operator has given it up. Once it keeps nothing, and was given up or vanished too long ago to count, it is
- * no longer missing, but gone. The set still knows since when, for all parts of the engine.
+ * unless an operator has given it up. Once it keeps nothing, and was given up or vanished too long ago to
+ * count, it is no longer missing, but gone. The set still knows since when, for all parts of the engine.
  */
 
 #include "engine/failure/eviction-rule.h"
@@ -62,7 +62,7 @@ typedef struct MissingSet {
         uint32_t longest_ttl_s, longest_auto_ttl_s;
         uint64_t window_us;
         uint64_t version;      /* grows whenever the content of engine/brake may have changed */
-        uint64_t since_s;      /* when that began, in seconds since the epoch */
+        uint64_t since_s;      /* when is_retaining was set, in seconds since the epoch */
         bool is_retaining;     /* the eviction pause retains all missing machines */
         bool has_lost_longest; /* a machine with one of the longest TTLs has gone, or changed it */
 } MissingSet;

@@ -17,7 +17,7 @@ typedef struct StoppedCopies {
         Cluster *cluster; /* borrowed; may be rebuilt at any time */
         RegistryRead read;
         LoopTimer timer; /* runs between two polls, a second apart */
-        List due;        /* ClusterUnit.left_due_node: units to read */
+        List due;        /* ClusterUnitExtra.left_due_node: units to read */
         char *unit;      /* owned: the unit being read, or NULL */
         char *machine;   /* owned: the machine it is read on, or NULL */
 } StoppedCopies;

@@ -7,8 +7,8 @@
  * after its record was read changes the content's revision, which the removal compares. If a record
  * cannot be read, its references are unknown, and nothing is removed.
  *
- * A unit's attached files are written a moment before the unit, and so are the texts of a release. So only what was there at the
- * previous scan counts as unused.
+ * A unit's attached files are written a moment before the unit, and so are the texts of a release. So
+ * only what was there at the previous scan counts as unused.
  */
 
 #include "engine/gc/unused.h"

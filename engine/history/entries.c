@@ -14,7 +14,7 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        FORMER_MEMBERS_MAX = 1024,  /* beyond the number of members */
+        GONE_MACHINES_MAX = 1024,   /* beyond the number of registered ones */
         CLOCK_SLACK_MS = 60 * 1000, /* a clock that is behind by less does not reorder entries */
         ELECTION_REVISIONS = 16,    /* so close to an election, a change may have caused it */
         KEY_BYTES = 2 * (UNIT_NAME_MAX_BYTES + 1),
@@ -29,7 +29,7 @@ typedef struct KnownMachine {
         char *hostname;  /* owned, or NULL */
         uint64_t digest; /* of its last entry; 0 = none */
         uint64_t boot;   /* digest of its boot ID; 0 = not known */
-        enum { MACHINE_GONE, MACHINE_MEMBER, MACHINE_LEAVING } state;
+        enum { MACHINE_GONE, MACHINE_PRESENT, MACHINE_LEAVING } state;
         bool is_unhealthy;
         char id[];
 } KnownMachine;
@@ -257,7 +257,7 @@ static const char *hostname_of(const Entries *entries, const char *id) {
         return machine ? machine->hostname : NULL;
 }
 
-static void drop_former_members(Entries *entries) {
+static void drop_gone_machines(Entries *entries) {
         FOREACH_IN_MAP_SAFE (KnownMachine, machine, &entries->machines, node)
                 if (machine->state == MACHINE_GONE) {
                         free(machine->hostname);
@@ -270,8 +270,8 @@ static KnownMachine *machine_get(Entries *entries, const char *id) {
 
         if (machine)
                 return machine;
-        if (entries->machines.n_nodes > 2 * entries->head.n_machines + FORMER_MEMBERS_MAX)
-                drop_former_members(entries);
+        if (entries->machines.n_nodes > 2 * entries->head.n_machines + GONE_MACHINES_MAX)
+                drop_gone_machines(entries);
         return KEYED_ADD(&entries->machines, KnownMachine, id, id);
 }
 
@@ -299,7 +299,7 @@ static const char *member_change(const KnownMachine *machine, const Record *reco
                 return "rebooted";
         if (machine->is_unhealthy && !now->unhealthy)
                 return "healthy";
-        if (machine->state != MACHINE_MEMBER || machine->digest == 0 || now->unhealthy)
+        if (machine->state != MACHINE_PRESENT || machine->digest == 0 || now->unhealthy)
                 return NULL;
         return machine->hostname && now->hostname && !streq(machine->hostname, now->hostname)
                        ? "renamed"
@@ -324,7 +324,7 @@ static int machine_apply(Entries *entries, const Record *record, Event *event, c
         entries->head.n_machines -= machine->state != MACHINE_GONE;
         machine->state = record->is_deleted           ? MACHINE_GONE
                          : record->machine.is_leaving ? MACHINE_LEAVING
-                                                      : MACHINE_MEMBER;
+                                                      : MACHINE_PRESENT;
         entries->head.n_machines += machine->state != MACHINE_GONE;
         machine->digest = digest;
         machine->boot = record->is_deleted ? 0 : boot_of(&record->machine);
@@ -336,7 +336,7 @@ static int machine_apply(Entries *entries, const Record *record, Event *event, c
         return machine->hostname ? 0 : -ENOMEM;
 }
 
-void entries_forget_members(Entries *entries) {
+void entries_forget_machines(Entries *entries) {
         FOREACH_IN_MAP (KnownMachine, machine, &entries->machines, node) {
                 machine->state = MACHINE_GONE;
                 machine->digest = 0;
@@ -586,8 +586,8 @@ int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms) {
 }
 
 void entries_done(Entries *entries) {
-        entries_forget_members(entries);
-        drop_former_members(entries);
+        entries_forget_machines(entries);
+        drop_gone_machines(entries);
         batches_done(&entries->batches);
         FOREACH_IN_MAP_SAFE (Repeat, repeat, &entries->repeats.all, node)
                 repeat_free(&entries->repeats, repeat);

@@ -33,7 +33,7 @@ typedef struct Entries {
         HistoryHeadRecord head; /* for the next write; `revision` is set by the caller */
         int64_t late_until;     /* changes up to this revision have happened some time ago */
         int64_t fence;          /* the revision at which this leader was elected */
-        HashMap machines;       /* members, and some former ones */
+        HashMap machines;       /* registered ones, and some that are gone */
         Batches batches;
         Repeats repeats;
         Event pause;            /* the gap that has not ended, or EVENT_UNKNOWN */
@@ -57,8 +57,8 @@ void entries_done(Entries *entries);
 /* Take an index or the open batch, as stored. Returns 0 or -ENOMEM. */
 int entries_load(Entries *entries, const Record *record);
 
-/* Before the machines are listed: none is a member. */
-void entries_forget_members(Entries *entries);
+/* Before the machines are listed: none counts as registered. */
+void entries_forget_machines(Entries *entries);
 
 /* Take a listed machine. With `is_ahead`, this record is yet to come as a change. Returns 0 or
  * -ENOMEM. */

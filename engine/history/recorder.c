@@ -67,7 +67,7 @@ struct Recorder {
         int64_t revision;       /* the entries reach up to this one */
         RecordKind kind;        /* being read... */
         int64_t read_at;        /* ...at this revision */
-        uint64_t n_machines;    /* CHECKING: members at `revision` */
+        uint64_t n_machines;    /* CHECKING: how many there were at `revision` */
         uint64_t prompt_us;     /* until then, it is not late for what it has yet to read */
         uint64_t written_us;    /* when the last write began */
         uint64_t due_us;        /* of `timer`, while it waits for more entries */
@@ -294,7 +294,7 @@ static void on_end(RegistryChanges *changes) {
         recorder->has_missed = false;
         recorder->entries.late_until = MAX(recorder->entries.late_until, changes->compacted);
         recorder->n_machines = recorder->entries.head.n_machines;
-        entries_forget_members(&recorder->entries);
+        entries_forget_machines(&recorder->entries);
         read_page(recorder, RECORD_CLUSTER, NULL);
 }
 
@@ -332,7 +332,7 @@ static int find_start(Recorder *recorder) {
                 why = "the records were copied from another store";
         if (why || head->revision == 0)
                 recorder->revision = recorder->term->fence > 1 ? recorder->term->fence - 1 : 1;
-        entries_forget_members(entries);
+        entries_forget_machines(entries);
         if (!why)
                 return 0;
         return entries_add_gap(entries, recorder->revision, recorder->revision, why,
@@ -414,7 +414,7 @@ static int advance(Recorder *recorder) {
 /* A watch can begin at the revision that the store was compacted to, which is one more than a read of
  * the revision before it can. If that is gone, too, the watch fails and says what remains. */
 static void on_list_compacted(Recorder *recorder) {
-        entries_forget_members(&recorder->entries);
+        entries_forget_machines(&recorder->entries);
         if (recorder->read_at++ == recorder->revision) {
                 read_page(recorder, RECORD_MACHINE, NULL);
                 return;

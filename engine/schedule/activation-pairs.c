@@ -19,7 +19,7 @@ static ClusterMachine *machine_of(const ClusterUnit *unit) {
         return NULL;
 }
 
-/* Those of web.container name web.service. */
+/* The activators of web.container are linked to web.service, which they name. */
 static const List *activators_of(const Cluster *cluster, const ClusterUnit *unit) {
         QuadletName room;
         const char *name = quadlet_service(unit->name, &room);
@@ -56,7 +56,7 @@ static const ClusterUnit *followed_service(const ClusterUnit *unit) {
         return container_of(first, ClusterLink, companion_node)->peer;
 }
 
-/* One that has only just come may have to go back, and must not take the other along. */
+/* A unit that is still moving may have to go back, and must not take the other along. */
 static bool are_together(const ClusterUnit *a, const ClusterUnit *b) {
         return machine_of(a) && machine_of(a) == machine_of(b) &&
                streq_optional(cluster_placement(a)->from, cluster_placement(b)->from);

@@ -374,8 +374,8 @@ Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachi
 }
 
 /* What keeps off a unit that moves together with its peers, and whose move is optional. */
-static Misfit explain_group_member(Cluster *cluster, const ClusterUnit *unit,
-                                   const ClusterMachine *machine) {
+static Misfit explain_in_group(Cluster *cluster, const ClusterUnit *unit,
+                               const ClusterMachine *machine) {
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node) {
                 const ClusterUnit *peer = link->peer;
 
@@ -405,7 +405,7 @@ Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
                 if (misfit.kind == MISFIT_NONE && fit_avoids(units[i], machine))
                         misfit.kind = MISFIT_UNHEALTHY;
                 if (misfit.kind == MISFIT_NONE)
-                        misfit = explain_group_member(cluster, units[i], machine);
+                        misfit = explain_in_group(cluster, units[i], machine);
                 if (misfit.kind != MISFIT_NONE)
                         return misfit;
                 wanted_mib += units[i]->requirements->memory_mib;

@@ -35,7 +35,7 @@ static void group_add(Group *group, const Cluster *cluster, ClusterUnit *unit) {
 }
 
 /* Instances first; among them, those that follow no other unit. */
-static int compare_members(const void *a, const void *b) {
+static int compare_in_group(const void *a, const void *b) {
         const ClusterUnit *x = *(ClusterUnit *const *)a, *y = *(ClusterUnit *const *)b;
 
         if (!x->family != !y->family)
@@ -65,7 +65,7 @@ void group_gather(Group *group, Cluster *cluster, const ClusterAssignment *assig
         }
         if (group->why_broken)
                 group->n_units = 1;
-        qsort(group->units, group->n_units, sizeof(ClusterUnit *), compare_members);
+        qsort(group->units, group->n_units, sizeof(ClusterUnit *), compare_in_group);
 }
 
 bool group_find(Group *group, Cluster *cluster, const char *name) {

@@ -414,7 +414,7 @@ static int cluster_apply_schedule(Cluster *cluster, const Record *record) {
         return cluster_load_assignment(cluster, unit, machine, &schedule);
 }
 
-/* That is how a new leader learns the name of a machine that is away. */
+/* A new leader learns the host name of an absent machine from the placements on it. */
 static int take_placed_hostname(Cluster *cluster, const PlacementRecord *placement) {
         const char *id = placement->machine ?: placement->home;
         ClusterMachine *machine;

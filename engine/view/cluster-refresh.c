@@ -80,7 +80,7 @@ static int refresh_file(Cluster *cluster, const Record *record) {
         return file->mod_revision == record->mod_revision ? 0 : cluster_apply(cluster, record);
 }
 
-/* To apply a record is to plan all units of its machine again. */
+/* Applies the record only if it is new, since that plans all units of its machine again. */
 static int refresh_machine(Cluster *cluster, const Record *record) {
         ClusterMachine *machine = cluster_machine(cluster, record->key.machine);
         bool is_known;
@@ -142,7 +142,7 @@ static int sweep_file(Cluster *cluster, ClusterFile *file) {
 }
 
 int cluster_refresh_end(Cluster *cluster) {
-        /* They may rest on machines as they were before an outage. */
+        /* Uncommitted decisions may be based on the machines as they were before an outage. */
         int r = cluster_revert(cluster);
 
         FOREACH_IN_MAP_SAFE (ClusterFile, file, &cluster->files, node)

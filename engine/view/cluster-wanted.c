@@ -226,7 +226,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                 assignment_watch_successor(assignment);
 }
 
-/* The agent must know that before it stops the old copy, and reads the content only afterwards. */
+/* The agent needs these flags before it stops the old copy, and reads the content only afterwards. */
 static void assignment_set_content_flags(const Cluster *cluster, ClusterAssignment *assignment) {
         const ClusterFile *file = cluster_find_file(cluster, assignment->wanted.file);
 
@@ -384,7 +384,8 @@ bool cluster_assignment_differs(const ClusterAssignment *assignment) {
                 !cluster_schedule_equals(&assignment->wanted, assignment->stored));
 }
 
-/* Not if its machine is lost, as a rule; and then the unit needs no memory to note that. */
+/* May a copy still be stopping after this assignment is removed? Usually not if its machine is lost, which
+ * spares the unit a ClusterUnitExtra. */
 static bool may_be_ending(const Cluster *cluster, const ClusterAssignment *assignment) {
         return assignment->machine->has_record || assignment->wanted.after ||
                !list_is_empty(&cluster->leaving_machines);
@@ -482,7 +483,8 @@ int cluster_load_placement(Cluster *cluster, ClusterUnit *unit, const ClusterPla
                        ?: shared_text_split(unit->stored.left, &unit->extra->left);
 }
 
-/* One that moves has memory of its own, so that the end of the move needs none. Returns 0 or -ENOMEM. */
+/* The placement of a moving unit is never shared, so that ending the move cannot fail. Returns 0 or
+ * -ENOMEM. */
 static int want_placement(Cluster *cluster, ClusterUnit *unit, const PlacementRecord *record) {
         _cleanup_(cluster_placement_done) ClusterPlacement next = { 0 };
         ClusterPlacement *own = NULL;

@@ -154,7 +154,7 @@ struct ClusterUnit {
         uint64_t visit;     /* scratch of engine/schedule/fit.h: the last walk that visited it */
         uint32_t n_awaited; /* scratch of a pass: peers to be placed before it */
         uint32_t n_assignments; /* how many */
-        uint16_t list_number;   /* of the last list that has no more to say about its placement */
+        uint16_t list_number;   /* of the last list that has shown its placement, or is older */
         bool is_pending : 1;    /* scratch of a pass: still to be placed */
         bool is_paired : 1; /* it is to follow what it activates (engine/schedule/activation-pairs.h) */
         bool is_known : 1; /* it has a unit record */
@@ -182,7 +182,7 @@ struct ClusterAssignment {
         ClusterSchedule wanted; /* while is_wanted; see cluster_edit_assignment() */
         /* Points to `wanted` while they are equal. Empty unless is_stored. */
         const ClusterSchedule *stored;
-        uint16_t list_number; /* of the last list that has no more to say about it */
+        uint16_t list_number; /* of the last list that has shown it, or is older than it */
         bool is_wanted;
         bool is_stored;
 };
@@ -209,7 +209,7 @@ struct Cluster {
         List globals;            /* global units */
         List replacers;          /* units for one machine with Replaces */
         List leaving_units;      /* units without a machine that may still be ending somewhere
-                               (ClusterUnit.left) */
+                               (ClusterUnitExtra.left) */
         List unplaced;           /* units that found no machine in this round and need a reason */
         List unused;             /* files to remove (engine/gc/unused.h) */
         List moving;             /* units whose wanted placement has `from` */
