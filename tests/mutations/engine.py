@@ -48,7 +48,7 @@ MUTATIONS = [
     ("engine-never-tainted", "engine/engine.c",
      "engine->view = VIEW_TAINTED;",
      "engine->view = VIEW_INCOMPLETE;",
-     "tests/sim/simulate", "what the leader believes of the schedule is what the store has"),
+     "tests/unit/engine/test-engine", "what the leader believes of the schedule is what the store has"),
     ("engine-plans-before-synced", "engine/engine.c",
      "        if (engine->view != VIEW_COMPLETE || !engine_is_leading(engine))\n"
      "                return;\n"

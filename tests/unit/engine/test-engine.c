@@ -315,7 +315,7 @@ START_TEST(test_file_is_written_while_it_is_removed) {
 }
 END_TEST
 
-/* The same, while the leader reads everything again: it goes on planning. */
+/* The same, while the leader builds a new view, as it does when it begins to poll: it goes on planning. */
 START_TEST(test_list_while_a_file_is_removed) {
         static const char text[] = "[Service]\nExecStart=/bin/true\n";
         char hash[UNIT_HASH_BYTES], key[64];
@@ -337,11 +337,58 @@ START_TEST(test_list_while_a_file_is_removed) {
         /* The list is quicker than the removal. */
         store_memory_set_faults(store, &(StoreFaults){ 0 });
         rig_set(&f.rig, key, text);
-        registry_restart_follows(registry);
-        rig_run_ms(&f.rig, 2000);
         rig_set_unit(&f.rig, "a.service", text, L, 1);
+        registry_set_polling(registry, 600 * US_PER_S);
         rig_run_ms(&f.rig, 5000);
         ck_assert(rig_has(&f.rig, "schedule/m1/a.service"));
+        tear_down(&f);
+}
+END_TEST
+
+/* The list of a new view overtakes a commit. The leader must not place the unit a second time. */
+START_TEST(test_list_overtakes_a_commit) {
+        Store *store;
+        Fixture f;
+
+        set_up(&f, 1, 1);
+        store = f.rig.stores[f.nodes[0].client];
+        set_machine(&f, "m2");
+        rig_run_ms(&f.rig, 1000);
+        store_memory_set_faults(store, &(StoreFaults){ .latency_us = 500 * US_PER_MS });
+        rig_set_unit(&f.rig, "a.service", "[Service]\nExecStart=/bin/true\n", L, 1);
+        while (engine_stats(f.nodes[0].engine).n_commits == 0)
+                rig_run_ms(&f.rig, 10);
+
+        /* The list has a better machine, and lacks the assignment. */
+        store_memory_set_faults(store, &(StoreFaults){ 0 });
+        set_machine(&f, "m1");
+        registry_set_polling(f.rig.registries[f.nodes[0].client], 600 * US_PER_S);
+        rig_run_ms(&f.rig, 5000);
+        ck_assert(rig_has(&f.rig, "schedule/m2/a.service"));
+        ck_assert(!f.was_doubled);
+        tear_down(&f);
+}
+END_TEST
+
+/* A list begins while the leader still catches up after a slow one. It must not take the new list for
+ * complete: the machines that are yet to be listed would count as missing. */
+START_TEST(test_list_begins_while_catching_up) {
+        Fixture f;
+
+        set_up(&f, 1, 1);
+        set_machine(&f, "m1");
+        rig_run_ms(&f.rig, 1000);
+        store_memory_set_faults(f.rig.stores[f.nodes[0].client],
+                                &(StoreFaults){ .latency_us = 400 * US_PER_MS });
+        /* A list takes about 6 s, and catching up 0.8 s. */
+        for (int period_ms = 4000; period_ms < 8000; period_ms += 200) {
+                registry_restart_follows(f.rig.registries[f.nodes[0].client]);
+                for (int ms = 0; ms < period_ms; ms += 50) {
+                        rig_run_ms(&f.rig, 50);
+                        ck_assert_uint_eq(engine_stats(f.nodes[0].engine).n_missing, 0);
+                }
+        }
+        ck_assert(somebody_leads(&f));
         tear_down(&f);
 }
 END_TEST
@@ -541,6 +588,8 @@ int main(void) {
                 test_former_content,
                 test_file_is_written_while_it_is_removed,
                 test_list_while_a_file_is_removed,
+                test_list_overtakes_a_commit,
+                test_list_begins_while_catching_up,
                 test_files_of_bad_units,
                 test_damage_by_hand,
                 test_damage_moves_nothing,
