@@ -7,101 +7,86 @@
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 
-enum { BODY_MAX_BYTES = 64 * 1024, ELECTION_MS = 10000 };
+enum { ELECTION_MS = 10000 };
 
-/* A route, with the schemas of its request and its reply; NULL = there is no body. */
-typedef struct AccessCall {
-        const char *method, *route, *name;
-        const Schema *request, *reply;
-} AccessCall;
+static int call_run(Client *client, ClientCall *call, Diag *diag) {
+        int r;
 
-static int call_run(Client *client, AccessCall spec, const void *value, void *ret_reply,
-                    Diag *diag) {
-        _cleanup_(client_call_done)
-                ClientCall call = { spec.method, spec.route, spec.name, .feature = FEATURE_ACCESS };
-        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
-        _cleanup_(freep) const char *message = NULL;
-        const HttpRequest *request = &call.request;
-        int r = spec.request ? schema_append(spec.request, value, &body) : 0;
-
-        if (r < 0)
+        call->feature = FEATURE_ACCESS;
+        r = client_call(client, call, diag);
+        if (!*call->refusal.message)
                 return r;
-        call.request = (HttpRequest){ .body = body.data, .n_body_bytes = body.n_bytes };
-        r = client_call_run(client, &call, diag);
-        if (r < 0 && (message = api_error_message(request)))
-                return diag_set(diag, request->status == HTTP_STATUS_NOT_FOUND ? -ENOENT : r, "%s",
-                                message);
-        if (r < 0 || !spec.reply)
-                return r;
-        r = schema_decode(spec.reply, request->reply.data ?: "", request->reply.n_bytes, ret_reply,
-                          diag);
-        return api_not_understood(request, r, diag);
+        return diag_set(diag, call->status == HTTP_STATUS_NOT_FOUND ? -ENOENT : r, "%s",
+                        call->refusal.message);
+}
+
+static int get(Client *client, const char *route, const char *name, const Schema *schema,
+               void *ret_value, Diag *diag) {
+        return call_run(client, &(ClientCall){ "GET", route, name, .reads = { schema, ret_value } },
+                        diag);
 }
 
 int client_create_token(Client *client, const char *id, const TokenRequest *request,
                         TokenEntry *ret_entry, Diag *diag) {
-        const AccessCall call = { "PUT", "tokens", id, &token_request_schema, &token_entry_schema };
+        ClientCall call = { "PUT", "tokens", id, .sends = { &token_request_schema, request },
+                            .reads = { &token_entry_schema, ret_entry } };
         const Deadline deadline = deadline_begin(ELECTION_MS);
         int r;
 
         /* A token is needed just after a member was lost. The server accepts the same one again. */
         do
-                r = call_run(client, call, request, ret_entry, diag);
+                r = call_run(client, &call, diag);
         while (r == -EAGAIN && deadline_pause(&deadline));
         return r;
 }
 
 int client_list_tokens(Client *client, TokenList *ret_tokens, Diag *diag) {
-        return call_run(client, (AccessCall){ "GET", "tokens", .reply = &token_list_schema }, NULL,
-                        ret_tokens, diag);
+        return get(client, "tokens", NULL, &token_list_schema, ret_tokens, diag);
 }
 
 int client_revoke_token(Client *client, const char *id, Diag *diag) {
-        return call_run(client, (AccessCall){ "DELETE", "tokens", id }, NULL, NULL, diag);
+        return call_run(client, &(ClientCall){ "DELETE", "tokens", id }, diag);
 }
 
 int client_list_keys(Client *client, KeyList *ret_keys, Diag *diag) {
-        return call_run(client, (AccessCall){ "GET", "keys", .reply = &key_list_schema }, NULL,
-                        ret_keys, diag);
+        return get(client, "keys", NULL, &key_list_schema, ret_keys, diag);
 }
 
 int client_revoke(Client *client, const RevocationRequest *request, KeyList *ret_keys, Diag *diag) {
-        const AccessCall call = { "POST", "revocations", NULL, &revocation_request_schema,
-                                  &key_list_schema };
+        ClientCall call = { "POST", "revocations", .sends = { &revocation_request_schema, request },
+                            .reads = { &key_list_schema, ret_keys } };
 
-        return call_run(client, call, request, ret_keys, diag);
+        return call_run(client, &call, diag);
 }
 
 int client_set_role(Client *client, const char *name, Role role, KeyList *ret_keys, Diag *diag) {
-        const AccessCall call = { "PUT", "users", name, &role_request_schema, &key_list_schema };
+        ClientCall call = { "PUT", "users", name,
+                            .sends = { &role_request_schema, &(RoleRequest){ role } },
+                            .reads = { &key_list_schema, ret_keys } };
 
-        return call_run(client, call, &(RoleRequest){ role }, ret_keys, diag);
+        return call_run(client, &call, diag);
 }
 
 int client_whoami(Client *client, Whoami *ret_whoami, Diag *diag) {
-        return call_run(client, (AccessCall){ "GET", "whoami", .reply = &whoami_schema }, NULL,
-                        ret_whoami, diag);
+        return get(client, "whoami", NULL, &whoami_schema, ret_whoami, diag);
 }
 
 int client_get_removal(Client *client, const char *machine, Removal *ret_removal, Diag *diag) {
-        const AccessCall call = { "GET", "removals", machine, .reply = &removal_schema };
-
-        return call_run(client, call, NULL, ret_removal, diag);
+        return get(client, "removals", machine, &removal_schema, ret_removal, diag);
 }
 
 int client_finish_removal(Client *client, const char *machine, Diag *diag) {
-        int r = call_run(client, (AccessCall){ "PUT", "evictions", machine }, NULL, NULL, diag);
+        int r = call_run(client, &(ClientCall){ "PUT", "evictions", machine }, diag);
 
         if (r < 0 && r != -ENOENT)
                 return r;
-        return call_run(client, (AccessCall){ "DELETE", "removals", machine }, NULL, NULL, diag);
+        return call_run(client, &(ClientCall){ "DELETE", "removals", machine }, diag);
 }
 
 int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag) {
-        return call_run(client, (AccessCall){ "GET", "cluster", .reply = &cluster_record_schema },
-                        NULL, ret_cluster, diag);
+        return get(client, "cluster", NULL, &cluster_record_schema, ret_cluster, diag);
 }
 
 int client_take_out(Client *client, const char *machine, Diag *diag) {
-        return call_run(client, (AccessCall){ "DELETE", "members", machine }, NULL, NULL, diag);
+        return call_run(client, &(ClientCall){ "DELETE", "members", machine }, diag);
 }

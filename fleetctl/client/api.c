@@ -4,8 +4,8 @@
  * bodies and the messages for refused requests.
  *
  * Reading or destroying many units takes one request per unit, sent in parallel. Changing many units
- * takes a single request, because only that is all or nothing. Waits are in wait.c, lists in
- * lists.c. */
+ * takes a single request, because only that is all or nothing; their attached files are uploaded
+ * first. Waits are in wait.c, lists in lists.c. */
 
 #include "fleetctl/client/api.h"
 
@@ -22,7 +22,12 @@
 #include "fleetctl/alloc/alloc.h"
 #include "lib/backup/pages.h"
 #include "lib/base/buf.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/collections/strlist.h"
+#include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/model/record/versions.h"
+#include "lib/unit/options/attached.h"
 
 enum {
         BODY_MAX_BYTES = 4 * 1024 * 1024, /* of one request (docs/api.md) */
@@ -42,71 +47,69 @@ char *author_name(void) {
         return xstrdup(text);
 }
 
-int api_append_parameter(Buf *path, const char *name, const char *value) {
-        int r = buf_append_string(path, name);
-
-        return r < 0 ? r : buf_append_encoded(path, value, "-._~"); /* unreserved in RFC 3986 */
+void api_append_parameter(Buf *path, const char *name, const char *value) {
+        xbuf_append_string(path, name);
+        must(buf_append_encoded(path, value, "-._~")); /* unreserved in RFC 3986 */
 }
 
-static int unit_path(const char *route, const char *name, char **ret_path) {
-        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
-        int r;
+/* `name` and `query` may be NULL. The caller frees the path. */
+static char *path_make(const char *route, const char *name, const char *query) {
+        Buf path = xbuf_make();
 
-        r = buf_printf(&path, "/fleet/v1/%s", route) ?: api_append_parameter(&path, "/", name);
-        if (r < 0)
-                return r == -ENOBUFS ? -ENAMETOOLONG : r;
-
-        *ret_path = xbuf_take_string(&path);
-        return 0;
+        xbuf_printf(&path, "/fleet/v1/%s", route);
+        if (name)
+                api_append_parameter(&path, "/", name);
+        xbuf_append_string(&path, query ?: "");
+        return path.data;
 }
 
-/* Advice to add to a message of the API. This message is worded as in fleet 1.0, which does not say
- * where to look. */
-static const char *advice_on(const char *message) {
-        return streq(message, "fleet server unable to communicate with etcd")
-                       ? "; see: fleetctl doctor"
-                       : "";
-}
+/* --- replies --- */
 
 static const char *reply_text(const HttpRequest *request) {
-        return request->reply.data ? request->reply.data : "";
+        return request->reply.data ?: "";
+}
+
+ApiRefusal api_refusal(const HttpRequest *request) {
+        _cleanup_(freep) const char *message = NULL;
+        ApiRefusal refusal = { 0 };
+
+        if (request->status / 100 != 2)
+                (void)error_decode(reply_text(request), request->reply.n_bytes, &refusal.code,
+                                   &message);
+        (void)snprintf(refusal.message, sizeof(refusal.message), "%s", message ?: "");
+        /* The API has no code for this, and its wording, that of fleet 1.0, does not say where to look. */
+        refusal.lacks_store = streq(refusal.message,
+                                    "fleet server unable to communicate with etcd");
+        refusal.advice = refusal.lacks_store ? "; see: fleetctl doctor" : "";
+        return refusal;
+}
+
+static int refusal_report(const ApiRefusal *refusal, int error, Diag *diag) {
+        return diag_set(diag, error, "googleapi: Error %d: %s%s", refusal->code, refusal->message,
+                        refusal->advice);
 }
 
 int api_reply_check(const HttpRequest *request, Diag *diag) {
-        _cleanup_(freep) const char *message = NULL;
-        const char *body = reply_text(request);
-        int code, error;
+        const int error = request->status == HTTP_STATUS_UNAVAILABLE ? -EAGAIN : -EREMOTEIO;
+        const ApiRefusal refusal = api_refusal(request);
 
-        if (request->status >= 200 && request->status < 300)
+        if (request->status / 100 == 2)
                 return 0;
-        error = request->status == HTTP_STATUS_UNAVAILABLE ? -EAGAIN : -EREMOTEIO;
-
-        if (error_decode(body, request->reply.n_bytes, &code, &message) == 0 && message &&
-            message[0] != '\0')
-                return diag_set(diag, error, "googleapi: Error %d: %s%s", code, message,
-                                advice_on(message));
+        if (*refusal.message)
+                return refusal_report(&refusal, error, diag);
         return diag_set(diag, error, "googleapi: got HTTP response code %ld with body: %s",
-                        request->status, body);
+                        request->status, reply_text(request));
 }
 
-/* api_reply_check() for changes: after a 503 the change may have been made or not (docs/api.md). */
-static int change_check(const HttpRequest *request, Diag *diag) {
-        Diag refusal = { 0 };
-        int r = api_reply_check(request, &refusal);
-
-        if (r == 0)
-                return 0;
-        if (r == -EAGAIN && !request->was_turned_away)
-                return diag_set(diag, r, "%s; %s", refusal.message, http_in_doubt);
-        return diag_set(diag, r, "%s", refusal.message);
+/* After such a reply, a change may have been made or not (docs/api.md). */
+static bool leaves_doubt(const HttpRequest *request) {
+        return request->status == HTTP_STATUS_UNAVAILABLE && !request->was_turned_away;
 }
 
-const char *api_error_message(const HttpRequest *request) {
-        _cleanup_(freep) const char *message = NULL;
-        int code;
+static void append_doubt(Diag *diag) {
+        const Diag refusal = diag ? *diag : (Diag){ 0 };
 
-        (void)error_decode(reply_text(request), request->reply.n_bytes, &code, &message);
-        return message && *message ? TAKE(message) : NULL;
+        (void)diag_set(diag, 0, "%s; %s", refusal.message, http_in_doubt);
 }
 
 int api_not_understood(const HttpRequest *request, int error, Diag *diag) {
@@ -116,75 +119,92 @@ int api_not_understood(const HttpRequest *request, int error, Diag *diag) {
                          request->method, request->path);
 }
 
+static int reply_decode(const HttpRequest *request, const Schema *schema, void *ret_value,
+                        Diag *diag) {
+        int r = schema_decode(schema, reply_text(request), request->reply.n_bytes, ret_value, diag);
+
+        return api_not_understood(request, r, diag);
+}
+
 /* --- one request --- */
 
-void client_call_done(ClientCall *call) {
-        buf_done(&call->path);
-        buf_done(&call->request.reply);
-}
+static int call_take_reply(ClientCall *call, HttpRequest *request, Diag *diag) {
+        int r = api_reply_check(request, diag);
 
-int client_call_send(Client *client, ClientCall *call, Diag *diag) {
-        int r;
-
-        assert(call->route[0] != '/');
-
-        client_call_done(call);
-        call->path = buf_make(PATH_MAX_BYTES);
-        r = buf_printf(&call->path, "/fleet/v1/%s", call->route);
-        if (r == 0 && call->name)
-                r = api_append_parameter(&call->path, "/", call->name);
-        if (r == 0 && call->query)
-                r = buf_append_string(&call->path, call->query);
-        if (r < 0)
+        call->refusal = api_refusal(request);
+        call->is_in_doubt = call->is_change && leaves_doubt(request);
+        if (call->is_in_doubt)
+                append_doubt(diag);
+        if (call->feature != FEATURE_NONE && request->status == HTTP_STATUS_NOT_FOUND)
+                return feature_unsupported(call->feature, diag);
+        if (r < 0 || (call->reads_only_200 && request->status != HTTP_STATUS_OK))
                 return r;
 
-        call->request = (HttpRequest){ .method = call->method,
-                                       .path = call->path.data,
-                                       .body = call->request.body,
-                                       .n_body_bytes = call->request.n_body_bytes,
-                                       .is_slow = call->request.is_slow };
-        return client->vtable->send(client, &call->request, diag);
+        if (call->reply) {
+                buf_done(call->reply);
+                *call->reply = request->reply;
+                request->reply = (Buf){ 0 };
+        }
+        return call->reads.schema
+                       ? reply_decode(request, call->reads.schema, call->reads.value, diag)
+                       : 0;
 }
 
-int client_call_run(Client *client, ClientCall *call, Diag *diag) {
-        int r = client_call_send(client, call, diag);
+int client_call(Client *client, ClientCall *call, Diag *diag) {
+        _cleanup_(freep) char *path = path_make(call->route, call->name, call->query);
+        _cleanup_(buf_done) Buf json = buf_make(BODY_MAX_BYTES);
+        int r = call->sends.schema ? schema_append(call->sends.schema, call->sends.value, &json)
+                                   : 0;
+        HttpRequest request = { .method = call->method,
+                                .path = path,
+                                .body = json.data ?: call->body,
+                                .n_body_bytes = json.n_bytes ?: call->n_body_bytes,
+                                .is_slow = call->is_slow };
 
-        if (r == 0 && call->feature != FEATURE_NONE &&
-            call->request.status == HTTP_STATUS_NOT_FOUND)
-                return feature_unsupported(call->feature, diag);
-        return r < 0 ? r : api_reply_check(&call->request, diag);
+        if (r == 0)
+                r = strlen(path) > PATH_MAX_BYTES ? -ENOBUFS
+                                                  : client->vtable->send(client, &request, diag);
+        call->status = request.status;
+        call->refusal = (ApiRefusal){ 0 };
+        if (r == 0)
+                r = call_take_reply(call, &request, diag);
+        client->lacks_store = call->refusal.lacks_store;
+        buf_done(&request.reply);
+        return r;
 }
 
 /* --- a request for each unit --- */
 
-static void requests_free(HttpRequest *requests, size_t n_requests) {
-        for (size_t i = 0; requests && i < n_requests; i++) {
-                free_text(requests[i].path);
-                buf_done(&requests[i].reply);
+/* The requests own their paths and bodies. */
+typedef struct Requests {
+        HttpRequest *items;
+        size_t n_items;
+} Requests;
+
+static void requests_done(Requests *requests) {
+        FOREACH_IN_ARRAY (HttpRequest, request, requests->items, requests->n_items) {
+                free_text(request->path);
+                free_text(request->body);
+                buf_done(&request->reply);
         }
-        free(requests);
+        free(requests->items);
 }
 
-/* Prepares one request with this method for each unit; does not send them. */
-static int requests_new(const char *method, const char *route, const StrList *names,
-                        HttpRequest **ret_requests) {
-        HttpRequest *requests;
+static HttpRequest *requests_add(Requests *requests, const char *method, const char *route,
+                                 const char *name, const char *query) {
+        HttpRequest *request = XARRAY_APPEND(requests->items, requests->n_items);
 
-        requests = xcalloc(names->n_items, sizeof(*requests));
+        *request = (HttpRequest){ .method = method, .path = path_make(route, name, query) };
+        return request;
+}
 
-        for (size_t i = 0; i < names->n_items; i++) {
-                char *path = NULL;
-                int r = unit_path(route, names->items[i], &path);
-
-                if (r < 0) {
-                        requests_free(requests, i);
-                        return r;
-                }
-                requests[i] = (HttpRequest){ .method = method, .path = path };
-        }
-
-        *ret_requests = requests;
-        return 0;
+static int requests_run(Client *client, Requests *requests, Diag *diag) {
+        for (size_t i = 0; i < requests->n_items; i++)
+                if (strlen(requests->items[i].path) > PATH_MAX_BYTES)
+                        return -ENAMETOOLONG;
+        return requests->n_items > 0
+                       ? http_run(client->http, requests->items, requests->n_items, diag)
+                       : 0;
 }
 
 /* In all versions, only the message distinguishes this from other errors (api/units/read.c). */
@@ -193,30 +213,28 @@ static bool reports_damage(const HttpRequest *request) {
 }
 
 static int api_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
+        _cleanup_(requests_done) Requests requests = { 0 };
         const HttpRequest *damaged = NULL;
-        HttpRequest *requests;
         int r;
 
-        r = requests_new("GET", "units", names, &requests);
-        if (r < 0)
-                return r;
+        for (size_t i = 0; i < names->n_items; i++)
+                (void)requests_add(&requests, "GET", "units", names->items[i], NULL);
+        r = requests_run(client, &requests, diag);
+        for (size_t i = 0; r == 0 && i < requests.n_items; i++) {
+                const HttpRequest *request = &requests.items[i];
 
-        r = http_run(client->http, requests, names->n_items, diag);
-        for (size_t i = 0; r == 0 && i < names->n_items; i++)
-                if (reports_damage(&requests[i])) {
-                        damaged = &requests[i];
+                if (reports_damage(request)) {
+                        damaged = request;
                         ret_units[i].name = xstrdup(names->items[i]);
-                } else if (requests[i].status != HTTP_STATUS_NOT_FOUND) {
-                        r = api_reply_check(&requests[i], diag)
-                                    ?: API_DECODE(unit_decode, &requests[i], &ret_units[i], diag);
+                } else if (request->status != HTTP_STATUS_NOT_FOUND) {
+                        r = api_reply_check(request, diag)
+                                    ?: reply_decode(request, &unit_schema, &ret_units[i], diag);
                 }
-        if (r == 0 && damaged) {
-                (void)api_reply_check(damaged, diag);
-                r = -ENODATA;
         }
-
-        requests_free(requests, names->n_items);
-        return r;
+        if (r < 0 || !damaged)
+                return r;
+        (void)api_reply_check(damaged, diag);
+        return -ENODATA;
 }
 
 int client_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
@@ -233,92 +251,130 @@ int client_get_unit(Client *client, const char *name, Unit *ret_unit, Diag *diag
         return client_get_units(client, &(StrList){ &(char *){ (char *)name }, 1 }, ret_unit, diag);
 }
 
-/* Makes each DELETE conditional on the unit's content. */
-static void requests_add_replaces(HttpRequest *requests, const StrList *replaces) {
-        for (size_t i = 0; i < replaces->n_items; i++) {
-                char *path = xformat("%s?replaces=%s", requests[i].path, replaces->items[i]);
-
-                free_text(requests[i].path);
-                requests[i].path = path;
-        }
-}
-
 int client_delete_units(Client *client, const StrList *names, const StrList *replaces,
                         Diag *ret_diags, Diag *diag) {
-        HttpRequest *requests;
+        _cleanup_(requests_done) Requests requests = { 0 };
         int r;
 
         assert(!replaces || replaces->n_items == names->n_items);
 
-        if (names->n_items == 0)
-                return 0;
-        r = requests_new("DELETE", "units", names, &requests);
-        if (r < 0)
-                return r;
+        for (size_t i = 0; i < names->n_items; i++) {
+                _cleanup_(freep) char *query = replaces
+                                                       ? xformat("?replaces=%s", replaces->items[i])
+                                                       : NULL;
 
-        if (replaces)
-                requests_add_replaces(requests, replaces);
-        r = http_run(client->http, requests, names->n_items, diag);
-        for (size_t i = 0; r == 0 && i < names->n_items; i++)
-                if (requests[i].status != HTTP_STATUS_NOT_FOUND)
-                        (void)change_check(&requests[i], &ret_diags[i]);
-
-        requests_free(requests, names->n_items);
+                (void)requests_add(&requests, "DELETE", "units", names->items[i], query);
+        }
+        r = requests_run(client, &requests, diag);
+        for (size_t i = 0; r == 0 && i < requests.n_items; i++) {
+                if (requests.items[i].status != HTTP_STATUS_NOT_FOUND)
+                        (void)api_reply_check(&requests.items[i], &ret_diags[i]);
+                if (leaves_doubt(&requests.items[i]))
+                        append_doubt(&ret_diags[i]);
+        }
         return r;
 }
 
 int client_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
                         Diag *diag) {
-        _cleanup_(freep) Buf *bodies = xcalloc(names->n_items, sizeof(*bodies));
-        HttpRequest *requests = NULL;
+        _cleanup_(requests_done) Requests requests = { 0 };
         int r;
 
-        if (names->n_items == 0)
-                return 0;
-        r = requests_new("PUT", "versions", names, &requests);
+        for (size_t i = 0; i < names->n_items; i++) {
+                HttpRequest *request = requests_add(&requests, "PUT", "versions", names->items[i],
+                                                    NULL);
+                Buf body = xbuf_make();
+
+                must(version_verdict_encode(&verdicts[i], &body));
+                request->body = body.data;
+                request->n_body_bytes = body.n_bytes;
+        }
+        r = requests_run(client, &requests, diag);
+        FOREACH_IN_ARRAY (const HttpRequest, request, requests.items, requests.n_items)
+                if (r == 0 && request->status != HTTP_STATUS_NOT_FOUND &&
+                    request->status != HTTP_STATUS_BAD_METHOD)
+                        r = api_reply_check(request, diag);
+        return r;
+}
+
+/* --- attached files --- */
+
+static int attached_send(Client *client, const char *source, const char *hash, Diag *diag) {
+        ClientCall call = { "PUT", "files", hash, .feature = FEATURE_FILES };
+        _cleanup_(freep) char *text = NULL;
+        char found[UNIT_HASH_BYTES];
+        int r = file_read(source, ATTACHED_MAX_BYTES, &text, &call.n_body_bytes);
+
+        if (r < 0)
+                return diag_set(diag, r, "cannot read %.300s: %s", source, strerror(-r));
+        unit_text_hash(text, call.n_body_bytes, found);
+        if (!streq(found, hash))
+                return diag_set(diag, -ESTALE, "%.300s has just been changed: try again", source);
+
+        call.body = text;
+        return client_call(client, &call, diag);
+}
+
+/* Uploads each content once. Files without a source are in the cluster already. */
+static int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag) {
+        _cleanup_(strlist_done) StrList sent = { 0 };
+        int r = 0;
+
+        FOREACH_IN_ARRAY (const Unit, unit, units, n_units)
+                for (size_t i = 0; r == 0 && unit->options && i < unit->options->n_options; i++) {
+                        const UnitOption *option = &unit->options->options[i];
+                        AttachedFile attached;
+
+                        if (!option->source || attached_read(option, &attached, NULL) < 0 ||
+                            strlist_has(&sent, attached.hash))
+                                continue;
+                        r = attached_send(client, option->source, attached.hash, diag);
+                        xstrlist_add(&sent, attached.hash);
+                }
+        return r;
+}
+
+int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag) {
+        _cleanup_(buf_done) Buf content = { 0 };
+        ClientCall call = { "GET", "files", hash, .reply = &content };
+        char found[UNIT_HASH_BYTES];
+        int r = client_call(client, &call, diag);
+
+        if (r == -EREMOTEIO && call.status == HTTP_STATUS_BAD_METHOD)
+                return diag_set(diag, -EPERM, "the server is too old to send attached files");
+        if (r == -EREMOTEIO &&
+            (call.status == HTTP_STATUS_FORBIDDEN || call.status == HTTP_STATUS_NOT_FOUND))
+                return diag_set(diag, call.status == HTTP_STATUS_FORBIDDEN ? -EPERM : -ENOENT, "%s",
+                                *call.refusal.message ? call.refusal.message
+                                                      : "the server does not send the file");
         if (r < 0)
                 return r;
-        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
-                bodies[i] = buf_make(BODY_MAX_BYTES);
-                r = version_verdict_encode(&verdicts[i], &bodies[i]);
-                requests[i].body = bodies[i].data;
-                requests[i].n_body_bytes = bodies[i].n_bytes;
-        }
-        if (r == 0)
-                r = http_run(client->http, requests, names->n_items, diag);
-        for (size_t i = 0; i < names->n_items; i++) {
-                if (r == 0 && requests[i].status != HTTP_STATUS_NOT_FOUND &&
-                    requests[i].status != HTTP_STATUS_BAD_METHOD)
-                        r = api_reply_check(&requests[i], diag);
-                buf_done(&bodies[i]);
-        }
-        requests_free(requests, names->n_items);
-        return r;
+
+        unit_text_hash(content.data ?: "", content.n_bytes, found);
+        if (!streq(found, hash))
+                return diag_set(diag, -EBADMSG, "the server sent another content for the file %s",
+                                hash);
+        *ret_content = content;
+        content = (Buf){ 0 };
+        return 0;
 }
 
 /* --- other routes --- */
 
 /* When the server refuses a request for several units, its message is "NAME: <message>". If the
- * message itself names the unit (section 4.6 of tests/compatibility.md), this drops the prefix.
- * `text` starts at the server's message. */
-static void drop_repeated_name(const Unit *units, size_t n_units, char *text) {
+ * message itself names the unit (section 4.6 of tests/compatibility.md), this drops the prefix, and
+ * returns true. */
+static bool drop_repeated_name(const Unit *units, size_t n_units, char *text) {
         for (size_t i = 0; i < n_units; i++) {
                 size_t n = strlen(units[i].name);
 
-                if (strncmp(text, units[i].name, n) != 0 || strncmp(text + n, ": ", 2) != 0)
-                        continue;
-                if (strstr(text + n + 2, units[i].name))
+                if (strncmp(text, units[i].name, n) == 0 && begins_with(text + n, ": ") &&
+                    strstr(text + n + 2, units[i].name)) {
                         memmove(text, text + n + 2, strlen(text + n + 2) + 1);
-                return;
+                        return true;
+                }
         }
-}
-
-/* Finds the server's message within "googleapi: Error 400: <message>". */
-static char *message_within(Diag *diag) {
-        char *mark = strstr(diag->message, ": ");
-
-        mark = mark ? strstr(mark + 2, ": ") : NULL;
-        return mark ? mark + 2 : diag->message;
+        return false;
 }
 
 /* Writes the body of POST units. New content is sent with the name of its author. */
@@ -336,8 +392,7 @@ static int encode_units(const Client *client, const Unit *units, size_t n_units,
 
 int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *diag) {
         _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
-        _cleanup_(client_call_done) ClientCall call = { "POST", "units" };
-        Diag local = { 0 };
+        ClientCall call = { "POST", "units", .is_change = true };
         int r;
 
         if (n_units == 0)
@@ -348,20 +403,16 @@ int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *di
                         diag, -E2BIG,
                         "the files of the %zu units are more than one request can hold, which is %d MiB: name fewer at a time",
                         n_units, BODY_MAX_BYTES / (1024 * 1024));
-        if (r < 0)
-                return r;
 
-        r = attached_send(client, units, n_units, diag);
-        if (r < 0)
-                return r;
-        call.request = (HttpRequest){ .body = body.data, .n_body_bytes = body.n_bytes };
-        r = client_call_send(client, &call, &local);
-        if (r == 0) {
-                r = change_check(&call.request, &local);
-                if (r < 0)
-                        drop_repeated_name(units, n_units, message_within(&local));
+        call.body = body.data;
+        call.n_body_bytes = body.n_bytes;
+        r = r ?: attached_send_all(client, units, n_units, diag) ?: client_call(client, &call, diag);
+        if (drop_repeated_name(units, n_units, call.refusal.message)) {
+                (void)refusal_report(&call.refusal, r, diag);
+                if (call.is_in_doubt)
+                        append_doubt(diag);
         }
-        return r < 0 && local.message[0] ? diag_set(diag, r, "%s", local.message) : r;
+        return r;
 }
 
 int client_read_events(Client *client, const EventsQuery *query, ClientListener *listener,
@@ -370,44 +421,33 @@ int client_read_events(Client *client, const EventsQuery *query, ClientListener 
 }
 
 int client_get_versions(Client *client, const char *unit, UnitVersions *ret_versions, Diag *diag) {
-        _cleanup_(client_call_done)
-                ClientCall call = { "GET", "versions", unit, .feature = FEATURE_VERSIONS };
-        _cleanup_(freep) const char *message = NULL;
-        int r = client_call_run(client, &call, diag);
+        ClientCall call = { "GET", "versions", unit, .feature = FEATURE_VERSIONS,
+                            .reads = { &unit_versions_schema, ret_versions } };
+        int r = client_call(client, &call, diag);
 
-        if (r == -EOPNOTSUPP && (message = api_error_message(&call.request)))
+        if (r == -EOPNOTSUPP && *call.refusal.message)
                 return diag_set(diag, -ENOENT, "there is no unit %s", unit);
-        return r < 0 ? r : API_DECODE(unit_versions_decode, &call.request, ret_versions, diag);
+        return r;
 }
 
 int client_retained(Client *client, PauseRecord *ret_retained, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "GET", "evictions" };
-        int r;
+        ClientCall call = { "GET", "evictions", .reads = { &pause_record_schema, ret_retained } };
+        int r = client_is_local(client) ? 0 : client_call(client, &call, diag);
 
-        if (client_is_local(client))
-                return 0;
-        r = client_call_send(client, &call, diag);
-        if (r < 0 || call.request.status == HTTP_STATUS_NOT_FOUND)
-                return r;
-        r = api_reply_check(&call.request, diag);
-        return r < 0 ? r : API_DECODE(pause_record_decode, &call.request, ret_retained, diag);
+        return r == -EREMOTEIO && call.status == HTTP_STATUS_NOT_FOUND ? api_tolerate(0, diag) : r;
 }
 
 int client_evict(Client *client, const char *machine, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "PUT", "evictions", machine };
-        int r = client_call_send(client, &call, diag);
-
-        return r < 0 ? r : change_check(&call.request, diag);
+        return client_call(client, &(ClientCall){ "PUT", "evictions", machine, .is_change = true },
+                           diag);
 }
 
 int client_memory(Client *client, Usages *ret_usages, Diag *diag) {
-        _cleanup_(client_call_done)
-                ClientCall call = { "GET", client_is_local(client) ? "local/memory" : "memory",
-                                    .feature = FEATURE_MEMORY, .request.is_slow = true };
-        int r = client_call_run(client, &call, diag);
+        ClientCall call = { "GET", client_is_local(client) ? "local/memory" : "memory",
+                            .feature = FEATURE_MEMORY, .is_slow = true,
+                            .reads = { &usages_schema, ret_usages } };
+        int r = client_call(client, &call, diag);
 
-        if (r == 0)
-                r = API_DECODE(usages_decode, &call.request, ret_usages, diag);
         usages_sort(ret_usages);
         return r;
 }
@@ -435,39 +475,30 @@ int client_measure(Client *client, int (*on_tick)(void *userdata), void *userdat
                             { .method = "GET", .path = "/fleet/v1/memory", .is_slow = true },
                             on_tick,
                             userdata };
+        ClientCall call = { .feature = FEATURE_MEMORY, .reads = { &usages_schema, ret_usages } };
         int r = http_stream(client->http, &reading.request, &reading.stream, diag);
 
         if (r == 0)
-                r = reading.request.status == HTTP_STATUS_NOT_FOUND
-                            ? feature_unsupported(FEATURE_MEMORY, diag)
-                            : api_reply_check(&reading.request, diag);
-        if (r == 0)
-                r = API_DECODE(usages_decode, &reading.request, ret_usages, diag);
+                r = call_take_reply(&call, &reading.request, diag);
         usages_sort(ret_usages);
         buf_done(&reading.request.reply);
         return r;
 }
 
 int client_announced(Client *client, EndpointList *ret_list, Diag *diag) {
-        _cleanup_(client_call_done)
-                ClientCall call = { "GET", "endpoints", .feature = FEATURE_SERVICES };
-        int r = client_call_run(client, &call, diag);
+        ClientCall call = { "GET", "endpoints", .feature = FEATURE_SERVICES,
+                            .reads = { &endpoint_list_schema, ret_list } };
 
-        return r < 0 ? r : API_DECODE(endpoint_list_decode, &call.request, ret_list, diag);
+        return client_call(client, &call, diag);
 }
 
 static int get_backup_page(const char *query, Buf *page, void *client, Diag *diag) {
-        _cleanup_(client_call_done)
-                ClientCall call = { "GET", "backup", .query = query, .feature = FEATURE_BACKUPS,
-                                    .request.is_slow = true };
-        int r = client_call_run(client, &call, diag);
+        ClientCall call = { "GET",           "backup",
+                            .query = query,  .feature = FEATURE_BACKUPS,
+                            .is_slow = true, .reply = page };
+        int r = client_call(client, &call, diag);
 
-        if (r < 0)
-                return call.request.status == HTTP_STATUS_GONE ? -ESTALE : r;
-        buf_done(page);
-        *page = call.request.reply;
-        call.request.reply = (Buf){ 0 };
-        return 0;
+        return r < 0 && call.status == HTTP_STATUS_GONE ? -ESTALE : r;
 }
 
 int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
@@ -477,10 +508,10 @@ int client_backup(Client *client, const char *path, bool replaces, BackupHead *r
 }
 
 int client_doctor(Client *client, DoctorOutcome *ret_outcome, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "GET", "doctor", .request.is_slow = true };
-        int r = client_call_run(client, &call, diag);
+        ClientCall call = { "GET", "doctor", .is_slow = true,
+                            .reads = { &doctor_outcome_schema, ret_outcome } };
 
-        return r < 0 ? r : API_DECODE(doctor_outcome_decode, &call.request, ret_outcome, diag);
+        return client_call(client, &call, diag);
 }
 
 /* --- the client --- */
@@ -526,15 +557,13 @@ static void name_author(Client *client) {
 int client_new(const Options *options, HttpTunnel *relay, Client **ret_client, Diag *diag) {
         static const ClientVtable vtable = { api_get_units, api_read_events, api_send };
         _cleanup_(client_freep) Client *client = xcalloc(1, sizeof(*client));
-        int r = driver_check(options->driver, diag);
+        int r = driver_check(options->driver, diag)
+                        ?: http_new(options, relay, &client->http, diag);
 
-        if (r == 0)
-                r = http_new(options, relay, &client->http, diag);
-        if (r == 0)
-                name_author(client);
         if (r < 0)
                 return r;
 
+        name_author(client);
         client->vtable = &vtable;
         client->resume_ms = options->request_timeout_ms * RESUME_FACTOR;
         *ret_client = TAKE(client);

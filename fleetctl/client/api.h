@@ -9,36 +9,48 @@
 
 enum { PATH_MAX_BYTES = 8 * 1024 /* of one request, percent-encoded */ };
 
-/* Append `name` as it is, and `value` percent-encoded. Errors as buf_append(). */
-int api_append_parameter(Buf *path, const char *name, const char *value);
+/* Append `name` as it is, and `value` percent-encoded, to a buffer from xbuf_make(). */
+void api_append_parameter(Buf *path, const char *name, const char *value);
 
-/* A request for /fleet/v1/<route>[/<name>][<query>], and its reply. Strings are borrowed. */
+/* What the server says in an error reply. */
+typedef struct ApiRefusal {
+        int code;
+        bool lacks_store;   /* the reason is that it cannot reach its store */
+        const char *advice; /* to append to the message; static, and mostly empty */
+        char message[512];  /* empty if there is none, as in the 404 for an unknown route */
+} ApiRefusal;
+
+/* A request for /fleet/v1/<route>[/<name>][<query>]. All is borrowed. Set the members above the gap. */
 typedef struct ClientCall {
         const char *method, *route, *name, *query;
         Feature feature;     /* if set, a 404 means that the server is too old to support this */
-        HttpRequest request; /* the caller may set its body and `is_slow` */
-        Buf path;
+        bool is_slow;        /* see HttpRequest */
+        bool is_change;      /* after a 503, the message says whether it may have been made */
+        bool reads_only_200; /* other successes have nothing to decode */
+        struct {
+                const Schema *schema;
+                const void *value;
+        } sends;          /* the body... */
+        const char *body; /* ...or its bytes; or neither */
+        size_t n_body_bytes;
+        struct {
+                const Schema *schema;
+                void *value;
+        } reads;    /* what a success is decoded into... */
+        Buf *reply; /* ...or what takes its bytes; or neither */
+
+        long status;      /* of the reply; 0 = there was none */
+        bool is_in_doubt; /* the change may have been made */
+        ApiRefusal refusal;
 } ClientCall;
 
-/* Free the path and the reply. */
-void client_call_done(ClientCall *call);
+/* Send the request, check the reply and decode it. The call may be run again. Returns as http_run() and
+ * api_reply_check(), -EBADMSG with a message, -ENOBUFS if the request is too long, or -EOPNOTSUPP (see
+ * `feature`). */
+int client_call(Client *client, ClientCall *call, Diag *diag);
 
-/* Send the request; it may be sent again. Returns as http_run(), whatever the status of the reply. */
-int client_call_send(Client *client, ClientCall *call, Diag *diag);
-
-/* The same, followed by api_reply_check(). Also returns -EOPNOTSUPP; see `feature`. */
-int client_call_run(Client *client, ClientCall *call, Diag *diag);
-
-/* The message in an error reply, which the caller frees. NULL if there is none, as in the 404 of a
- * server that does not know the route. */
-const char *api_error_message(const HttpRequest *request);
-
-/* Decode the reply to a request with one of the decoders of lib/model. */
-#define API_DECODE(decode, request, ret_value, diag)                                            \
-        api_not_understood(                                                                     \
-                request,                                                                        \
-                decode((request)->reply.data ?: "", (request)->reply.n_bytes, ret_value, diag), \
-                diag)
+/* Read an error reply. Any other has no message. */
+ApiRefusal api_refusal(const HttpRequest *request);
 
 /* Add the request to the message of a decoder's -EBADMSG. Returns `error`. */
 int api_not_understood(const HttpRequest *request, int error, Diag *diag);
@@ -47,13 +59,14 @@ int api_not_understood(const HttpRequest *request, int error, Diag *diag);
  * message of fleet 1.0 (section 2.5 of tests/compatibility.md). */
 int api_reply_check(const HttpRequest *request, Diag *diag);
 
+/* For a refusal that is no error to the caller: drop its message, and return `outcome`. */
+static inline int api_tolerate(int outcome, Diag *diag) {
+        return diag_set(diag, outcome, "%s", "");
+}
+
 /* The user who runs fleetctl, for the history of units: "anna@laptop". Under sudo(8), the user who
  * ran sudo. At most VERSION_BY_MAX_BYTES bytes. The caller frees it. */
 char *author_name(void);
-
-/* Upload the files attached to units (File=), each content once. Files without a source are in the
- * cluster already. Returns 0, or a negative errno with a message. */
-int attached_send(Client *client, const Unit *units, size_t n_units, Diag *diag);
 
 /* Read events, as client_read_events() describes. */
 int api_read_events(Client *client, const EventsQuery *query, ClientListener *listener, Diag *diag);

@@ -67,7 +67,7 @@ typedef struct ClientVtable {
         int (*get_units)(Client *client, const StrList *names, Unit *ret_units, Diag *diag);
         int (*read_events)(Client *client, const EventsQuery *query, ClientListener *listener,
                            Diag *diag);
-        int (*send)(Client *client, HttpRequest *request, Diag *diag); /* see client_call_send() */
+        int (*send)(Client *client, HttpRequest *request, Diag *diag); /* one request */
 } ClientVtable;
 
 /* Returns 0, or a negative errno with a message, which ends the wait. */
@@ -84,6 +84,7 @@ struct Client {
         bool wants_facts;           /* see client_want_facts() */
         ClientOnWait on_wait;       /* see client_set_on_wait() */
         void *on_wait_userdata;
+        bool lacks_store; /* see client_lacks_store() */
 };
 
 /* Create an API client from the global flags in `options`; it does not connect yet. `options` and
@@ -141,6 +142,11 @@ static inline int client_waits(const Client *client, Diag *diag) {
 /* Who runs fleetctl: "anna@laptop". Borrowed; NULL = unknown. */
 static inline const char *client_author(const Client *client) {
         return client->author;
+}
+
+/* Did the server refuse the last call because it cannot reach its store? */
+static inline bool client_lacks_store(const Client *client) {
+        return client->lacks_store;
 }
 
 /* Read one reply of GET /fleet/v1/events to its end. Also returns -ESTALE if the store does not have

@@ -36,7 +36,8 @@ bool deadline_pause(const Deadline *deadline) {
 
 /* A machine that reboots can cut a TLS handshake short, or leave a proxy to answer: hence -EPROTO. */
 bool is_transient(int result) {
-        return result == -EHOSTUNREACH || result == -EAGAIN || result == -EPROTO;
+        return result == -EHOSTUNREACH || result == -ETIME || result == -EAGAIN ||
+               result == -EPROTO;
 }
 
 bool deadline_retries(const Deadline *deadline, int result) {

@@ -55,18 +55,15 @@ static int on_tick(HttpStream *stream) {
 }
 
 static int reply_check(const HttpRequest *request, Diag *diag) {
-        Diag refusal = { 0 };
-        int r = api_reply_check(request, &refusal), n_prefix = 0;
+        const ApiRefusal refusal = api_refusal(request);
+        int r = api_reply_check(request, diag);
 
-        if (r == 0)
-                return 0;
         if (request->status == HTTP_STATUS_NOT_FOUND)
                 return feature_unsupported(FEATURE_EVENTS, diag);
-
         /* The message may have to fit one line of top, and no script of fleet 1.0 reads it. */
-        (void)sscanf(refusal.message, "googleapi: Error %*d: %n", &n_prefix);
-        return diag_set(diag, request->status == HTTP_STATUS_GONE ? -ESTALE : r, "%s",
-                        refusal.message + n_prefix);
+        if (*refusal.message)
+                (void)diag_set(diag, r, "%s%s", refusal.message, refusal.advice);
+        return request->status == HTTP_STATUS_GONE ? -ESTALE : r;
 }
 
 int api_read_events(Client *client, const EventsQuery *query, ClientListener *listener,

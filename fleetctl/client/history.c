@@ -18,38 +18,35 @@ enum {
         LIST_MAX_BYTES = PATH_MAX_BYTES / 4,
 };
 
-/* `*is_partial` is set if the list is left out. */
-static int append_list(Buf *text, const char *name, const StrList *list, bool *is_partial) {
-        _cleanup_(buf_done) Buf part = buf_make(LIST_MAX_BYTES);
-        int r = list && list->n_items > HISTORY_QUERY_VALUES_MAX ? -ENOBUFS : 0;
+/* Returns false if the list is left out. */
+static bool append_list(Buf *text, const char *name, const StrList *list) {
+        _cleanup_(buf_done) Buf part = xbuf_make();
 
-        for (size_t i = 0; r == 0 && list && i < list->n_items; i++)
-                r = api_append_parameter(&part, name, list->items[i]);
-        if (r == -ENOBUFS) {
-                *is_partial = true;
-                return 0;
-        }
-        return r < 0 || part.n_bytes == 0 ? r : buf_append(text, part.data, part.n_bytes);
+        for (size_t i = 0; list && i < list->n_items; i++)
+                api_append_parameter(&part, name, list->items[i]);
+        if (part.n_bytes > LIST_MAX_BYTES || (list && list->n_items > HISTORY_QUERY_VALUES_MAX))
+                return false;
+        xbuf_append(text, part.data, part.n_bytes);
+        return true;
 }
 
-static int append_query(Buf *text, const HistoryQuery *query, const HistoryPage *all) {
+static void append_query(Buf *text, const HistoryQuery *query, const HistoryPage *all) {
         size_t limit = query->limit - all->n_events;
-        bool is_partial = false;
-        int r = buf_printf(text, "?sinceMs=%" PRIu64, query->since_ms ?: 1);
+        bool is_whole;
 
-        if (r == 0 && query->until_ms > 0)
-                r = buf_printf(text, "&untilMs=%" PRIu64, query->until_ms);
-        r = r ?: append_list(text, "&unit=", query->units, &is_partial);
-        r = r ?: append_list(text, "&machine=", query->machines, &is_partial);
-        r = r ?: append_list(text, "&author=", query->authors, &is_partial);
-        for (EventKind kind = 0; r == 0 && kind < _EVENT_KIND_MAX; kind++)
+        xbuf_printf(text, "?sinceMs=%" PRIu64, query->since_ms ?: 1);
+        if (query->until_ms > 0)
+                xbuf_printf(text, "&untilMs=%" PRIu64, query->until_ms);
+        is_whole = append_list(text, "&unit=", query->units);
+        is_whole &= append_list(text, "&machine=", query->machines);
+        is_whole &= append_list(text, "&author=", query->authors);
+        for (EventKind kind = 0; kind < _EVENT_KIND_MAX; kind++)
                 if (query->kinds & HISTORY_KIND(kind))
-                        r = api_append_parameter(text, "&event=", event_kind_to_string(kind));
-        if (r == 0 && query->limit > 0 && limit < HISTORY_PAGE_EVENTS_MAX && !is_partial)
-                r = buf_printf(text, "&limit=%zu", limit);
-        if (r == 0 && all->next_token)
-                r = api_append_parameter(text, "&nextPageToken=", all->next_token);
-        return r;
+                        api_append_parameter(text, "&event=", event_kind_to_string(kind));
+        if (query->limit > 0 && limit < HISTORY_PAGE_EVENTS_MAX && is_whole)
+                xbuf_printf(text, "&limit=%zu", limit);
+        if (all->next_token)
+                api_append_parameter(text, "&nextPageToken=", all->next_token);
 }
 
 static bool is_full(const HistoryQuery *query, const HistoryPage *all) {
@@ -67,30 +64,27 @@ static void take_page(const HistoryQuery *query, HistoryPage *page, HistoryPage 
         all->next_token = TAKE(page->next_token);
 
         for (size_t i = 0; i < page->n_events && !is_full(query, all); i++) {
-                Event *event = &page->events[i], *slot;
+                Event *event = &page->events[i];
 
                 if (event->kind == EVENT_UNKNOWN || !history_query_matches(query, event))
                         continue;
-                slot = XARRAY_APPEND(all->events, all->n_events);
-                *slot = *event;
+                *XARRAY_APPEND(all->events, all->n_events) = *event;
                 *event = (Event){ 0 };
         }
 }
 
 static int read_page(Client *client, const HistoryQuery *query, HistoryPage *all, Diag *diag) {
-        _cleanup_(client_call_done)
-                ClientCall call = { "GET", "history", .feature = FEATURE_HISTORY };
-        _cleanup_(buf_done) Buf text = buf_make(PATH_MAX_BYTES);
         _cleanup_(history_page_done) HistoryPage page = { 0 };
-        int r = append_query(&text, query, all);
+        ClientCall call = { "GET", "history", .feature = FEATURE_HISTORY,
+                            .reads = { &history_page_schema, &page } };
+        _cleanup_(buf_done) Buf text = xbuf_make();
+        int r;
 
+        append_query(&text, query, all);
         call.query = text.data;
-        r = r ?: client_call_run(client, &call, diag);
+        r = client_call(client, &call, diag);
         if (r < 0)
-                return call.request.status == HTTP_STATUS_GONE ? -ESTALE : r;
-        r = API_DECODE(history_page_decode, &call.request, &page, diag);
-        if (r < 0)
-                return r;
+                return call.status == HTTP_STATUS_GONE ? -ESTALE : r;
         take_page(query, &page, all);
         return 0;
 }
@@ -127,10 +121,9 @@ int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_p
                         r = read_page(client, query, ret_page, diag);
                 while (r == 0 && ret_page->next_token && !is_full(query, ret_page));
         }
-        if (r < 0 || ret_page->n_events < 2)
-                return r;
-        sort_events(ret_page);
-        return 0;
+        if (r == 0 && ret_page->n_events > 1)
+                sort_events(ret_page);
+        return r;
 }
 
 /* A machine with a host name. Borrows. */

@@ -11,6 +11,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/unit-name.h"
 
@@ -31,7 +32,7 @@ static const char *const collections[] = {
 };
 
 typedef struct Query {
-        Http *http;
+        Client *client;
         const char *collection; /* with its fixed parameters */
         const char *parameter;  /* "NAME=" of an extra parameter */
         const char *value;      /* its value; empty = leave it out */
@@ -44,7 +45,7 @@ typedef struct Query {
 /* --- pages --- */
 
 static int compare_text(const char *a, const char *b) {
-        return strcmp(a ? a : "", b ? b : "");
+        return strcmp(a ?: "", b ?: "");
 }
 
 int sort_machines(const void *a, const void *b) {
@@ -61,9 +62,9 @@ int sort_units(const void *a, const void *b) {
 
 int sort_states(const void *a, const void *b) {
         const UnitState *left = a, *right = b;
-        int order = compare_text(left->name, right->name);
 
-        return order ? order : compare_text(left->machine_id, right->machine_id);
+        return compare_text(left->name, right->name)
+                       ?: compare_text(left->machine_id, right->machine_id);
 }
 
 void sort_page(Page *page) {
@@ -76,14 +77,12 @@ void sort_page(Page *page) {
 }
 
 int sort_states_by_machine(const void *a, const void *b) {
-        return sort_machines(&(Machine){ .id = ((const UnitState *)a)->machine_id },
-                             &(Machine){ .id = ((const UnitState *)b)->machine_id });
+        return compare_text(((const UnitState *)a)->machine_id, ((const UnitState *)b)->machine_id);
 }
 
-static int add_parameter(Buf *path, const char *name, const char *value) {
-        int r = buf_append_string(path, strchr(path->data, '?') ? "&" : "?");
-
-        return r < 0 ? r : api_append_parameter(path, name, value);
+static void add_parameter(Buf *path, const char *name, const char *value) {
+        xbuf_append_string(path, strchr(path->data, '?') ? "&" : "?");
+        api_append_parameter(path, name, value);
 }
 
 /* Moves `*n_more` items of `size` bytes each to the end of the array that `slot` points to. */
@@ -154,30 +153,29 @@ static int take_reply(const Query *query, Paging *paging) {
 }
 
 static int read_next_page(const Query *query, Paging *paging) {
-        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
+        _cleanup_(buf_done) Buf path = xbuf_make();
         int r;
 
-        r = buf_printf(&path, "/fleet/v1/%s", query->collection);
-        if (r == 0 && *query->value)
-                r = add_parameter(&path, query->parameter, query->value);
-        for (size_t i = 0; r == 0 && query->hosts && i < query->hosts->n_items; i++)
-                r = add_parameter(&path, "host=", query->hosts->items[i]);
-        if (r == 0 && query->is_stateless)
-                r = add_parameter(&path, "states=", "false");
-        if (r == 0 && query->wants_facts)
-                r = add_parameter(&path, "facts=", "true");
-        if (r == 0 && paging->token)
-                r = add_parameter(&path, "nextPageToken=", paging->token);
-        if (r < 0)
-                return r;
+        xbuf_printf(&path, "/fleet/v1/%s", query->collection);
+        if (*query->value)
+                add_parameter(&path, query->parameter, query->value);
+        for (size_t i = 0; query->hosts && i < query->hosts->n_items; i++)
+                add_parameter(&path, "host=", query->hosts->items[i]);
+        if (query->is_stateless)
+                add_parameter(&path, "states=", "false");
+        if (query->wants_facts)
+                add_parameter(&path, "facts=", "true");
+        if (paging->token)
+                add_parameter(&path, "nextPageToken=", paging->token);
+        if (path.n_bytes > PATH_MAX_BYTES)
+                return -ENOBUFS;
 
         paging->request = (HttpRequest){ .method = "GET",
                                          .path = path.data,
                                          .meanwhile = paging->held.data ? decode_held : NULL };
-        r = http_run(query->http, &paging->request, 1, paging->diag);
-        if (r == 0)
-                r = api_reply_check(&paging->request, paging->diag);
-        return r < 0 ? r : take_reply(query, paging);
+        r = http_run(query->client->http, &paging->request, 1, paging->diag);
+        query->client->lacks_store = r == 0 && api_refusal(&paging->request).lacks_store;
+        return r ?: api_reply_check(&paging->request, paging->diag) ?: take_reply(query, paging);
 }
 
 /* If it stops early, `page` has the token of the rest, from which another call continues. */
@@ -197,7 +195,7 @@ static int read_pages(const Query *query, Page *page, Diag *diag) {
 }
 
 int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag) {
-        const Query query = { .http = client->http,
+        const Query query = { .client = client,
                               .collection = "state",
                               .parameter = "unitName=",
                               .value = unit,
@@ -249,13 +247,10 @@ static int current_fill_in(Page *units, Page *states, Diag *diag) {
         for (size_t i = 0; r == 0 && i < states->n_states; i++)
                 r = take_state(units, &states->states[i], diag);
 
-        for (size_t i = 0; r == 0 && i < units->n_units; i++) {
-                Unit *unit = &units->units[i];
-
-                if (!lacks_state(unit))
-                        continue;
-                unit->current_state = xstrdup(job_state_to_string(JOB_STATE_INACTIVE));
-        }
+        for (size_t i = 0; r == 0 && i < units->n_units; i++)
+                if (lacks_state(&units->units[i]))
+                        units->units[i].current_state = xstrdup(
+                                job_state_to_string(JOB_STATE_INACTIVE));
         return r;
 }
 
@@ -342,21 +337,18 @@ static void choose_prefixes(const StrList *wanted, StrList *ret_chosen) {
                                            strnlen(sorted.items[i], UNIT_NAME_MAX_BYTES));
 }
 
-static bool is_outside(const char *text, const char *prefix) {
-        return !begins_with(text ? text : "", prefix);
-}
-
+/* Has the server ignored the prefix? */
 static bool has_others(const Page *page, bool is_by_machine, const char *prefix) {
         bool found = false;
 
-        for (size_t i = 0; i < page->n_units; i++)
-                found |= is_outside(is_by_machine ? page->units[i].machine_id : page->units[i].name,
-                                    prefix);
-        for (size_t i = 0; i < page->n_states; i++)
-                found |= is_outside(
-                        is_by_machine ? page->states[i].machine_id : page->states[i].name, prefix);
-        for (size_t i = 0; i < page->n_machines; i++)
-                found |= is_outside(page->machines[i].id, prefix);
+        FOREACH_IN_ARRAY (const Unit, unit, page->units, page->n_units)
+                found |= !begins_with((is_by_machine ? unit->machine_id : unit->name) ?: "",
+                                      prefix);
+        FOREACH_IN_ARRAY (const UnitState, state, page->states, page->n_states)
+                found |= !begins_with((is_by_machine ? state->machine_id : state->name) ?: "",
+                                      prefix);
+        FOREACH_IN_ARRAY (const Machine, machine, page->machines, page->n_machines)
+                found |= !begins_with(machine->id ?: "", prefix);
         return found;
 }
 
@@ -406,7 +398,7 @@ static bool are_few(const StrList *hosts) {
 int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         bool is_by_machine = scope.machines && scope.machines->n_items > 0, is_whole = false;
-        Query query = { .http = client->http,
+        Query query = { .client = client,
                         .collection = collections[kind],
                         .wants_facts = client->wants_facts && kind == LIST_STATES,
                         .hosts = are_few(scope.hosts) ? scope.hosts : NULL,

@@ -5,26 +5,23 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 
-/* A store that hangs leaves a request unanswered until fleetd has noticed. Only the text tells that
- * from a machine that is not there. */
+/* A store that hangs leaves a request unanswered until fleetd has noticed. */
 bool client_may_lack_store(int error, const Diag *diag) {
-        return error == -EAGAIN ||
-               (error == -EHOSTUNREACH && strstr(diag->message, "request and did not answer"));
+        (void)diag;
+        return error == -EAGAIN || error == -ETIME;
 }
 
 int client_go_local(Client *client, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "GET", "local", "units" };
         _cleanup_(page_done) Page page = { 0 };
-        int r = client_call_run(client, &call, diag);
+        ClientCall call = { "GET", "local", "units", .reads = { &page_schema, &page } };
+        int r = client_call(client, &call, diag);
 
-        if (call.request.status == HTTP_STATUS_NOT_FOUND)
+        if (call.status == HTTP_STATUS_NOT_FOUND)
                 return diag_set(
                         diag, -EOPNOTSUPP,
                         "--local needs fleetd 2.1.0 or later on the machine; use systemctl and journalctl there");
-        if (r == 0)
-                r = API_DECODE(page_decode, &call.request, &page, diag);
         if (r == 0 && page.n_machines != 1)
-                r = api_not_understood(&call.request,
+                r = api_not_understood(&(HttpRequest){ "GET", "/fleet/v1/local/units" },
                                        diag_set(diag, -EBADMSG, "it must name one machine"), diag);
         if (r < 0)
                 return r;
@@ -47,27 +44,17 @@ static void copy_unit(const Unit *unit, Unit *ret_copy) {
 }
 
 void local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page) {
-        const bool wants_machines = kind == LIST_MACHINES || kind == LIST_MACHINES_AND_FACTS;
-
-        if (wants_machines) {
-                Machine *copy = XARRAY_APPEND(ret_page->machines, ret_page->n_machines);
-
-                must(schema_copy(&machine_schema, local->machines, copy));
+        if (kind == LIST_MACHINES || kind == LIST_MACHINES_AND_FACTS) {
+                must(schema_copy(&machine_schema, local->machines,
+                                 XARRAY_APPEND(ret_page->machines, ret_page->n_machines)));
                 return;
         }
-        for (size_t i = 0; kind == LIST_STATES && i < local->n_states; i++) {
-                UnitState *copy;
-
-                if (unit && !streq_optional(local->states[i].name, unit))
-                        continue;
-                copy = XARRAY_APPEND(ret_page->states, ret_page->n_states);
-                must(schema_copy(&unit_state_schema, &local->states[i], copy));
-        }
-        for (size_t i = 0; kind != LIST_STATES && i < local->n_units; i++) {
-                Unit *copy = XARRAY_APPEND(ret_page->units, ret_page->n_units);
-
-                copy_unit(&local->units[i], copy);
-        }
+        for (size_t i = 0; kind == LIST_STATES && i < local->n_states; i++)
+                if (!unit || streq_optional(local->states[i].name, unit))
+                        must(schema_copy(&unit_state_schema, &local->states[i],
+                                         XARRAY_APPEND(ret_page->states, ret_page->n_states)));
+        for (size_t i = 0; kind != LIST_STATES && i < local->n_units; i++)
+                copy_unit(&local->units[i], XARRAY_APPEND(ret_page->units, ret_page->n_units));
 }
 
 void local_get_units(const Page *local, const StrList *names, Unit *ret_units) {

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/login.h"
-
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -10,7 +7,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
+#include "fleetctl/client/login.h"
+#include "fleetctl/print/date.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
 #include "lib/pki/files.h"
@@ -25,10 +25,6 @@ enum {
         LIMIT_S = 60, /* of the whole process */
         DONE_FD = 3,
 };
-
-static uint64_t now_s(void) {
-        return env_wall_us(env_system()) / US_PER_S;
-}
 
 void login_apply(const Login *login, Options *options) {
         options->endpoint = options->remembered_endpoint = login->endpoint_list;
@@ -99,11 +95,11 @@ int login_learn_endpoints(const Login *login, const Options *options, Diag *diag
         r = client_new(&own, NULL, &client, diag);
         if (r == 0)
                 r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ 0 }, &machines, diag);
-        if (r == 0) {
-                learn_authorities(login, client);
-                choose_endpoints(login, &machines, &chosen);
-        }
-        return r < 0 ? r : login_write_lines(login->directory, LOGIN_ENDPOINTS, &chosen, diag);
+        if (r < 0)
+                return r;
+        learn_authorities(login, client);
+        choose_endpoints(login, &machines, &chosen);
+        return login_write_lines(login->directory, LOGIN_ENDPOINTS, &chosen, diag);
 }
 
 static int renew(const Login *login) {
@@ -134,7 +130,7 @@ static int renew(const Login *login) {
 }
 
 static bool is_due(const Login *login) {
-        return now_s() >= pki_certificate_due_s(&login->certificate);
+        return date_now_s() >= pki_certificate_due_s(&login->certificate);
 }
 
 /* A time in the future, as after the clock was set back, does not count. */
@@ -142,13 +138,14 @@ static bool is_time(const Login *login) {
         _cleanup_(freep) char *text = NULL;
 
         return pki_file_read(login->directory, LOGIN_REFRESHED, &text, NULL) < 0 ||
-               now_s() - strtoull(text, NULL, 10) >= (is_due(login) ? DUE_INTERVAL_S : INTERVAL_S);
+               date_now_s() - strtoull(text, NULL, 10) >=
+                       (is_due(login) ? DUE_INTERVAL_S : INTERVAL_S);
 }
 
 /* The process ends afterwards, which releases the lock. The login is read again under it: another process
  * may have renewed or replaced it. */
 static void refresh(const Options *options) {
-        _cleanup_(freep) char *stamp = xformat("%llu\n", (unsigned long long)now_s());
+        _cleanup_(freep) char *stamp = xformat("%llu\n", (unsigned long long)date_now_s());
         _cleanup_(login_freep) Login *login = NULL;
 
         if (lock(options->login->directory, LOCK_NB) < 0 ||
@@ -210,9 +207,10 @@ static void start(const Options *options) {
 void login_refresh(const Options *options) {
         Login *login = options->login;
 
-        if (!login || !login->is_ours || now_s() < login->next_check_s || login->pid != getpid())
+        if (!login || !login->is_ours || date_now_s() < login->next_check_s ||
+            login->pid != getpid())
                 return;
-        login->next_check_s = now_s() + DUE_INTERVAL_S;
+        login->next_check_s = date_now_s() + DUE_INTERVAL_S;
         if (is_time(login))
                 start(options);
 }

@@ -101,7 +101,7 @@ static int read_certificate(const Login *login, const char *file, PkiCertificate
 }
 
 static int read_endpoints(Login *login, Diag *diag) {
-        _cleanup_(buf_done) Buf list = buf_make(LIST_MAX_BYTES);
+        Buf list = xbuf_make();
         _cleanup_(strlist_done) StrList last = { 0 };
         const StrList *all = &login->endpoints;
         int r = login_read_lines(login->directory, LOGIN_ENDPOINTS, &login->endpoints, diag);
@@ -115,12 +115,12 @@ static int read_endpoints(Login *login, Diag *diag) {
         (void)login_read_lines(login->directory, LOGIN_LAST, &last, NULL);
         login->last = xstrdup(last.n_items > 0 && strlist_has(all, last.items[0]) ? last.items[0]
                                                                                   : all->items[0]);
-        r = buf_append_string(&list, login->last);
-        for (size_t i = 0; r == 0 && i < all->n_items; i++)
+        xbuf_append_string(&list, login->last);
+        for (size_t i = 0; i < all->n_items; i++)
                 if (!streq(all->items[i], login->last))
-                        r = buf_printf(&list, ",%s", all->items[i]);
-        login->endpoint_list = xbuf_take_string(&list);
-        return r;
+                        xbuf_printf(&list, ",%s", all->items[i]);
+        login->endpoint_list = list.data;
+        return list.n_bytes > LIST_MAX_BYTES ? -ENOBUFS : 0;
 }
 
 static int read_files(Login *login, Diag *diag) {
@@ -245,7 +245,7 @@ int login_set_default(const char *name, Diag *diag) {
 int login_check_expiry(const Login *login, Diag *diag) {
         char date[DATE_BYTES];
 
-        if (env_wall_us(env_system()) / US_PER_S < login->certificate.expires_s)
+        if (date_now_s() < login->certificate.expires_s)
                 return 0;
         return diag_set(
                 diag, -EKEYEXPIRED,
@@ -255,13 +255,12 @@ int login_check_expiry(const Login *login, Diag *diag) {
 }
 
 void login_note_answer(Login *login, const char *endpoint) {
-        char *copy;
-
-        if (!login->is_ours || streq(login->last, endpoint) || !(copy = xstrdup(endpoint)))
+        if (!login->is_ours || streq(login->last, endpoint))
                 return;
         free(login->last);
-        login->last = copy;
+        login->last = xstrdup(endpoint);
         /* Writing would bring back the folder of a login that was deleted meanwhile. */
         if (access(login->key_file, F_OK) == 0)
-                (void)login_write_lines(login->directory, LOGIN_LAST, &(StrList){ &copy, 1 }, NULL);
+                (void)login_write_lines(login->directory, LOGIN_LAST, &(StrList){ &login->last, 1 },
+                                        NULL);
 }

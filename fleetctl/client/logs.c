@@ -49,7 +49,7 @@ static void fetch_done(Fetch *fetch) {
         free_text(fetch->cursor);
 }
 
-static int make_path(const Fetch *fetch, Buf *path) {
+static void make_path(const Fetch *fetch, Buf *path) {
         const LogsRequest *logs = &fetch->logs;
         const char *const parameters[][2] = {
                 { "&machineID=", fetch->machine },
@@ -62,17 +62,16 @@ static int make_path(const Fetch *fetch, Buf *path) {
                 { "&follow=", logs->follows ? "true" : NULL },
                 { "&health=", logs->is_health ? "true" : NULL },
         };
-        int r = buf_printf(path, "/fleet/v1/%s", logs->kind == LOGS_JOURNAL ? "journal" : "status");
 
-        for (size_t i = 0; r == 0 && i < logs->units->n_items; i++)
-                r = api_append_parameter(path, i == 0 ? "?units=" : ",", logs->units->items[i]);
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(parameters); i++)
+        xbuf_printf(path, "/fleet/v1/%s", logs->kind == LOGS_JOURNAL ? "journal" : "status");
+        for (size_t i = 0; i < logs->units->n_items; i++)
+                api_append_parameter(path, i == 0 ? "?units=" : ",", logs->units->items[i]);
+        for (size_t i = 0; i < ELEMENTSOF(parameters); i++)
                 if (parameters[i][1])
-                        r = api_append_parameter(path, parameters[i][0], parameters[i][1]);
-        if (r == 0 && logs->to_ms > 0)
-                r = buf_printf(path, "&previous=true&from=%" PRIu64 "&to=%" PRIu64, logs->from_ms,
-                               logs->to_ms);
-        return r;
+                        api_append_parameter(path, parameters[i][0], parameters[i][1]);
+        if (logs->to_ms > 0)
+                xbuf_printf(path, "&previous=true&from=%" PRIu64 "&to=%" PRIu64, logs->from_ms,
+                            logs->to_ms);
 }
 
 static int pass_on(const char *text, FILE *file) {
@@ -134,16 +133,14 @@ static int on_tick(HttpStream *stream) {
 
 /* Returns FETCH_ENDED, or a negative errno with a message. */
 static int ask(Fetch *fetch) {
-        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
+        _cleanup_(buf_done) Buf path = xbuf_make();
         HttpRequest request = { .method = "GET" };
         int r;
 
-        r = make_path(fetch, &path);
-        if (r == -ENOBUFS)
-                return diag_set(fetch->diag, r, "the request is longer than %d bytes",
+        make_path(fetch, &path);
+        if (path.n_bytes > PATH_MAX_BYTES)
+                return diag_set(fetch->diag, -ENOBUFS, "the request is longer than %d bytes",
                                 PATH_MAX_BYTES);
-        if (r < 0)
-                return r;
 
         request.path = path.data;
         buf_clear(&fetch->line);
@@ -229,5 +226,5 @@ int logs_fetch(const Options *options, const char *machine, const LogsRequest *l
         if (!fetch.has_begun && !fetch.is_broken && fetch.status != HTTP_STATUS_OK &&
             fetch.status != HTTP_STATUS_FORBIDDEN)
                 return -EHOSTUNREACH;
-        return r == -EHOSTUNREACH ? -EPIPE : r;
+        return r == -EHOSTUNREACH || r == -ETIME ? -EPIPE : r;
 }

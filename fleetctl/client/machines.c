@@ -121,10 +121,9 @@ int machines_add_missing(Client *client, Page *machines, Diag *diag) {
         _cleanup_(pause_record_done) PauseRecord retained = { 0 };
         int r = client_retained(client, &retained, diag);
 
-        if (r < 0)
-                return r;
-        machines_take(machines, retained.machines, retained.n_machines);
-        return 0;
+        if (r == 0)
+                machines_take(machines, retained.machines, retained.n_machines);
+        return r;
 }
 
 int machines_read(Client *client, ListScope scope, Page *machines, Diag *diag) {
@@ -164,16 +163,13 @@ void machine_names_done(MachineNames *names) {
         names->is_read = false;
 }
 
-MachineName machine_names_get(MachineNames *names, const char *id) {
+void machine_names_append(MachineNames *names, const char *id, Buf *out) {
+        MachineName name;
+
         if (!names->is_read)
                 (void)machines_read_all(names->client, &names->machines, &(Diag){ 0 });
         names->is_read = true;
-        return machine_name_among(names->machines.machines, names->machines.n_machines, id);
-}
-
-void machine_names_append(MachineNames *names, const char *id, Buf *out) {
-        const MachineName name = machine_names_get(names, id);
-
+        name = machine_name_among(names->machines.machines, names->machines.n_machines, id);
         if (streq(name.text, machine_name(id, NULL, false).text))
                 label_append_id(out, id, false);
         else

@@ -57,8 +57,6 @@ typedef struct MachineNames {
 /* Free the members. */
 void machine_names_done(MachineNames *names);
 
-/* The machine's name, or its short ID. May make requests, so not for a callback of a reply. */
-MachineName machine_names_get(MachineNames *names, const char *id);
-
-/* Append that name or, if no host name is known, the ID as lists show it. */
+/* Append the machine's name or, if no host name is known, the ID as lists show it. May make requests, so
+ * not for a callback of a reply. */
 void machine_names_append(MachineNames *names, const char *id, Buf *out);

@@ -10,20 +10,13 @@
 
 /* A server that does not know the route answers 404 without a message. */
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
-        _cleanup_(freep) const char *message = NULL;
-        const HttpRequest *request = &call->request;
-        int r = client_call_send(client, call, diag);
+        int r;
 
-        if (r < 0)
+        call->feature = FEATURE_SECRETS;
+        r = client_call(client, call, diag);
+        if (r == -EAGAIN || !*call->refusal.message)
                 return r;
-        r = api_reply_check(request, diag);
-        if (r != -EREMOTEIO)
-                return r;
-        message = api_error_message(request);
-        if (message)
-                return diag_set(diag, r, "%s", message);
-        return request->status == HTTP_STATUS_NOT_FOUND ? feature_unsupported(FEATURE_SECRETS, diag)
-                                                        : r;
+        return diag_set(diag, -EREMOTEIO, "%s", call->refusal.message);
 }
 
 static int compare_entries(const void *a, const void *b) {
@@ -31,11 +24,9 @@ static int compare_entries(const void *a, const void *b) {
 }
 
 int secrets_list(Client *client, SecretList *ret_list, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "GET", "secrets" };
+        ClientCall call = { "GET", "secrets", .reads = { &secret_list_schema, ret_list } };
         int r = call_run(client, &call, diag);
 
-        if (r == 0)
-                r = API_DECODE(secret_list_decode, &call.request, ret_list, diag);
         if (r == 0 && ret_list->n_items > 0)
                 qsort(ret_list->items, ret_list->n_items, sizeof(SecretEntry), compare_entries);
         return r;
@@ -43,36 +34,31 @@ int secrets_list(Client *client, SecretList *ret_list, Diag *diag) {
 
 int secrets_set(Client *client, const char *name, const Buf *value, const char *by,
                 SecretEntry *ret_entry, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "PUT", "secrets", name };
-        _cleanup_(buf_done) Buf query = buf_make(PATH_MAX_BYTES);
+        ClientCall call = { "PUT",
+                            "secrets",
+                            name,
+                            .is_slow = true,
+                            .body = value->data,
+                            .n_body_bytes = value->n_bytes,
+                            .reads = { &secret_entry_schema, ret_entry } };
         _cleanup_(freep) char *author = by ? NULL : author_name();
-        int r = api_append_parameter(&query, "?by=", by ?: author);
+        _cleanup_(buf_done) Buf query = xbuf_make();
 
+        api_append_parameter(&query, "?by=", by ?: author);
         call.query = query.data;
-        call.request = (HttpRequest){ .body = value->data,
-                                      .n_body_bytes = value->n_bytes,
-                                      .is_slow = true };
-        if (r == 0)
-                r = call_run(client, &call, diag);
-        return r < 0 ? r : API_DECODE(secret_entry_decode, &call.request, ret_entry, diag);
+        return call_run(client, &call, diag);
 }
 
 int secrets_revert(Client *client, const char *name, CurrentRecord current, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "PATCH", "secrets", name };
-        _cleanup_(buf_done) Buf body = buf_make(PATH_MAX_BYTES);
-        int r = secret_revert_encode(
-                &(SecretRevert){ .version = current.former, .replaces = current.version }, &body);
+        const SecretRevert revert = { .version = current.former, .replaces = current.version };
+        ClientCall call = { "PATCH", "secrets", name, .is_slow = true,
+                            .sends = { &secret_revert_schema, &revert } };
 
-        call.request =
-                (HttpRequest){ .body = body.data, .n_body_bytes = body.n_bytes, .is_slow = true };
-        return r < 0 ? r : call_run(client, &call, diag);
+        return call_run(client, &call, diag);
 }
 
 int secrets_remove(Client *client, const char *name, Diag *diag) {
-        _cleanup_(client_call_done)
-                ClientCall call = { "DELETE", "secrets", name, .request.is_slow = true };
-
-        return call_run(client, &call, diag);
+        return call_run(client, &(ClientCall){ "DELETE", "secrets", name, .is_slow = true }, diag);
 }
 
 /* One secret that cannot be decrypted does not keep the others on the old key. */
@@ -81,14 +67,10 @@ int secrets_reencrypt(Client *client, Diag *diag) {
         int r = secrets_list(client, &list, diag);
 
         for (size_t i = 0; (r == 0 || r == -EREMOTEIO) && i < list.n_items; i++) {
-                _cleanup_(client_call_done)
-                        ClientCall call = { "POST", "secrets", list.items[i].name,
-                                            .request = { .body = "", .is_slow = true } };
-                Diag why = { 0 };
-                const int outcome = call_run(client, &call, &why);
+                ClientCall call = { "POST", "secrets", list.items[i].name, .is_slow = true,
+                                    .body = "" };
 
-                if (outcome < 0)
-                        r = diag_set(diag, outcome, "%s", why.message);
+                r = call_run(client, &call, diag) ?: r;
         }
         return r;
 }
@@ -123,10 +105,11 @@ typedef struct Present {
 static uint64_t find_present(const char *name, void *userdata) {
         const Present *present = userdata;
         const SecretEntry *entry = secret_list_find(present->list, name);
+        const uint64_t pinned = present->file ? secret_pinned(present->file, name) : 0;
 
-        return (present->file ? secret_pinned(present->file, name) : 0)
-                       ?: entry ? entry->current.version
-                                : 0;
+        if (pinned > 0 || !entry)
+                return pinned;
+        return entry->current.version;
 }
 
 int pins_keep(Pins *pins, UnitFile *file, const UnitFile *present, Diag *diag) {
@@ -180,7 +163,7 @@ int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag) {
 int pins_check(const UnitFile *file, Diag *diag) {
         _cleanup_(secret_uses_done) SecretUses uses = { 0 };
         _cleanup_(strlist_done) StrList names = { 0 };
-        _cleanup_(buf_done) Buf others = xbuf_make();
+        _cleanup_(freep) char *all = NULL;
         int r = secret_uses_read(file, &uses, diag);
 
         if (r < 0)
@@ -188,11 +171,9 @@ int pins_check(const UnitFile *file, Diag *diag) {
         for (size_t i = 0; i < uses.n_items; i++)
                 if (uses.items[i].version == 0)
                         xstrlist_add_once(&names, uses.items[i].name);
-        for (size_t i = 1; i < names.n_items; i++)
-                xbuf_printf(&others, ", nor %s", names.items[i]);
         if (names.n_items == 0)
                 return 0;
-        return diag_set(diag, -EINVAL,
-                        "the cluster has no secret %s%s; run: fleetctl secret set %s",
-                        names.items[0], others.data ?: "", names.items[0]);
+        all = must_have(strlist_join(&names, ", nor "));
+        return diag_set(diag, -EINVAL, "the cluster has no secret %s; run: fleetctl secret set %s",
+                        all, names.items[0]);
 }

@@ -37,21 +37,16 @@ static void take_page(Page *page, Page *units, Page *states) {
 }
 
 static int ask(Client *client, const char *query, Page *units, Page *states, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "GET", "selection", .query = query };
         _cleanup_(page_done) Page page = { 0 };
-        int r = client_call_send(client, &call, diag);
+        ClientCall call = { "GET", "selection", .query = query, .reads_only_200 = true,
+                            .reads = { &page_schema, &page } };
+        int r = client_call(client, &call, diag);
 
-        if (r < 0)
-                return r;
-        if (call.request.status == HTTP_STATUS_UNAVAILABLE)
-                return api_reply_check(&call.request, diag);
-        if (call.request.status != HTTP_STATUS_OK)
-                return SELECTION_E_WHOLE;
-        r = API_DECODE(page_decode, &call.request, &page, diag);
-        if (r < 0)
-                return r;
-        take_page(&page, units, states);
-        return 0;
+        if ((r == 0 || r == -EREMOTEIO) && call.status != HTTP_STATUS_OK)
+                return api_tolerate(SELECTION_E_WHOLE, diag);
+        if (r == 0)
+                take_page(&page, units, states);
+        return r;
 }
 
 int client_select(Client *client, Selection selection, Page *units, Page *states, Diag *diag) {
@@ -61,16 +56,13 @@ int client_select(Client *client, Selection selection, Page *units, Page *states
         int r = client_is_local(client) ? SELECTION_E_WHOLE : 0;
 
         for (size_t i = 0; r == 0 && (i < n_terms || selection.set); selection.set = NULL) {
-                _cleanup_(buf_done) Buf query = buf_make(PATH_MAX_BYTES);
+                _cleanup_(buf_done) Buf query = xbuf_make();
 
-                r = buf_append_string(&query, selection.wants_globals ? "&globals=true" : "");
-                if (r == 0 && selection.set)
-                        r = api_append_parameter(&query, "&set=", selection.set);
-                for (size_t n = 0;
-                     r == 0 && i < n_terms && n < TERMS_MAX && query.n_bytes < QUERY_BYTES; n++)
-                        r = api_append_parameter(&query, parameter, terms->items[i++]);
-                if (r < 0)
-                        return r;
+                xbuf_append_string(&query, selection.wants_globals ? "&globals=true" : "");
+                if (selection.set)
+                        api_append_parameter(&query, "&set=", selection.set);
+                for (size_t n = 0; i < n_terms && n < TERMS_MAX && query.n_bytes < QUERY_BYTES; n++)
+                        api_append_parameter(&query, parameter, terms->items[i++]);
                 query.data[0] = '?';
                 r = ask(client, query.data, units, states, diag);
         }
@@ -107,22 +99,21 @@ static void keep_meant(Page *page, const char *unit, const char *machine) {
 
 static int read_part(Client *client, const char *route, const char *unit, const char *machine,
                      Page *ret_page, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "GET", route };
-        _cleanup_(buf_done) Buf query = buf_make(PATH_MAX_BYTES);
+        ClientCall call = { "GET", route, .reads = { &page_schema, ret_page } };
         _cleanup_(freep) char *prefix = xstrndup(unit, strcspn(unit, "@") + 1);
+        _cleanup_(buf_done) Buf query = xbuf_make();
         int r;
 
-        r = unit_name_is_template(unit) ? api_append_parameter(&query, "?unitPrefix=", prefix)
-                                        : api_append_parameter(&query, "?unitName=", unit);
-        if (r == 0 && machine)
-                r = api_append_parameter(&query, "&machineID=", machine);
-        if (r == 0 && streq(route, "state"))
-                r = buf_append_string(&query, "&facts=true");
+        if (unit_name_is_template(unit))
+                api_append_parameter(&query, "?unitPrefix=", prefix);
+        else
+                api_append_parameter(&query, "?unitName=", unit);
+        if (machine)
+                api_append_parameter(&query, "&machineID=", machine);
+        if (streq(route, "state"))
+                xbuf_append_string(&query, "&facts=true");
         call.query = query.data;
-        if (r == 0)
-                r = client_call_run(client, &call, diag);
-        if (r == 0)
-                r = API_DECODE(page_decode, &call.request, ret_page, diag);
+        r = client_call(client, &call, diag);
         if (r == 0)
                 keep_meant(ret_page, unit, machine);
         return r;

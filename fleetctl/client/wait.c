@@ -41,12 +41,8 @@ typedef struct ApiWait {
 } ApiWait;
 
 static bool outcome_is_final(const char *outcome) {
-        static const char *const finals[] = { "reached", "failed", "timeout", "unknown-unit" };
-
-        for (size_t i = 0; i < ELEMENTSOF(finals); i++)
-                if (streq(outcome, finals[i]))
-                        return true;
-        return false;
+        return streq(outcome, "reached") || streq(outcome, "failed") || streq(outcome, "timeout") ||
+               streq(outcome, "unknown-unit");
 }
 
 /* The same unit may be waited for on several machines. */
@@ -66,36 +62,28 @@ static void wait_cross_off(ApiWait *wait, const WaitResult *result) {
         }
 }
 
-static int wait_on_result(ApiWait *wait, const WaitResult *result) {
-        if (!result->name || !result->outcome)
-                return diag_set(wait->diag, -EBADMSG,
-                                "the reply to the wait has a line without name or outcome: %s",
-                                wait->line.data);
-
-        wait->has_heard = true;
-        if (outcome_is_final(result->outcome)) {
-                wait->broken_us = 0;
-                wait_cross_off(wait, result);
-        }
-        return wait->waiter->on_result(wait->waiter, result);
-}
-
 static int wait_on_line(Buf *line) {
         ApiWait *wait = container_of(line, ApiWait, line);
-        WaitResult result = { 0 };
+        _cleanup_(wait_result_done) WaitResult result = { 0 };
         int r;
 
-        if (wait->line.n_bytes == 0)
+        if (line->n_bytes == 0)
                 return 0;
-
-        r = wait_result_decode(wait->line.data, wait->line.n_bytes, &result, wait->diag);
+        r = wait_result_decode(line->data, line->n_bytes, &result, wait->diag);
         if (r < 0)
                 return diag_wrap(wait->diag, r,
                                  "the reply to the wait is not what the fleet API sends");
+        if (!result.name || !result.outcome)
+                return diag_set(wait->diag, -EBADMSG,
+                                "the reply to the wait has a line without name or outcome: %s",
+                                line->data);
 
-        r = wait_on_result(wait, &result);
-        wait_result_done(&result);
-        return r;
+        wait->has_heard = true;
+        if (outcome_is_final(result.outcome)) {
+                wait->broken_us = 0;
+                wait_cross_off(wait, &result);
+        }
+        return wait->waiter->on_result(wait->waiter, &result);
 }
 
 static int wait_on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {

@@ -29,7 +29,7 @@ const char *date_format_exact(uint64_t at_s, char text[static DATE_BYTES]) {
 
 const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]) {
         static const char *const days[] = { "today", "yesterday" };
-        const uint64_t now_s = env_wall_us(env_system()) / US_PER_S;
+        const uint64_t now_s = date_now_s();
         char at[DATE_BYTES], day[DATE_BYTES];
         const size_t n = strcspn(date_format(at_s, at), " ");
 
@@ -43,4 +43,8 @@ const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]) {
 
 uint64_t date_now_ms(void) {
         return env_wall_us(env_system()) / US_PER_MS;
+}
+
+uint64_t date_now_s(void) {
+        return env_wall_us(env_system()) / US_PER_S;
 }

@@ -7,8 +7,9 @@
 
 enum { DATE_BYTES = 32 /* with the NUL */ };
 
-/* The present, in milliseconds since the epoch. */
+/* The present, in milliseconds or seconds since the epoch. */
 uint64_t date_now_ms(void);
+uint64_t date_now_s(void);
 
 /* Write seconds since the epoch as local time, "2026-03-01 14:05". Returns `text`, which is empty for 0. */
 const char *date_format(uint64_t at_s, char text[static DATE_BYTES]);

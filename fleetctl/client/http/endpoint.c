@@ -102,13 +102,11 @@ int endpoint_append_target(const Endpoint *endpoint, Buf *out) {
         size_t n_host = strcspn(host, "/");
         const char *end = memrchr(host, ']', n_host);
         bool has_port = memchr(end ? end : host, ':', n_host - (size_t)((end ? end : host) - host));
+        const char *default_port = endpoint->is_tls ? ":443" : ":80";
 
         assert(!endpoint->socket_path);
 
-        return buf_printf(out, "%.*s%s", (int)n_host, host,
-                          has_port           ? ""
-                          : endpoint->is_tls ? ":443"
-                                             : ":80");
+        return buf_printf(out, "%.*s%s", (int)n_host, host, has_port ? "" : default_port);
 }
 
 int endpoint_parse_list(const char *text, Endpoint *first, EndpointQueue *others, Diag *diag) {

@@ -36,6 +36,12 @@ typedef enum Kind {
         KIND_TLS,
 } Kind;
 
+/* What to do. */
+typedef struct Remedy {
+        const char *text;
+        const char *for_login; /* instead, for a user who has set no flags; NULL = the same */
+} Remedy;
+
 /* A row. Members that are zero match anything. */
 typedef struct Explanation {
         CURLcode code;
@@ -45,27 +51,34 @@ typedef struct Explanation {
         const char *words; /* part of libcurl's message */
         bool is_transient; /* may it succeed a moment later? */
         const char *cause; /* NULL = the text of the errno or, without one, libcurl's message */
-        const char *remedy;
+        const Remedy *remedy;
 } Explanation;
 
-static const char check_there[] =
-        "check --endpoint or FLEETCTL_ENDPOINT, and that fleetd listens there";
-static const char look_there[] =
-        "fleetd there may be waiting for its store: check with 'systemctl status fleet', or wait longer with --request-timeout";
-static const char check_api[] =
-        "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd";
-static const char check_running[] =
-        "fleetd there may have stopped or restarted: check with 'systemctl status fleet'";
-static const char start_here[] =
-        "start it with 'systemctl start fleet.socket', or name the API of another machine with --endpoint or FLEETCTL_ENDPOINT";
-static const char name_authority[] =
-        "give the certificate of its authority with --ca-file or FLEETCTL_CA_FILE";
-static const char check_pair[] = "check --cert-file and --key-file";
-static const char give_accepted[] =
-        "give a certificate that it accepts with --cert-file and --key-file";
+static const char reach[] = "check that the machine is running and can be reached";
+static const char invite[] = "ask an admin for an invitation, and log in again";
+
+static const Remedy check_there = {
+        "check --endpoint or FLEETCTL_ENDPOINT, and that fleetd listens there", reach
+};
+static const Remedy check_api = {
+        "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd", reach
+};
+static const Remedy start_here = {
+        "start it with 'systemctl start fleet.socket', or name the API of another machine with --endpoint or FLEETCTL_ENDPOINT",
+        reach
+};
+static const Remedy name_authority = {
+        "give the certificate of its authority with --ca-file or FLEETCTL_CA_FILE", invite
+};
+static const Remedy check_pair = { "check --cert-file and --key-file", invite };
+static const Remedy give_accepted = {
+        "give a certificate that it accepts with --cert-file and --key-file", invite
+};
 /* If a server rejects our certificate and closes the connection, its reason may be lost. */
-static const char give_if_wanted[] =
-        "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd, and give a certificate with --cert-file and --key-file if it wants one";
+static const Remedy give_if_wanted = {
+        "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd, and give a certificate with --cert-file and --key-file if it wants one",
+        reach
+};
 
 static const Explanation explanations[] = {
         /* Connecting. */
@@ -73,140 +86,150 @@ static const Explanation explanations[] = {
           .kind = KIND_FLEET_SOCKET,
           .error = ENOENT,
           .cause = "there is no such socket, so fleet.socket does not run on this machine",
-          .remedy = start_here },
+          .remedy = &start_here },
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_FLEET_SOCKET,
           .error = ECONNREFUSED,
           .is_transient = true,
           .cause = "nobody listens on the socket, so fleet.socket does not run on this machine",
-          .remedy = start_here },
+          .remedy = &start_here },
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_UNIX,
           .error = ENOENT,
           .cause = "there is no such socket",
-          .remedy = check_there },
+          .remedy = &check_there },
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_UNIX,
           .error = ECONNREFUSED,
           .is_transient = true,
           .cause = "nobody listens on the socket",
-          .remedy = check_there },
+          .remedy = &check_there },
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_UNIX,
           .error = EACCES,
-          .remedy = "run fleetctl as root, or as a member of the socket's group" },
+          .remedy = &(
+                  const Remedy){ "run fleetctl as root, or as a member of the socket's group" } },
         /* Can happen while fleetd restarts; there is no errno then. */
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_UNIX,
           .is_transient = true,
-          .remedy = check_there },
+          .remedy = &check_there },
         { .code = CURLE_COULDNT_CONNECT,
           .error = ECONNREFUSED,
           .is_transient = true,
-          .remedy = check_there },
-        { .code = CURLE_COULDNT_CONNECT, .remedy = check_there },
+          .remedy = &check_there },
+        { .code = CURLE_COULDNT_CONNECT, .remedy = &check_there },
         { .code = CURLE_COULDNT_RESOLVE_HOST,
-          .remedy = "check the host name in --endpoint or FLEETCTL_ENDPOINT" },
-        { .code = CURLE_URL_MALFORMAT, .remedy = "check --endpoint or FLEETCTL_ENDPOINT" },
+          .remedy = &(const Remedy){ "check the host name in --endpoint or FLEETCTL_ENDPOINT",
+                                     reach } },
+        { .code = CURLE_URL_MALFORMAT,
+          .remedy = &(const Remedy){ "check --endpoint or FLEETCTL_ENDPOINT", reach } },
 
         /* The server's certificate. */
         { .code = CURLE_ABORTED_BY_CALLBACK,
           .kind = KIND_TLS,
           .cause = "its certificate is revoked by a CRL in the CA file",
-          .remedy = "have it replaced" },
+          .remedy = &(const Remedy){ "have it replaced" } },
         { .verify_result = CERTIFICATE_EXPIRED,
           .cause = "its certificate has expired",
-          .remedy = "have it renewed, and check the clock of this machine" },
+          .remedy = &(const Remedy){ "have it renewed, and check the clock of this machine" } },
         { .verify_result = CERTIFICATE_NOT_YET_VALID,
           .cause = "its certificate is not valid yet",
-          .remedy = "check the clocks of this machine and of the one that made it" },
+          .remedy = &(
+                  const Remedy){ "check the clocks of this machine and of the one that made it" } },
         { .verify_result = CERTIFICATE_SELF_SIGNED,
           .cause = "its certificate is self-signed",
-          .remedy = name_authority },
+          .remedy = &name_authority },
         { .verify_result = CERTIFICATE_SELF_SIGNED_IN_CHAIN,
           .cause = "its certificate is signed by an authority that is not trusted here",
-          .remedy = name_authority },
+          .remedy = &name_authority },
         { .verify_result = CERTIFICATE_UNKNOWN_ISSUER,
           .cause = "its certificate is signed by an authority that is not trusted here",
-          .remedy = name_authority },
+          .remedy = &name_authority },
         { .verify_result = CERTIFICATE_UNVERIFIABLE,
           .cause = "its certificate is signed by an authority that is not trusted here",
-          .remedy = name_authority },
+          .remedy = &name_authority },
         { .code = CURLE_PEER_FAILED_VERIFICATION,
           .words = "match",
           .cause = "its certificate is for another name",
-          .remedy = "write the endpoint with a name that the certificate has" },
+          .remedy = &(const Remedy){ "write the endpoint with a name that the certificate has" } },
         /* The server's certificate was accepted: libcurl uses this message if the server found ours
          * expired. */
         { .code = CURLE_PEER_FAILED_VERIFICATION,
           .words = "SSL certificate verification failed",
           .cause = "the certificate of fleetctl has expired",
-          .remedy = give_accepted },
-        { .code = CURLE_PEER_FAILED_VERIFICATION, .remedy = name_authority },
+          .remedy = &give_accepted },
+        { .code = CURLE_PEER_FAILED_VERIFICATION, .remedy = &name_authority },
 
         /* Our own files. tls.c has already checked that each is of the right kind. */
         { .code = CURLE_SSL_CACERT_BADFILE,
           .cause = "the file of authorities is damaged",
-          .remedy = "check --ca-file or FLEETCTL_CA_FILE" },
+          .remedy = &(const Remedy){ "check --ca-file or FLEETCTL_CA_FILE" } },
         { .code = CURLE_SSL_CERTPROBLEM,
           .words = "private key",
           .cause = "the private key of fleetctl does not belong to its certificate, or is damaged",
-          .remedy = check_pair },
+          .remedy = &check_pair },
         { .code = CURLE_SSL_CERTPROBLEM,
           .words = "client certificate",
           .cause = "the certificate of fleetctl is damaged",
-          .remedy = check_pair },
-        { .code = CURLE_SSL_CERTPROBLEM, .remedy = check_pair },
+          .remedy = &check_pair },
+        { .code = CURLE_SSL_CERTPROBLEM, .remedy = &check_pair },
 
         /* The TLS handshake. */
         { .words = "alert certificate required",
           .cause = "it wants to see a certificate",
-          .remedy = give_accepted },
+          .remedy = &give_accepted },
         { .words = "alert unknown ca",
           .cause = "it does not trust the authority of fleetctl's certificate",
-          .remedy = give_accepted },
+          .remedy = &give_accepted },
         { .words = "alert certificate expired",
           .cause = "the certificate of fleetctl has expired",
-          .remedy = give_accepted },
+          .remedy = &give_accepted },
         { .words = "alert bad certificate",
           .cause = "it refuses the certificate of fleetctl",
-          .remedy = give_accepted },
+          .remedy = &give_accepted },
         { .words = "alert handshake failure",
           .cause = "it refused the TLS handshake, as servers do that want to see a certificate",
-          .remedy = give_accepted },
+          .remedy = &give_accepted },
         { .code = CURLE_SSL_CONNECT_ERROR,
           .words = "wrong version number",
           .cause = "it does not speak TLS",
           .remedy =
-                  "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of api_listen or of a TLS proxy" },
+                  &(const Remedy){
+                          "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of api_listen or of a TLS proxy",
+                          reach } },
         { .code = CURLE_SSL_CONNECT_ERROR,
-          .remedy = "check that --endpoint or FLEETCTL_ENDPOINT names api_listen or a TLS proxy" },
+          .remedy =
+                  &(const Remedy){
+                          "check that --endpoint or FLEETCTL_ENDPOINT names api_listen or a TLS proxy",
+                          reach } },
 
         /* Request and reply. */
         { .code = CURLE_UNSUPPORTED_PROTOCOL,
           .kind = KIND_UNIX,
           .cause = "it does not answer in HTTP",
-          .remedy = check_api },
+          .remedy = &check_api },
         { .code = CURLE_UNSUPPORTED_PROTOCOL,
           .words = "HTTP/0.9",
           .cause = "it does not answer in HTTP",
           .remedy =
-                  "write https:// in --endpoint or FLEETCTL_ENDPOINT if it speaks TLS, and check that it is the API of fleetd" },
+                  &(const Remedy){
+                          "write https:// in --endpoint or FLEETCTL_ENDPOINT if it speaks TLS, and check that it is the API of fleetd",
+                          reach } },
         { .code = CURLE_RECV_ERROR,
           .kind = KIND_TLS,
           .is_transient = true,
-          .remedy = give_if_wanted },
+          .remedy = &give_if_wanted },
         { .code = CURLE_SEND_ERROR,
           .kind = KIND_TLS,
           .is_transient = true,
-          .remedy = give_if_wanted },
-        { .code = CURLE_GOT_NOTHING, .is_transient = true, .remedy = check_api },
-        { .code = CURLE_PARTIAL_FILE, .is_transient = true, .remedy = check_api },
-        { .code = CURLE_RECV_ERROR, .is_transient = true, .remedy = check_api },
-        { .code = CURLE_SEND_ERROR, .is_transient = true, .remedy = check_api },
+          .remedy = &give_if_wanted },
+        { .code = CURLE_GOT_NOTHING, .is_transient = true, .remedy = &check_api },
+        { .code = CURLE_PARTIAL_FILE, .is_transient = true, .remedy = &check_api },
+        { .code = CURLE_RECV_ERROR, .is_transient = true, .remedy = &check_api },
+        { .code = CURLE_SEND_ERROR, .is_transient = true, .remedy = &check_api },
+        { .remedy = &check_api }, /* matches everything */
 };
-
-static const Explanation explanation_else = { .remedy = check_api };
 
 static bool endpoint_is(const Endpoint *endpoint, Kind kind) {
         switch (kind) {
@@ -232,10 +255,11 @@ static bool explanation_matches(const Explanation *explanation, const HttpFailur
 }
 
 static const Explanation *explanation_find(const HttpFailure *failure) {
-        for (size_t i = 0; i < ELEMENTSOF(explanations); i++)
-                if (explanation_matches(&explanations[i], failure))
-                        return &explanations[i];
-        return &explanation_else;
+        const Explanation *explanation = explanations;
+
+        while (!explanation_matches(explanation, failure))
+                explanation++;
+        return explanation;
 }
 
 bool http_failure_is_transient(const HttpFailure *failure) {
@@ -267,18 +291,24 @@ void http_cause(const HttpFailure *failure, Diag *ret_cause) {
         (void)diag_set(ret_cause, 0, "%s", cause ? cause : failure->words);
 }
 
-static const char *remedy_of(const HttpFailure *failure) {
+static Remedy remedy_of(const HttpFailure *failure) {
         if (http_failure_is_of_connection(failure) && failure->is_sent && failure->is_change)
-                return http_in_doubt;
+                return (Remedy){ http_in_doubt };
         if (failure->code == CURLE_OPERATION_TIMEDOUT && failure->is_streaming)
-                return "check that its machine is running and can be reached";
+                return (Remedy){ "check that its machine is running and can be reached" };
+        if (failure->code == CURLE_OPERATION_TIMEDOUT && failure->is_connected)
+                return (Remedy){
+                        "fleetd there may be waiting for its store: check with 'systemctl status fleet', or wait longer with --request-timeout"
+                };
         if (failure->code == CURLE_OPERATION_TIMEDOUT)
-                return failure->is_connected ? look_there : check_there;
+                return check_there;
         /* The endpoint is right, and so is the certificate. */
         if (http_failure_is_transient(failure) && failure->code != CURLE_COULDNT_CONNECT &&
             (failure->is_streaming || endpoint_is(failure->endpoint, KIND_FLEET_SOCKET)))
-                return check_running;
-        return explanation_find(failure)->remedy;
+                return (Remedy){
+                        "fleetd there may have stopped or restarted: check with 'systemctl status fleet'"
+                };
+        return *explanation_find(failure)->remedy;
 }
 
 bool http_failure_is_of_connection(const HttpFailure *failure) {
@@ -293,22 +323,18 @@ int http_explain(const HttpFailure *failure, Diag *diag) {
         http_cause(failure, &cause);
         return diag_set(diag, may_pass ? -EHOSTUNREACH : -EPROTO,
                         "unable to talk to fleet at %s: %s; %s", failure->endpoint->text,
-                        cause.message, remedy_of(failure));
+                        cause.message, remedy_of(failure).text);
 }
 
 int http_explain_login(const HttpFailure *failure, const char *cluster, Diag *diag) {
         bool may_pass = http_failure_is_of_connection(failure);
-        const char *remedy = remedy_of(failure);
+        const Remedy remedy = remedy_of(failure);
         Diag cause = { 0 };
 
-        if (remedy == name_authority || remedy == give_accepted || remedy == check_pair)
-                remedy = "ask an admin for an invitation, and log in again";
-        else if (strstr(remedy, "--endpoint"))
-                remedy = "check that the machine is running and can be reached";
         http_cause(failure, &cause);
         return diag_set(diag, may_pass ? -EHOSTUNREACH : -EPROTO,
                         "unable to talk to the cluster %s at %s: %s; %s", cluster,
-                        failure->endpoint->text, cause.message, remedy);
+                        failure->endpoint->text, cause.message, remedy.for_login ?: remedy.text);
 }
 
 /* ---- replies of a proxy: fleet sends no HTML, and its errors are JSON */

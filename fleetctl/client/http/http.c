@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Runs requests side by side, and decides when to retry, fail over and give up. libcurl carries them
- * (curl.h).
+/* Runs requests side by side, and decides when to retry, fail over and give up. libcurl carries them.
  *
  * A slot is a transfer with the request that it carries. Connections stay open between requests.
  * Requests go into free slots in order, so 1,000 of them take 32 connections
@@ -19,6 +18,7 @@
 #include "fleetctl/client/http/http.h"
 
 #include <assert.h>
+#include <curl/curl.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -26,7 +26,6 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/http/curl.h"
 #include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/client/http/explain.h"
 #include "fleetctl/client/http/tls.h"
@@ -52,19 +51,21 @@ typedef struct Batch {
 /* A transfer and the request it currently carries. */
 typedef struct Slot {
         Http *http; /* borrowed */
-        EasyTransfer easy;
+        CURL *easy; /* owned; NULL until first used */
+        TlsCheck tls;
         HttpRequest *request; /* borrowed; NULL while the slot is free */
         HttpStream *stream;   /* borrowed; NULL unless the reply is a stream */
         Batch *batch;         /* borrowed */
-        size_t n_moved;       /* bytes of bodies transferred, both ways */
+        curl_off_t n_moved;   /* bytes of bodies transferred, both ways */
         unsigned n_tries;
-        unsigned n_rotations;       /* Http.n_rotations when it was last sent... */
-        unsigned n_first_rotations; /* ...and first */
-        uint64_t cut_us;            /* when a reply first broke off; 0 = none has */
-        uint64_t retry_us;          /* when to retry; 0 = the request is in progress */
-        Buf refusal;                /* body of the last 503, kept during retries */
-        int stream_result;          /* what the stream's callback returned, if not 0 */
-        int reply_error;            /* why the reply could not be stored, or 0 */
+        unsigned n_rotations;        /* Http.n_rotations when it was last sent... */
+        unsigned n_first_rotations;  /* ...and first */
+        uint64_t cut_us;             /* when a reply first broke off; 0 = none has */
+        uint64_t retry_us;           /* when to retry; 0 = the request is in progress */
+        Buf refusal;                 /* body of the last 503, kept during retries */
+        int stream_result;           /* what the stream's callback returned, if not 0 */
+        int reply_error;             /* why the reply could not be stored, or 0 */
+        char error[CURL_ERROR_SIZE]; /* libcurl's message */
 } Slot;
 
 struct Http {
@@ -74,7 +75,9 @@ struct Http {
         HttpTunnel *relay;      /* borrowed; NULL = connect directly */
         const Options *options; /* borrowed */
         uint64_t timeout_us;    /* longest silence allowed */
-        Multi multi;
+        Crls crls;
+        CURLM *multi;               /* owned: the connections that the slots share */
+        struct curl_slist *headers; /* owned */
         Slot slots[HTTP_PARALLEL_MAX];
 };
 
@@ -83,8 +86,11 @@ Http *http_free(Http *http) {
                 return NULL;
 
         for (size_t i = 0; i < ELEMENTSOF(http->slots); i++)
-                easy_transfer_done(&http->slots[i].easy);
-        multi_done(&http->multi);
+                curl_easy_cleanup(http->slots[i].easy);
+        if (http->multi)
+                (void)curl_multi_cleanup(http->multi);
+        curl_slist_free_all(http->headers);
+        crls_done(&http->crls);
         endpoint_done(&http->endpoint);
         endpoint_queue_done(&http->spares);
         free(http);
@@ -92,7 +98,7 @@ Http *http_free(Http *http) {
 }
 
 void http_add_header(Http *http, const char *header) {
-        multi_add_header(&http->multi, header);
+        http->headers = must_have(curl_slist_append(http->headers, header));
 }
 
 /* A tunnel always accepts the connection, so only the first endpoint counts. */
@@ -112,16 +118,13 @@ static int http_take_endpoints(Http *http, const Options *options, const HttpTun
         }
         if (r == 0)
                 r = http_tls_check(options, &http->endpoint, diag);
-        return r == 0 && has_tls ? http_tls_read_crls(options, &http->multi.crls, diag) : r;
+        return r == 0 && has_tls ? http_tls_read_crls(options, &http->crls, diag) : r;
 }
 
 int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag) {
-        _cleanup_(http_freep) Http *http = NULL;
-        int r;
+        _cleanup_(http_freep) Http *http = xcalloc(1, sizeof(*http));
+        int r = http_take_endpoints(http, options, relay, diag);
 
-        http = xcalloc(1, sizeof(*http));
-
-        r = http_take_endpoints(http, options, relay, diag);
         if (r < 0)
                 return r;
 
@@ -129,15 +132,17 @@ int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *d
         http->timeout_us = options->request_timeout_ms * US_PER_MS / 10 * 9;
         http->options = options;
         http->relay = relay;
-        http->multi.options = options;
-        http->multi.endpoint = &http->endpoint;
-        http->multi.relay_path = relay ? relay->socket_path : NULL;
-        http->multi.connect_timeout_us = http->timeout_us;
-        r = multi_open(&http->multi);
-        if (r == 0)
-                http_add_header(http, "Content-Type: application/json");
-        if (r < 0)
-                return r;
+        if (curl_global_init(http->endpoint.is_tls ? CURL_GLOBAL_SSL : CURL_GLOBAL_NOTHING) !=
+            CURLE_OK)
+                return -ENOMEM;
+        http->multi = must_have(curl_multi_init());
+        (void)curl_multi_setopt(http->multi, CURLMOPT_MAXCONNECTS, (long)HTTP_PARALLEL_MAX);
+        if (relay)
+                (void)curl_multi_setopt(http->multi, CURLMOPT_MAX_TOTAL_CONNECTIONS,
+                                        (long)HTTP_RELAYED_MAX);
+        /* "Expect: 100-continue" would delay large bodies by a second. */
+        http_add_header(http, "Expect:");
+        http_add_header(http, "Content-Type: application/json");
 
         *ret_http = TAKE(http);
         return 0;
@@ -148,41 +153,88 @@ static bool request_is_repeatable(const HttpRequest *request) {
         return streq(request->method, "GET") || streq(request->method, "DELETE");
 }
 
-static bool request_has_headers(const HttpRequest *request) {
-        return request->body || streq(request->method, "DELETE");
-}
+/* The status of the reply to the current attempt; 0 while there is none. */
+static long slot_status(const Slot *slot) {
+        long status = 0;
 
-/* If a reused connection breaks, the request is sent again on another one, which could make a change
- * twice. A fresh connection rules that out. */
-static bool slot_needs_fresh_connection(const Slot *slot) {
-        return slot->request->body && !slot->stream && !request_is_repeatable(slot->request);
+        (void)curl_easy_getinfo(slot->easy, CURLINFO_RESPONSE_CODE, &status);
+        return status;
 }
 
 /* Body bytes count as a sign of life, unless they belong to a 503, or are sent again after one. */
-static void slot_on_progress(size_t n_moved, void *userdata) {
+static int slot_on_progress(void *userdata, curl_off_t down_total, curl_off_t down,
+                            curl_off_t up_total, curl_off_t up) {
         Slot *slot = userdata;
 
-        if (n_moved == slot->n_moved)
-                return;
+        (void)down_total;
+        (void)up_total;
+        if (down + up == slot->n_moved)
+                return 0;
 
-        slot->n_moved = n_moved;
-        if (easy_transfer_status(&slot->easy) > 0
-                    ? easy_transfer_status(&slot->easy) != HTTP_STATUS_UNAVAILABLE
-                    : !slot->request->was_turned_away)
+        slot->n_moved = down + up;
+        if (slot_status(slot) > 0 ? slot_status(slot) != HTTP_STATUS_UNAVAILABLE
+                                  : !slot->request->was_turned_away)
                 slot->batch->life_us = env_now_us(env_system());
+        return 0;
 }
 
 static size_t slot_on_bytes(char *bytes, size_t size, size_t n, void *userdata) {
         Slot *slot = userdata;
         size_t n_bytes = size * n;
 
-        if (slot->stream && easy_transfer_status(&slot->easy) == HTTP_STATUS_OK) {
+        if (slot->stream && slot_status(slot) == HTTP_STATUS_OK) {
                 slot->stream_result = slot->stream->on_bytes(slot->stream, bytes, n_bytes);
                 return slot->stream_result == 0 ? n_bytes : 0;
         }
 
         slot->reply_error = buf_append(&slot->request->reply, bytes, n_bytes);
         return slot->reply_error == 0 ? n_bytes : 0;
+}
+
+/* Results are ignored: every libcurl that this compiles with has these options, and lack of memory
+ * shows up in the transfer. */
+static void slot_set_options(Slot *slot, const char *url) {
+        const HttpRequest *request = slot->request;
+        Http *http = slot->http;
+        CURL *easy = slot->easy;
+
+        (void)curl_easy_setopt(easy, CURLOPT_URL, url);
+        (void)curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
+        /* Ignore proxies from the environment: whoever sees this traffic can run anything on
+         * every machine. */
+        (void)curl_easy_setopt(easy, CURLOPT_PROXY, "");
+        (void)curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+        (void)curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+        (void)curl_easy_setopt(easy, CURLOPT_USERAGENT, "fleetctl/" FLEET_VERSION);
+        (void)curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
+                               (long)(http->timeout_us / US_PER_MS));
+        (void)curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, slot->error);
+        (void)curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, slot_on_bytes);
+        (void)curl_easy_setopt(easy, CURLOPT_WRITEDATA, slot);
+        (void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+        (void)curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, slot_on_progress);
+        (void)curl_easy_setopt(easy, CURLOPT_XFERINFODATA, slot);
+        (void)curl_easy_setopt(easy, CURLOPT_PRIVATE, slot);
+        (void)curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH,
+                               http->relay ? http->relay->socket_path : http->endpoint.socket_path);
+        slot->tls = (TlsCheck){ easy, &http->crls };
+        if (http->endpoint.is_tls)
+                http_tls_apply(&slot->tls, http->options);
+
+        (void)curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method);
+        if (request->body || streq(request->method, "DELETE"))
+                (void)curl_easy_setopt(easy, CURLOPT_HTTPHEADER, http->headers);
+        if (request->body) {
+                (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request->body);
+                (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
+                                       (curl_off_t)request->n_body_bytes);
+        }
+        /* If a reused connection breaks, the request is sent again on another one, which could make a
+         * change twice. A fresh connection rules that out. */
+        if (request->body && !slot->stream && !request_is_repeatable(request))
+                (void)curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
 }
 
 /* Sends the slot's request, for the first time or as a retry. */
@@ -202,13 +254,15 @@ static int slot_send(Slot *slot) {
         slot->stream_result = slot->reply_error = 0;
 
         log_line(LOG_DEBUG, "HTTP %s %s", slot->request->method, url.data);
-        slot->easy.multi = &http->multi;
-        slot->easy.on_bytes = slot_on_bytes;
-        slot->easy.on_progress = slot_on_progress;
-        slot->easy.userdata = slot;
-        return easy_transfer_begin(&slot->easy, slot->request, url.data,
-                                   request_has_headers(slot->request),
-                                   !slot_needs_fresh_connection(slot));
+        slot->error[0] = '\0';
+        slot->easy = slot->easy ?: must_have(curl_easy_init());
+        curl_easy_reset(slot->easy);
+        slot_set_options(slot, url.data);
+        return curl_multi_add_handle(http->multi, slot->easy) == CURLM_OK ? 0 : -ENOMEM;
+}
+
+static void slot_end_transfer(Slot *slot) {
+        (void)curl_multi_remove_handle(slot->http->multi, slot->easy);
 }
 
 static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batch *batch) {
@@ -246,14 +300,29 @@ static void slot_settle(Slot *slot, int result) {
 }
 
 static HttpFailure slot_failure(const Slot *slot, CURLcode code) {
-        HttpFailure failure = easy_transfer_failure(&slot->easy, code);
+        curl_off_t connect_us = 0;
+        long error = 0, verify_result = 0, n_sent = 0, port = 0;
 
-        failure.endpoint = &slot->http->endpoint;
-        failure.code = (int)code;
-        failure.waited_ms = slot->http->timeout_us / US_PER_MS;
-        failure.is_change = !slot->stream && !streq(slot->request->method, "GET");
-        failure.is_streaming = slot->stream && easy_transfer_status(&slot->easy) == HTTP_STATUS_OK;
-        return failure;
+        (void)curl_easy_getinfo(slot->easy, CURLINFO_OS_ERRNO, &error);
+        (void)curl_easy_getinfo(slot->easy, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+        (void)curl_easy_getinfo(slot->easy, CURLINFO_CONNECT_TIME_T, &connect_us);
+        (void)curl_easy_getinfo(slot->easy, CURLINFO_REQUEST_SIZE, &n_sent);
+        /* Until the TLS handshake is done, only the local port shows that the connection is
+         * established. */
+        (void)curl_easy_getinfo(slot->easy, CURLINFO_LOCAL_PORT, &port);
+
+        return (HttpFailure){
+                .endpoint = &slot->http->endpoint,
+                .words = slot->error[0] ? slot->error : curl_easy_strerror(code),
+                .code = (int)code,
+                .error = (int)error,
+                .verify_result = verify_result,
+                .waited_ms = slot->http->timeout_us / US_PER_MS,
+                .is_connected = connect_us > 0 || n_sent > 0 || port > 0,
+                .is_sent = n_sent > 0,
+                .is_change = !slot->stream && !streq(slot->request->method, "GET"),
+                .is_streaming = slot->stream && slot_status(slot) == HTTP_STATUS_OK,
+        };
 }
 
 /* The login whose endpoints these are, or NULL. */
@@ -290,33 +359,38 @@ static void batch_report_retry(Batch *batch, const Http *http, const char *why) 
                       (double)http->timeout_us / US_PER_S);
 }
 
-/* Is there time for another attempt, and is one allowed? `code` and `failure` describe the last
- * attempt; `failure` is NULL if the API answered 503. */
-static bool slot_may_retry(const Slot *slot, CURLcode code, const HttpFailure *failure,
-                           uint64_t delay_us) {
+static void slot_keep_refusal(Slot *slot) {
+        buf_done(&slot->refusal);
+        slot->refusal = slot->request->reply;
+        slot->request->reply = buf_make(HTTP_REPLY_MAX_BYTES);
+}
+
+/* Is there time for another attempt, and is one allowed? `failure` describes the last attempt; it is
+ * NULL if the API answered 503. */
+static bool slot_may_retry(const Slot *slot, const HttpFailure *failure, uint64_t delay_us) {
         bool is_repeatable = request_is_repeatable(slot->request);
 
         if (slot->stream || batch_silence_us(slot->batch) + delay_us > slot->http->timeout_us)
                 return false;
         /* Each part of a reply is a sign of life, so the limit on silence would never end this.
- * Half of the time is left for the last attempt. */
+         * Half of the time is left for the last attempt. */
         if (failure && slot->request->status > 0 &&
             env_now_us(env_system()) - slot->cut_us + delay_us > slot->http->timeout_us / 2)
                 return false;
         if (failure) /* a relay reports its own failures */
                 return !slot->http->relay && http_failure_is_transient(failure) &&
-                       (is_repeatable || code == CURLE_COULDNT_CONNECT);
+                       (is_repeatable || failure->code == CURLE_COULDNT_CONNECT);
 
         return is_repeatable || slot->request->was_turned_away;
 }
 
-static bool slot_retry(Slot *slot, CURLcode code, const HttpFailure *failure) {
+static bool slot_retry(Slot *slot, const HttpFailure *failure) {
         unsigned shift = slot->n_tries < 4 ? slot->n_tries - 1 : 3;
         uint64_t delay_us = (uint64_t)(RETRY_FIRST_MS << shift) * US_PER_MS;
 
         if (failure && slot->request->status > 0 && slot->cut_us == 0)
                 slot->cut_us = env_now_us(env_system());
-        if (!slot_may_retry(slot, code, failure, delay_us))
+        if (!slot_may_retry(slot, failure, delay_us))
                 return false;
 
         if (slot->n_tries > 1)
@@ -324,13 +398,10 @@ static bool slot_retry(Slot *slot, CURLcode code, const HttpFailure *failure) {
                                    !failure             ? "it answers 503 for now"
                                    : failure->error > 0 ? strerror(failure->error)
                                                         : failure->words);
-        if (!failure) {
-                buf_done(&slot->refusal);
-                slot->refusal = slot->request->reply;
-        } else {
+        if (failure)
                 buf_done(&slot->request->reply);
-        }
-        slot->request->reply = buf_make(HTTP_REPLY_MAX_BYTES);
+        else
+                slot_keep_refusal(slot);
         slot->retry_us = env_now_us(env_system()) + delay_us;
         return true;
 }
@@ -361,12 +432,6 @@ bool http_next_endpoint(Http *http) {
         endpoint_queue_rotate(&http->spares, &http->endpoint);
         http->n_rotations++;
         return true;
-}
-
-static void slot_keep_refusal(Slot *slot) {
-        buf_done(&slot->refusal);
-        slot->refusal = slot->request->reply;
-        slot->request->reply = buf_make(HTTP_REPLY_MAX_BYTES);
 }
 
 /* Ends the request with the 503 that it got earlier, if any. That says more than a later failure. */
@@ -400,19 +465,22 @@ static bool slot_ask_another(Slot *slot) {
 static void slot_fail(Slot *slot, CURLcode code) {
         HttpFailure failure = slot_failure(slot, code);
 
-        if (slot_fail_over(slot, &failure) || slot_retry(slot, code, &failure))
+        if (slot_fail_over(slot, &failure) || slot_retry(slot, &failure))
                 return;
         if (!http_login(slot->http) || failure.is_sent || !slot_settle_as_refused(slot))
                 slot_settle(slot, slot_explain(slot, &failure));
 }
 
 /* Handles the end of a transfer: retry it or settle it. */
-static void slot_finish(Slot *slot, CURLcode code, bool has_retry_after) {
+static void slot_finish(Slot *slot, CURLcode code) {
         HttpRequest *request = slot->request;
         Login *login = http_login(slot->http);
+        curl_off_t retry_after_s = 0;
 
-        request->status = easy_transfer_status(&slot->easy);
-        request->was_turned_away = request->status == HTTP_STATUS_UNAVAILABLE && has_retry_after;
+        (void)curl_easy_getinfo(slot->easy, CURLINFO_RETRY_AFTER, &retry_after_s);
+        slot_end_transfer(slot);
+        request->status = slot_status(slot);
+        request->was_turned_away = request->status == HTTP_STATUS_UNAVAILABLE && retry_after_s > 0;
         /* A reply is a sign of life even if it has no body, like that to a DELETE. */
         if (request->status > 0 && request->status != HTTP_STATUS_UNAVAILABLE)
                 slot->batch->life_us = env_now_us(env_system());
@@ -431,7 +499,7 @@ static void slot_finish(Slot *slot, CURLcode code, bool has_retry_after) {
                 if (login && slot->n_rotations == slot->http->n_rotations)
                         login_note_answer(login, slot->http->endpoint.text);
                 slot_settle(slot, 0);
-        } else if (!slot_ask_another(slot) && !slot_retry(slot, code, NULL)) {
+        } else if (!slot_ask_another(slot) && !slot_retry(slot, NULL)) {
                 slot_settle(slot, 0);
         }
 }
@@ -442,13 +510,16 @@ static void slot_give_up(Slot *slot, uint64_t limit_us) {
         HttpFailure failure = slot_failure(slot, CURLE_OPERATION_TIMEDOUT);
         const bool is_outdated = failure.is_change && failure.is_sent &&
                                  slot->request->was_turned_away;
+        int r;
 
-        easy_transfer_abort(&slot->easy);
+        slot_end_transfer(slot);
         if (slot_fail_over(slot, &failure) || (!is_outdated && slot_settle_as_refused(slot)))
                 return;
 
         failure.waited_ms = limit_us / US_PER_MS;
-        slot_settle(slot, slot_explain(slot, &failure));
+        r = slot_explain(slot, &failure);
+        slot_settle(slot,
+                    r == -EHOSTUNREACH && failure.is_sent && !failure.is_streaming ? -ETIME : r);
 }
 
 /* The longest silence allowed for this request. */
@@ -456,8 +527,7 @@ static uint64_t slot_limit_us(const Slot *slot) {
         uint64_t timeout_us = slot->http->timeout_us;
         uint64_t long_us = (slot->stream ? HTTP_SILENCE_S : HTTP_CHANGE_S) * (uint64_t)US_PER_S;
         bool is_long = slot->stream
-                               ? easy_transfer_status(&slot->easy) == HTTP_STATUS_OK ||
-                                         slot->request->is_slow
+                               ? slot_status(slot) == HTTP_STATUS_OK || slot->request->is_slow
                                : !request_is_repeatable(slot->request) || slot->request->is_slow;
 
         return is_long && long_us > timeout_us ? long_us : timeout_us;
@@ -491,7 +561,7 @@ static void http_abandon(Http *http, const Batch *batch) {
                 if (slot->batch != batch || !slot->request)
                         continue;
                 if (slot->retry_us == 0)
-                        easy_transfer_abort(&slot->easy);
+                        slot_end_transfer(slot);
                 buf_done(&slot->refusal);
                 slot->request = NULL;
         }
@@ -508,15 +578,20 @@ static Slot *http_free_slot(Http *http) {
 
 /* Runs the transfers once, then handles those that ended and the slots that are due. */
 static int http_turn(Http *http, Diag *diag) {
-        EasyTransfer *ended;
-        int r;
+        const CURLMsg *message;
+        int n, r;
 
         login_refresh(http->options);
-        r = multi_turn(&http->multi);
+        r = curl_multi_perform(http->multi, &n) == CURLM_OK ? 0 : -ENOMEM;
         if (r == 0 && http->relay)
                 r = http->relay->serve(http->relay, &http->endpoint, diag);
-        while (r == 0 && (ended = multi_take_ended(&http->multi)))
-                slot_finish(ended->userdata, ended->code, ended->has_retry_after);
+        while (r == 0 && (message = curl_multi_info_read(http->multi, &n))) {
+                Slot *slot = NULL;
+
+                (void)curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&slot);
+                if (message->msg == CURLMSG_DONE)
+                        slot_finish(slot, message->data.result);
+        }
 
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(http->slots); i++)
                 if (http->slots[i].request)
@@ -545,7 +620,7 @@ static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, 
                 if (r < 0)
                         return r;
                 if (batch->result == 0 && batch->n_open > 0)
-                        multi_wait(&http->multi, HTTP_TICK_MS);
+                        (void)curl_multi_poll(http->multi, NULL, 0, HTTP_TICK_MS, NULL);
         }
         return batch->result;
 }
@@ -563,13 +638,9 @@ int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag) {
 
 int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag) {
         Batch batch = { .life_us = env_now_us(env_system()), .diag = diag };
-        Slot *slot;
+        Slot *slot = http_free_slot(http);
         int r;
 
-        assert(http);
-        assert(stream);
-
-        slot = http_free_slot(http);
         if (!slot)
                 return -EBUSY;
 
@@ -579,7 +650,7 @@ int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag
                 if (r == 0 && batch.n_open > 0)
                         r = stream->on_tick(stream);
                 if (r == 0 && batch.n_open > 0)
-                        multi_wait(&http->multi, HTTP_TICK_MS);
+                        (void)curl_multi_poll(http->multi, NULL, 0, HTTP_TICK_MS, NULL);
         }
 
         http_abandon(http, &batch);

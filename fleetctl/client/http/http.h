@@ -103,7 +103,7 @@ bool http_next_endpoint(Http *http);
  * server certainly did not act on it. Returns 0, or, as soon as one request fails for good, a
  * negative errno with a message that names the endpoint, the cause and a remedy; the other requests
  * are then abandoned. -EHOSTUNREACH means that the failure may be temporary: nothing is listening,
- * or the reply broke off. */
+ * or the reply broke off. So does -ETIME, for a server that took the request and did not answer. */
 int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag);
 
 /* Run one request and pass its reply to `stream` as it arrives. A reply with a status other than

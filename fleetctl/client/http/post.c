@@ -5,17 +5,12 @@
 #include <curl/curl.h>
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
+
 static size_t discard(const char *bytes, size_t size, size_t n, void *userdata) {
         (void)bytes;
         (void)userdata;
         return size * n;
-}
-
-static bool add_header(struct curl_slist **list, const char *header) {
-        struct curl_slist *longer = curl_slist_append(*list, header);
-
-        *list = longer ?: *list;
-        return longer;
 }
 
 static int perform(CURL *easy, const Post *post, const struct curl_slist *headers, Diag *diag) {
@@ -46,16 +41,14 @@ static int perform(CURL *easy, const Post *post, const struct curl_slist *header
 }
 
 int post_json(const Post *post, Diag *diag) {
-        struct curl_slist *headers = NULL;
-        CURL *easy;
-        bool is_made;
+        struct curl_slist *headers = must_have(
+                curl_slist_append(NULL, "Content-Type: application/json"));
+        CURL *easy = must_have(curl_easy_init());
         int r;
 
-        easy = curl_easy_init();
-        is_made = easy && add_header(&headers, "Content-Type: application/json");
-        for (size_t i = 0; is_made && i < post->headers->n_items; i++)
-                is_made = add_header(&headers, post->headers->items[i]);
-        r = is_made ? perform(easy, post, headers, diag) : -ENOMEM;
+        for (size_t i = 0; i < post->headers->n_items; i++)
+                headers = must_have(curl_slist_append(headers, post->headers->items[i]));
+        r = perform(easy, post, headers, diag);
         curl_easy_cleanup(easy);
         curl_slist_free_all(headers);
         return r;

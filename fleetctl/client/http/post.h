@@ -19,5 +19,5 @@ typedef struct Post {
         const Buf *body;
 } Post;
 
-/* Send it once. Returns 0 if the status is 2xx, -ENOMEM, or -EIO with a message. */
+/* Send it once. Returns 0 if the status is 2xx, or -EIO with a message. */
 int post_json(const Post *post, Diag *diag);

@@ -13,8 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "fleetctl/print/date.h"
 #include "lib/base/buf.h"
-#include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
@@ -25,27 +25,10 @@ static bool is_given(const char *file) {
         return file && file[0] != '\0';
 }
 
-/* A file named by a flag, and what it must contain. Checked here because libcurl only reports that
- * something is wrong. */
-typedef struct TlsFile {
-        const char *flag;
-        const char *variable;
-        const char *marker; /* PEM label (RFC 7468) */
-        const char *content;
-        size_t offset; /* of the file's name in Options */
-} TlsFile;
-
-static const TlsFile tls_files[] = {
-        { "--ca-file", "FLEETCTL_CA_FILE", "CERTIFICATE-----", "certificate",
-          offsetof(Options, ca_file) },
-        { "--cert-file", "FLEETCTL_CERT_FILE", "CERTIFICATE-----", "certificate",
-          offsetof(Options, cert_file) },
-        { "--key-file", "FLEETCTL_KEY_FILE", "PRIVATE KEY-----", "private key",
-          offsetof(Options, key_file) },
-};
-
-static int check_file(const Options *options, const TlsFile *file, Diag *diag) {
-        const char *path = *(const char *const *)((const char *)options + file->offset);
+/* Checks the file that a flag or its variable names, because libcurl only reports that something is wrong.
+ * `marker` is the end of its PEM label (RFC 7468). */
+static int check_file(const char *path, const char *flags, const char *marker, const char *content,
+                      Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(FILE_MAX_BYTES);
         int fd, r;
 
@@ -57,24 +40,19 @@ static int check_file(const Options *options, const TlsFile *file, Diag *diag) {
         if (fd >= 0)
                 (void)close(fd);
         if (r < 0)
-                return diag_set(diag, -EINVAL, "unable to read %s: %s; check %s or %s", path,
-                                r == -ENOBUFS ? "it is too large" : strerror(-r), file->flag,
-                                file->variable);
-        if (text.n_bytes == 0 ||
-            !memmem(text.data, text.n_bytes, file->marker, strlen(file->marker)))
-                return diag_set(diag, -EINVAL, "%s holds no %s in PEM form; check %s or %s", path,
-                                file->content, file->flag, file->variable);
+                return diag_set(diag, -EINVAL, "unable to read %s: %s; check %s", path,
+                                r == -ENOBUFS ? "it is too large" : strerror(-r), flags);
+        if (text.n_bytes == 0 || !memmem(text.data, text.n_bytes, marker, strlen(marker)))
+                return diag_set(diag, -EINVAL, "%s holds no %s in PEM form; check %s", path,
+                                content, flags);
         if (memmem(text.data, text.n_bytes, "ENCRYPTED", strlen("ENCRYPTED")))
-                return diag_set(
-                        diag, -EINVAL,
-                        "%s has a pass phrase, which fleetctl does not ask for; check %s or %s",
-                        path, file->flag, file->variable);
+                return diag_set(diag, -EINVAL,
+                                "%s has a pass phrase, which fleetctl does not ask for; check %s",
+                                path, flags);
         return 0;
 }
 
 int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag) {
-        int r = 0;
-
         if (!endpoint->is_tls) {
                 if (!endpoint->socket_path &&
                     (is_given(options->ca_file) || is_given(options->cert_file) ||
@@ -91,9 +69,9 @@ int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag)
                                 "--cert-file and --key-file go together, and %s is missing",
                                 is_given(options->cert_file) ? "--key-file" : "--cert-file");
 
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(tls_files); i++)
-                r = check_file(options, &tls_files[i], diag);
-        return r;
+        return check_file(options->ca_file, "--ca-file or FLEETCTL_CA_FILE", "CERTIFICATE-----", "certificate", diag)
+?: check_file(options->cert_file, "--cert-file or FLEETCTL_CERT_FILE", "CERTIFICATE-----", "certificate", diag)
+?: check_file(options->key_file, "--key-file or FLEETCTL_KEY_FILE", "PRIVATE KEY-----", "private key", diag);
 }
 
 int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {
@@ -114,7 +92,7 @@ int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {
                         "unable to read the CRLs in %s: %s; check --ca-file or FLEETCTL_CA_FILE",
                         options->ca_file, r == -EBADMSG ? "the file is damaged" : strerror(-r));
 
-        if (has_warned || crls->until_s >= (int64_t)(env_wall_us(env_system()) / US_PER_S))
+        if (has_warned || crls->until_s >= (int64_t)date_now_s())
                 return 0;
         has_warned = true;
         if (gmtime_r(&(time_t){ (time_t)crls->until_s }, &utc))
