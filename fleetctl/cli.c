@@ -14,8 +14,8 @@
 #include <string.h>
 
 #include "fleetctl/client/login.h"
-#include "fleetctl/options/habits.h"
 #include "fleetctl/options/suggest.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 
 void cli_done(Cli *cli) {
@@ -248,6 +248,12 @@ int cli_fail_because(const char *context, int error, const Diag *diag) {
         assert(error < 0);
 
         return cli_fail("%s: %s", context, has_cause ? diag->message : strerror(-error));
+}
+
+int cli_fail_escaped(const char *context, int error, const Diag *diag) {
+        text_print_line(stderr, "%s: %s", context,
+                        *diag->message ? diag->message : strerror(-error));
+        return EXIT_FAILED;
 }
 
 int cli_fail_usage(const Cli *cli, int error, const Diag *diag) {

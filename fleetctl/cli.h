@@ -73,3 +73,6 @@ void cli_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* cli_fail() with "<context>: <cause>". The cause is the message in `diag` or, if that is empty,
  * the description of `error` (a negative errno). */
 int cli_fail_because(const char *context, int error, const Diag *diag);
+
+/* The same for a message that may quote the server: control characters are escaped. */
+int cli_fail_escaped(const char *context, int error, const Diag *diag);

@@ -43,16 +43,24 @@ typedef struct Command {
         size_t max_args;
         const char *args_message; /* printed on stderr if the number of arguments is wrong */
         int args_exit;            /* exit code in that case */
-        int (*run)(Cli *cli);     /* runs it, prints any errors and returns the exit code */
+        /* Checks the flags before it runs; NULL = no need. An error is one of usage, with a message. */
+        int (*check)(const Options *options, Diag *diag);
+        int (*run)(Cli *cli); /* runs it, prints any errors and returns the exit code */
 } Command;
 
-/* The rules for arguments that several commands share. Without units, fleet 1.0 exited with 0. */
-#define TAKES_UNITS(kind)                                            \
-        .args = (kind), .min_args = 1, .max_args = COMMAND_ARGS_ANY, \
-        .args_message = "No units given", .args_exit = EXIT_OK
-#define TAKES_MACHINES                                                              \
-        .args = COMMAND_ARGS_MACHINES, .min_args = 1, .max_args = COMMAND_ARGS_ANY, \
-        .args_message = "One or more machines must be named", .args_exit = EXIT_USAGE
+/* In a row: how many arguments a command takes, and what happens with another number. */
+#define TAKES(kind, min, max, message, code)                                             \
+        .args = (kind), .min_args = (min), .max_args = (max), .args_message = (message), \
+        .args_exit = (code)
+#define TAKES_ONE(kind, message, code)         TAKES(kind, 1, 1, message, code)
+#define TAKES_ONE_OR_NONE(kind, message, code) TAKES(kind, 0, 1, message, code)
+#define TAKES_ONE_OR_MORE(kind, message, code) TAKES(kind, 1, COMMAND_ARGS_ANY, message, code)
+#define TAKES_ANY(kind)                        TAKES(kind, 0, COMMAND_ARGS_ANY, NULL, EXIT_OK)
+#define TAKES_NONE(message)                    TAKES(COMMAND_ARGS_NONE, 0, 0, message, EXIT_USAGE)
+/* Without units, fleet 1.0 exited with 0. */
+#define TAKES_UNITS(kind) TAKES_ONE_OR_MORE(kind, "No units given", EXIT_OK)
+#define TAKES_MACHINES \
+        TAKES_ONE_OR_MORE(COMMAND_ARGS_MACHINES, "One or more machines must be named", EXIT_USAGE)
 
 /* All commands, in the order in which help lists them. */
 extern const Command *const commands[];
@@ -63,6 +71,13 @@ const Command *command_find(const char *name);
 
 /* Can it stop or delete something, without a flag or a subcommand that says so? */
 bool command_does_harm(const Command *command);
+
+/* Print the help text of one command, on stdout. */
+void help_print_command(const Command *command);
+
+/* Format a flag as the user types it: "-l, --full" or "--fields=LIST". Returns what snprintf(3)
+ * returns. */
+int help_format_flag(const Flag *flag, char *text, size_t n_bytes);
 
 /* The rows, defined in commands/. */
 extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_restart, cmd_scale,

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "fleetctl/cli.h"
-#include "fleetctl/help.h"
 #include "fleetctl/ssh/ask.h"
 #include "fleetctl/units/former.h"
 #include "fleetctl/units/service-name.h"
@@ -22,11 +21,12 @@
 
 static int run(Cli *cli) {
         const Command *command = cli->command;
+        Diag diag = { 0 };
 
         if (cli->options.version)
-                command = command_find("version");
+                command = &cmd_version;
         else if (!command)
-                command = command_find("help");
+                command = &cmd_help;
 
         if (cli->options.help && cli->command) {
                 help_print_command(cli->command);
@@ -39,6 +39,8 @@ static int run(Cli *cli) {
         }
         if (command == cli->command && former_complete_args(cli) != EXIT_OK)
                 return EXIT_FAILED;
+        if (command->check && command->check(&cli->options, &diag) < 0)
+                return cli_fail_usage(cli, -EINVAL, &diag);
         return command->run(cli);
 }
 

@@ -3,7 +3,6 @@
 #include "docs/manual/manual.h"
 #include "docs/manual/roff.h"
 #include "fleetctl/command.h"
-#include "fleetctl/help.h"
 
 static void print_flags(FILE *out, const FlagTable *table) {
         for (size_t i = 0; i < table->n_flags; i++) {

@@ -202,9 +202,7 @@ static int requests_run(Client *client, Requests *requests, Diag *diag) {
         for (size_t i = 0; i < requests->n_items; i++)
                 if (strlen(requests->items[i].path) > PATH_MAX_BYTES)
                         return -ENAMETOOLONG;
-        return requests->n_items > 0
-                       ? http_run(client->http, requests->items, requests->n_items, diag)
-                       : 0;
+        return http_run(client->http, requests->items, requests->n_items, diag);
 }
 
 /* In all versions, only the message distinguishes this from other errors (api/units/read.c). */

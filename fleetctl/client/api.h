@@ -75,7 +75,5 @@ int api_read_events(Client *client, const EventsQuery *query, ClientListener *li
  * it. Returns 0, the first other result of `on_line`, or an error of buf_append(). */
 int lines_split(Buf *line, const char *bytes, size_t n_bytes, int (*on_line)(Buf *line));
 
-/* client_list(), client_get_states() (`unit` is not NULL) and client_get_units() of a local
- * client. */
-void local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page);
+/* client_get_units() of a local client. */
 void local_get_units(const Page *local, const StrList *names, Unit *ret_units);

@@ -211,7 +211,7 @@ int client_backup(Client *client, const char *path, bool replaces, BackupHead *r
  * server sends no such files to this client. */
 int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag);
 
-/* --- local.c: a client that shows a cluster of one machine: the one that answers, as it knows itself
+/* --- A client that shows a cluster of one machine: the one that answers, as it knows itself
  * without the store. */
 
 /* Might this failure of a call be due to the store, while the machine could still answer for itself? */

@@ -11,7 +11,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/date.h"
 #include "lib/base/buf.h"
-#include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/pki/files.h"
 
@@ -123,16 +122,6 @@ static int read_endpoints(Login *login, Diag *diag) {
         return list.n_bytes > LIST_MAX_BYTES ? -ENOBUFS : 0;
 }
 
-static int read_files(Login *login, Diag *diag) {
-        PkiCertificate authority = { 0 };
-        int r = read_certificate(login, LOGIN_CERTIFICATE, &login->certificate, diag);
-
-        if (r == 0)
-                r = read_certificate(login, LOGIN_CA, &authority, diag);
-        memcpy(login->pin, authority.fingerprint, sizeof(login->pin));
-        return r < 0 ? r : read_endpoints(login, diag);
-}
-
 static int find_directory(const char *name, char **ret_directory, Diag *diag) {
         _cleanup_(freep) char *clusters = NULL;
         int r = login_name_check(name, diag);
@@ -152,6 +141,7 @@ static int find_directory(const char *name, char **ret_directory, Diag *diag) {
 
 int login_load(const char *name, Login **ret_login, Diag *diag) {
         _cleanup_(login_freep) Login *login = xcalloc(1, sizeof(*login));
+        PkiCertificate authority = { 0 };
         int r;
 
         login->refresh_fd = -1;
@@ -165,7 +155,8 @@ int login_load(const char *name, Login **ret_login, Diag *diag) {
         login->ca_file = xformat("%s/" LOGIN_CA, login->directory);
         login->cert_file = xformat("%s/" LOGIN_CERTIFICATE, login->directory);
         login->key_file = xformat("%s/" LOGIN_KEY, login->directory);
-        r = read_files(login, diag);
+        r = read_certificate(login, LOGIN_CERTIFICATE, &login->certificate, diag) ?: read_certificate(login, LOGIN_CA, &authority, diag) ?: read_endpoints(login, diag);
+        memcpy(login->pin, authority.fingerprint, sizeof(login->pin));
         check_oom(r);
         if (r < 0)
                 return diag_wrap(

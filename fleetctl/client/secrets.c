@@ -96,27 +96,26 @@ static int pins_read(Pins *pins, const UnitFile *file, Diag *diag) {
         return diag_set(diag, r, "%s", *why.message ? why.message : strerror(-r));
 }
 
-/* For find_present(). */
-typedef struct Present {
+/* What a secret's version is chosen from. */
+typedef struct Choice {
         const SecretList *list;
-        const UnitFile *file; /* or NULL */
-} Present;
+        const UnitFile *file; /* with the pins to keep; or NULL */
+        StrList *gone;        /* for find_kept() */
+} Choice;
 
 static uint64_t find_present(const char *name, void *userdata) {
-        const Present *present = userdata;
-        const SecretEntry *entry = secret_list_find(present->list, name);
-        const uint64_t pinned = present->file ? secret_pinned(present->file, name) : 0;
+        const Choice *choice = userdata;
+        const SecretEntry *entry = secret_list_find(choice->list, name);
+        const uint64_t pinned = choice->file ? secret_pinned(choice->file, name) : 0;
 
-        if (pinned > 0 || !entry)
-                return pinned;
-        return entry->current.version;
+        return pinned > 0 || !entry ? pinned : entry->current.version;
 }
 
 int pins_keep(Pins *pins, UnitFile *file, const UnitFile *present, Diag *diag) {
         int r = pins_read(pins, file, diag);
 
         if (r == 0)
-                must(secret_pin(file, find_present, &(Present){ &pins->list, present }, NULL));
+                must(secret_pin(file, find_present, &(Choice){ &pins->list, present }, NULL));
         return r;
 }
 
@@ -124,29 +123,21 @@ int pins_set(Pins *pins, UnitFile *file, Diag *diag) {
         return pins_keep(pins, file, NULL, diag);
 }
 
-/* For find_kept(). */
-typedef struct Repair {
-        Pins *pins;
-        const UnitFile *file; /* as it was */
-        StrList *gone;
-} Repair;
-
 static uint64_t find_kept(const char *name, void *userdata) {
-        Repair *repair = userdata;
-        const SecretEntry *entry = secret_list_find(&repair->pins->list, name);
-        const uint64_t version = secret_pinned(repair->file, name);
+        const Choice *choice = userdata;
+        const SecretEntry *entry = secret_list_find(choice->list, name);
+        const uint64_t version = secret_pinned(choice->file, name);
         char room[SECRET_VERSION_BYTES];
 
         if (version == 0 ||
             (entry && strlist_has(&entry->versions, secret_version_format(version, room))))
                 return version;
-        xstrlist_add_once(repair->gone, name);
+        xstrlist_add_once(choice->gone, name);
         return entry ? entry->current.version : 0;
 }
 
 int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *before = NULL;
-        Repair repair = { .pins = pins, .gone = ret_gone };
         int r;
 
         if (!secret_is_used(file))
@@ -155,8 +146,7 @@ int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag) {
         if (r < 0)
                 return r;
         must(unit_file_copy(file, &before));
-        repair.file = before;
-        must(secret_pin(file, find_kept, &repair, NULL));
+        must(secret_pin(file, find_kept, &(Choice){ &pins->list, before, ret_gone }, NULL));
         return 0;
 }
 

@@ -31,9 +31,8 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { .name = "force", .help = "Replace FILE if it exists", FLAG_SETS(force) },
+        FORCE_FLAG("Replace FILE if it exists"),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_backup = {
         .name = "backup",
@@ -43,10 +42,7 @@ const Command cmd_backup = {
                        "'fleetd restore'. Secrets stay encrypted; the file has neither\n"
                        "their key nor the keys of the authorities. It gets its name only\n"
                        "when it is complete. Needs the role admin.\n",
-        .flags = &flags,
-        .min_args = 1,
-        .max_args = 1,
-        .args_message = "One file must be named",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ONE(COMMAND_ARGS_NONE, "One file must be named", EXIT_USAGE),
         .run = run,
 };

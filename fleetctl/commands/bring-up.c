@@ -59,10 +59,6 @@ static const Flag start_rows[] = {
         SIGN_FLAG,
 };
 
-static const FlagTable submit_flags = { submit_rows, ELEMENTSOF(submit_rows) };
-static const FlagTable load_flags = { load_rows, ELEMENTSOF(load_rows) };
-static const FlagTable start_flags = { start_rows, ELEMENTSOF(start_rows) };
-
 static void print_findings(const Plan *plan) {
         for (size_t i = 0; i < plan->spelling.n_items; i++)
                 log_line(LOG_WARNING, "%s", plan->spelling.items[i]);
@@ -166,10 +162,9 @@ static int bring_up_planned(Work *work, Diag *diag) {
         gather_changes(work, takes_instances);
         if (options->replace && !options->no_block)
                 r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
-        if (r == 0)
-                changes_examine(&work->changes, &work->snapshot);
         if (r < 0)
                 return cli_fail_because(work->how->error, r, diag);
+        changes_examine(&work->changes, &work->snapshot);
 
         policy.order = ROLLOUT_BY_TEMPLATE;
         policy.on_failure = FAILURE_STOPS_ALL;
@@ -201,13 +196,7 @@ static int bring_up(Cli *cli, const BringUp *how) {
 }
 
 static int run_submit(Cli *cli) {
-        static const BringUp how = {
-                .verb = "submit",
-                .error = "Error creating units",
-                .target = NULL,
-        };
-
-        return bring_up(cli, &how);
+        return bring_up(cli, &(BringUp){ .verb = "submit", .error = "Error creating units" });
 }
 
 const Command cmd_submit = {
@@ -221,19 +210,13 @@ const Command cmd_submit = {
                        "(web.service.d/*.conf) become part of the unit.\n"
                        "\n"
                        "Either all units are submitted, or none.\n",
-        .flags = &submit_flags,
+        .flags = FLAG_TABLE(submit_rows),
         TAKES_UNITS(COMMAND_ARGS_FILES),
         .run = run_submit,
 };
 
 static int run_load(Cli *cli) {
-        static const BringUp how = {
-                .verb = "load",
-                .error = "Error loading units",
-                .target = "loaded",
-        };
-
-        return bring_up(cli, &how);
+        return bring_up(cli, &(BringUp){ "load", "Error loading units", "loaded" });
 }
 
 const Command cmd_load = {
@@ -247,23 +230,13 @@ const Command cmd_load = {
                        "has not changed is left alone, even if its timer has started it.\n"
                        "\n"
                        "Waits until that is done, or reports why it cannot be.\n",
-        .flags = &load_flags,
+        .flags = FLAG_TABLE(load_rows),
         TAKES_UNITS(COMMAND_ARGS_FILES),
         .run = run_load,
 };
 
 static int run_start(Cli *cli) {
-        static const BringUp how = {
-                .verb = "start",
-                .error = "Error starting units",
-                .target = "launched",
-        };
-
-        Diag diag = { 0 };
-        int r;
-
-        r = rollout_check_flags(&cli->options, &diag);
-        return r < 0 ? cli_fail_usage(cli, r, &diag) : bring_up(cli, &how);
+        return bring_up(cli, &(BringUp){ "start", "Error starting units", "launched" });
 }
 
 const Command cmd_start = {
@@ -287,7 +260,8 @@ const Command cmd_start = {
                 "the other, and a global unit machine by machine. If one fails, the\n"
                 "command ends, and the others keep running with their old content. The same\n"
                 "command resumes from there. See docs/updates.md.\n",
-        .flags = &start_flags,
+        .flags = FLAG_TABLE(start_rows),
         TAKES_UNITS(COMMAND_ARGS_FILES),
+        .check = rollout_check_flags,
         .run = run_start,
 };

@@ -6,35 +6,22 @@
 
 #include <stdio.h>
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/login.h"
+#include "fleetctl/print/date.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
-#include "lib/base/env.h"
-
-/* Prints text from other sources, with control characters replaced so that they cannot affect the
- * terminal. */
-static void print_text(const char *text) {
-        _cleanup_(buf_done) Buf safe = xbuf_make();
-
-        text_append_flat(&safe, text);
-        (void)fputs(safe.data ?: "", stdout);
-}
 
 static void print_finding(const Finding *finding) {
-        (void)fputs(finding->is_note ? "  - " : "  ! ", stdout);
-        if (finding->subject) {
-                print_text(finding->name ?: finding->subject);
-                (void)fputs(": ", stdout);
-        }
-        print_text(finding->what);
-        (void)putchar('\n');
-        if (finding->remedy) {
-                (void)fputs("    What to do: ", stdout);
-                print_text(finding->remedy);
-                (void)putchar('\n');
-        }
+        const char mark = finding->is_note ? '-' : '!';
+
+        if (finding->subject)
+                text_print_line(stdout, "  %c %s: %s", mark, finding->name ?: finding->subject,
+                                finding->what);
+        else
+                text_print_line(stdout, "  %c %s", mark, finding->what);
+        if (finding->remedy)
+                text_print_line(stdout, "    What to do: %s", finding->remedy);
 }
 
 static void print_check(const DoctorOutcome *outcome, const CheckResult *check) {
@@ -42,9 +29,8 @@ static void print_check(const DoctorOutcome *outcome, const CheckResult *check) 
 
         (void)snprintf(problems, sizeof(problems), "%llu problem%s",
                        (unsigned long long)check->n_problems, check->n_problems == 1 ? "" : "s");
-        (void)printf("%-9s %-12s ", check->name, check->n_problems == 0 ? "ok" : problems);
-        print_text(check->summary ? check->summary : "");
-        (void)putchar('\n');
+        text_print_line(stdout, "%-9s %-12s %s", check->name,
+                        check->n_problems == 0 ? "ok" : problems, check->summary ?: "");
         for (size_t i = 0; i < outcome->n_findings; i++)
                 if (streq(outcome->findings[i].check, check->name))
                         print_finding(&outcome->findings[i]);
@@ -73,7 +59,7 @@ static void warn_if_overdue(const Login *used) {
         if (!used || login_load(used->name, &login, &(Diag){ 0 }) < 0 || !login)
                 return;
         due_s = pki_certificate_due_s(&login->certificate);
-        if (env_wall_us(env_system()) / US_PER_S < (due_s + login->certificate.expires_s) / 2)
+        if (date_now_s() < (due_s + login->certificate.expires_s) / 2)
                 return;
         (void)fprintf(
                 stderr,
@@ -101,7 +87,6 @@ static const Flag rows[] = {
         OUTPUT_FLAG(
                 "table for a line per check with its findings, or json for the reply of the API"),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_doctor = {
         .name = "doctor",
@@ -113,8 +98,7 @@ const Command cmd_doctor = {
                        "findings of a check follow its line: problems, marked '!', with\n"
                        "what to do, and notes, marked '-'. Nothing is changed. The exit\n"
                        "code is 0 if there is no problem, otherwise 1.\n",
-        .flags = &flags,
-        .args_message = "fleetctl doctor takes no arguments",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(rows),
+        TAKES_NONE("fleetctl doctor takes no arguments"),
         .run = run,
 };

@@ -393,10 +393,7 @@ static const Flag rows[] = {
           .metavar = "LIST",
           .help = "Read the history of what these people asked for",
           FLAG_SETS(by) },
-        { .name = "follow",
-          .help = "Keep showing events as they happen",
-          FLAG_SETS(follow),
-          .letter = 'f' },
+        FOLLOW_FLAG("Keep showing events as they happen"),
         { .name = "back",
           .metavar = "N",
           .fallback = "100",
@@ -409,7 +406,6 @@ static const Flag rows[] = {
           FLAG_SETS(after) },
         OUTPUT_FLAG("table, or json for one object of the API per line"),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_events = {
         .name = "events",
@@ -433,8 +429,7 @@ const Command cmd_events = {
                        "\n"
                        "With -f, a broken connection loses and repeats nothing. If the store\n"
                        "was restored meanwhile, the command fails.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,
 };

@@ -23,12 +23,8 @@
 #include "lib/unit/unit-name.h"
 
 static const Flag rows[] = {
-        { .name = "set",
-          .metavar = "NAME",
-          .help = "Write only the units of this set; with an empty name, those of no set",
-          FLAG_SETS(set) },
+        SET_NAME_FLAG("Write only the units of this set; with an empty name, those of no set"),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 /* The units of one set, or of none. */
 typedef struct Part {
@@ -76,12 +72,11 @@ static int find_parts(Run *run, const char *only, Diag *diag) {
                 run->parts[k].set = set;
                 run->parts[k].n_units++;
         }
+        if (run->n_parts == 0 && only && only[0])
+                return diag_set(diag, -ENOENT, "the cluster has no units of the set %s", only);
         if (run->n_parts == 0)
-                return diag_set(diag, -ENOENT, "the cluster has no units%s%s",
-                                !only     ? ""
-                                : only[0] ? " of the set "
-                                          : " outside of sets",
-                                only ? only : "");
+                return diag_set(diag, -ENOENT, "the cluster has no units%s",
+                                only ? " outside of sets" : "");
         qsort(run->parts, run->n_parts, sizeof(Part), compare_parts);
         return 0;
 }
@@ -186,8 +181,7 @@ static void add_notes(Run *run, const char *only) {
         const Page *units = &run->cluster.units;
 
         note_lacking(run);
-        for (const Unit *unit = units->units; unit && unit < units->units + units->n_units;
-             unit++) {
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
                 if (!unit->options || (only && !streq(unit->set ? unit->set : "", only)))
                         continue;
                 if (unit_name_is_template(unit->name))
@@ -315,11 +309,7 @@ const Command cmd_export = {
                        "A folder has one set. If the cluster has more, the others go to\n"
                        "FOLDER/.sets/NAME. Only admins get the attached files, and nobody the\n"
                        "values of secrets. Exits with 1 if a unit had to be left out.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_PATHS,
-        .min_args = 1,
-        .max_args = 1,
-        .args_message = "Name one folder: fleetctl export FOLDER",
-        .args_exit = EXIT_FAILED,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ONE(COMMAND_ARGS_PATHS, "Name one folder: fleetctl export FOLDER", EXIT_FAILED),
         .run = run_export,
 };

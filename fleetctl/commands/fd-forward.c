@@ -15,7 +15,6 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/ssh/unix-socket.h"
-#include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
@@ -68,19 +67,18 @@ static int join(int socket_fd) {
 }
 
 static int run(Cli *cli) {
-        int fd = -1, r;
+        const char *path = cli->args.items[0];
+        int r, fd = unix_socket_connect(path);
 
-        r = unix_socket_connect(cli->args.items[0], &fd);
-        if (r < 0)
-                return cli_fail("Failed dialing remote address: %s: %s", cli->args.items[0],
-                                strerror(-r));
+        if (fd < 0)
+                return cli_fail("Failed dialing remote address: %s: %s", path, strerror(-fd));
 
         (void)signal(SIGPIPE, SIG_IGN);
         r = join(fd);
         (void)close(fd);
         if (r == 0 || r == -EPIPE || r == -ECONNRESET) /* either side may close at any time */
                 return EXIT_OK;
-        return cli_fail("Error forwarding to %s: %s", cli->args.items[0], strerror(-r));
+        return cli_fail("Error forwarding to %s: %s", path, strerror(-r));
 }
 
 const Command cmd_fd_forward = {
@@ -89,10 +87,6 @@ const Command cmd_fd_forward = {
         .summary = "Connect standard input and output to a unix socket",
         .description = "A fleetctl with --tunnel runs this at the far end of its SSH\n"
                        "connection, to reach fleetd there.\n",
-        .args = COMMAND_ARGS_NONE,
-        .min_args = 1,
-        .max_args = 1,
-        .args_message = "Provide a single argument",
-        .args_exit = EXIT_FAILED,
+        TAKES_ONE(COMMAND_ARGS_NONE, "Provide a single argument", EXIT_FAILED),
         .run = run,
 };

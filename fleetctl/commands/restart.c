@@ -27,7 +27,6 @@ static const Flag restart_rows[] = {
                          "A unit that fails within SECONDS after its start has failed to restart"),
         TRACE_FLAG,
 };
-static const FlagTable restart_flags = { restart_rows, ELEMENTSOF(restart_rows) };
 
 /* One invocation of the command. */
 typedef struct Work {
@@ -149,22 +148,13 @@ static int restart_all(const Work *work) {
         return code == EXIT_OK && work->n_refused > 0 ? EXIT_FAILED : code;
 }
 
-static int check_flags(Work *work, Diag *diag) {
-        const Options machines = { .machine = work->cli->options.machine };
-        int r;
-
-        r = rollout_check_flags(&work->cli->options, diag);
-        if (r < 0)
-                return r;
-        return filter_init_units(&work->filter, &machines, &(StrList){ 0 }, diag);
-}
-
 static int run(Cli *cli) {
         _cleanup_(work_done) Work work = { .cli = cli };
         Diag diag = { 0 };
         int r;
 
-        r = check_flags(&work, &diag);
+        r = filter_init_units(&work.filter, &(Options){ .machine = cli->options.machine },
+                              &(StrList){ 0 }, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
 
@@ -202,7 +192,8 @@ const Command cmd_restart = {
                        "\n"
                        "A global unit is restarted machine by machine. Of the instances of a\n"
                        "template, those that are down go first.\n",
-        .flags = &restart_flags,
+        .flags = FLAG_TABLE(restart_rows),
         TAKES_UNITS(COMMAND_ARGS_UNITS),
+        .check = rollout_check_flags,
         .run = run,
 };

@@ -3,13 +3,12 @@
 /* rollback: returns units to an earlier content. That content is put into a Folder, and rolled out as
  * apply would. */
 
-#include "fleetctl/apply/rollback.h"
-#include "fleetctl/alloc/alloc.h"
-
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
+#include "fleetctl/apply/rollback.h"
 #include "fleetctl/apply/versions.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/client/sets.h"
@@ -21,10 +20,8 @@ static const Flag rows[] = {
           .metavar = "N",
           .help = "Return to this version of 'fleetctl history UNIT', with its secrets, even if it has failed",
           FLAG_SETS(to) },
-        { .name = "set",
-          .metavar = "NAME",
-          .help = "Instead of naming units: return this set to the newest complete release before its last one",
-          FLAG_SETS(set) },
+        SET_NAME_FLAG(
+                "Instead of naming units: return this set to the newest complete release before its last one"),
         { .name = "release",
           .metavar = "N",
           .help = "With --set: return to this release of 'fleetctl history --set=NAME'",
@@ -34,7 +31,6 @@ static const Flag rows[] = {
           FLAG_SETS(dry_run) },
         UPDATE_FLAGS,
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 static int check_flags(const Cli *cli, Diag *diag) {
         const Options *options = &cli->options;
@@ -182,8 +178,7 @@ const Command cmd_rollback = {
                        "states and their secrets; none is created or destroyed, and no job is\n"
                        "run. A folder that is applied again brings its own contents back. See\n"
                        "docs/updates.md.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,
 };

@@ -22,7 +22,6 @@ static const Flag rows[] = {
         DEADLINE_FLAG,
         TRACE_FLAG,
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 /* One invocation. */
 typedef struct Scale {
@@ -182,7 +181,7 @@ static int run(Cli *cli) {
         _cleanup_(scale_done)
                 Scale scale = { .counts = xcalloc(cli->args.n_items, sizeof(size_t)) };
         Diag diag = { 0 };
-        int r = rollout_check_flags(&cli->options, &diag);
+        int r = 0;
 
         for (size_t i = 0; r == 0 && i < cli->args.n_items; i++)
                 r = read_word(&scale, cli->args.items[i], &diag);
@@ -208,11 +207,10 @@ const Command cmd_scale = {
                        "are left alone.\n"
                        "\n"
                        "Templates whose instances need each other can be named together.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .min_args = 1,
-        .max_args = COMMAND_ARGS_ANY,
-        .args_message = "Name a template and a number: fleetctl scale web@.service=5",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ONE_OR_MORE(COMMAND_ARGS_UNITS,
+                          "Name a template and a number: fleetctl scale web@.service=5",
+                          EXIT_USAGE),
+        .check = rollout_check_flags,
         .run = run,
 };

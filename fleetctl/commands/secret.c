@@ -16,7 +16,6 @@
 #include "fleetctl/apply/secret-update.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/commands/list/listing.h"
-#include "fleetctl/print/date.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/rollout/policy.h"
 #include "lib/unit/options/secret.h"
@@ -24,7 +23,6 @@
 enum { LINE_MAX_BYTES = 4095 }; /* a terminal drops the rest of a line (termios(3)) */
 
 static const Flag rows[] = { UPDATE_FLAGS, LISTING_NO_LEGEND_FLAG, OUTPUT_FLAG(OUTPUT_HELP) };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 /* --- set --- */
 
@@ -112,7 +110,8 @@ static int read_value(const char *name, const char *path, Buf *value, Diag *diag
         return 0;
 }
 
-static int run_set(Cli *cli, const char *name) {
+static int run_set(Cli *cli) {
+        const char *name = cli->args.items[1];
         _cleanup_(freep) char *room = xmalloc(SECRET_VALUE_MAX_BYTES + 1);
         Buf value = { .data = room };
         Diag diag = { 0 };
@@ -142,19 +141,12 @@ static void append_version(Cell *cell, const void *row) {
                 cell_printf(cell, "%" PRIu64, entry->current.version);
 }
 
-static void append_units(Cell *cell, const void *row) {
-        const StrList *units = &((const SecretEntry *)row)->units;
-
-        for (size_t i = 0; i < units->n_items; i++)
-                cell_printf(cell, "%s%s", i > 0 ? "," : "", units->items[i]);
-}
-
 static const Column columns[] = {
         { "name", COLUMN_TEXT(SecretEntry, name) },
         { "version", append_version },
         { "when", COLUMN_TIME(SecretEntry, at_s) },
         { "by", COLUMN_TEXT(SecretEntry, by) },
-        { "units", append_units },
+        { "units", COLUMN_OF(cell_of_list, StrList, SecretEntry, units) },
 };
 
 /* Reads the secrets with their units, and notes each unit that is behind. */
@@ -183,37 +175,25 @@ static int read_list(Client *client, SecretList *list, StrList *ret_behind, Diag
         return r;
 }
 
-static int print_list(const Cli *cli, const SecretList *list, Diag *diag) {
-        _cleanup_(table_done) Table table = { 0 };
-        int r;
-
-        if (cli->options.is_json) {
-                json_print(&secret_list_schema, list);
-                return 0;
-        }
-        r = table_init(&table, columns, ELEMENTSOF(columns), "name,version,when,by,units", diag);
-        for (size_t i = 0; r == 0 && i < list->n_items; i++)
-                table_add_row(&table, &list->items[i], NULL);
-        if (r == 0)
-                table_print(&table, !cli->options.no_legend, stdout);
-        return r;
-}
-
-static int run_list(Cli *cli, const char *name) {
+static int run_list(Cli *cli) {
         _cleanup_(secret_list_done) SecretList list = { 0 };
         _cleanup_(strlist_done) StrList behind = { 0 };
         Diag diag = { 0 };
         int r;
 
-        (void)name;
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         r = read_list(cli->client, &list, &behind, &diag);
-        if (r == 0)
-                r = print_list(cli, &list, &diag);
         if (r < 0)
                 return cli_fail_because("Error listing the secrets", r, &diag);
 
+        if (cli->options.is_json)
+                json_print(&secret_list_schema, &list);
+        else
+                table_print_fixed(
+                        columns, ELEMENTSOF(columns),
+                        (TableRows){ NULL, list.items, list.n_items, sizeof(SecretEntry) },
+                        !cli->options.no_legend);
         (void)fflush(stdout);
         if (behind.n_items > 0)
                 (void)fprintf(
@@ -225,7 +205,8 @@ static int run_list(Cli *cli, const char *name) {
 
 /* --- remove, reencrypt --- */
 
-static int run_remove(Cli *cli, const char *name) {
+static int run_remove(Cli *cli) {
+        const char *name = cli->args.items[1];
         _cleanup_(secret_list_done) SecretList list = { 0 };
         Diag diag = { 0 };
         int r;
@@ -243,11 +224,10 @@ static int run_remove(Cli *cli, const char *name) {
         return EXIT_OK;
 }
 
-static int run_reencrypt(Cli *cli, const char *name) {
+static int run_reencrypt(Cli *cli) {
         Diag diag = { 0 };
         int r;
 
-        (void)name;
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         r = secrets_reencrypt(cli->client, &diag);
@@ -266,7 +246,7 @@ static int run(Cli *cli) {
         static const struct {
                 const char *word;
                 size_t n_min, n_max; /* arguments, with the word */
-                int (*run)(Cli *cli, const char *name);
+                int (*run)(Cli *cli);
         } verbs[] = { { "set", 2, 3, run_set },
                       { "list", 1, 1, run_list },
                       { "remove", 2, 2, run_remove },
@@ -286,7 +266,7 @@ static int run(Cli *cli) {
                              "the name of a secret must have at most %d letters, digits and "
                              "\"-_.\", and begin with a letter or digit",
                              SECRET_NAME_MAX_BYTES);
-        return r < 0 ? cli_fail_usage(cli, r, &diag) : verbs[i].run(cli, name);
+        return r < 0 ? cli_fail_usage(cli, r, &diag) : verbs[i].run(cli);
 }
 
 const Command cmd_secret = {
@@ -303,10 +283,7 @@ const Command cmd_secret = {
                        "'list' shows the units that use each secret. 'remove' refuses one that\n"
                        "is in use. 'reencrypt' encrypts all with the newest key, and touches\n"
                        "no unit. No command shows a value. See docs/secrets.md.\n",
-        .flags = &flags,
-        .min_args = 1,
-        .max_args = 3,
-        .args_message = usage_message,
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(rows),
+        TAKES(COMMAND_ARGS_NONE, 1, 3, usage_message, EXIT_USAGE),
         .run = run,
 };

@@ -239,7 +239,6 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = { SSH_PORT_FLAG };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_secrets_key = {
         .name = "secrets-key",
@@ -255,10 +254,7 @@ const Command cmd_secrets_key = {
                        "\n"
                        "The keys travel over SSH only. The user there must be root, or\n"
                        "have sudo without a password.\n",
-        .flags = &flags,
-        .min_args = 1,
-        .max_args = 1,
-        .args_message = "One of install, replace and prune must be given",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ONE(COMMAND_ARGS_NONE, "One of install, replace and prune must be given", EXIT_USAGE),
         .run = run,
 };

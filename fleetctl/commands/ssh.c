@@ -18,6 +18,40 @@
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
 
+static bool is_for_all(const Cli *cli) {
+        return cli->options.all || cli->options.metadata;
+}
+
+/* The command is in the arguments, after the first `n_skipped`. */
+static int connect_to(Cli *cli, const Place *place, size_t n_skipped) {
+        const size_t n_words = cli->args.n_items - n_skipped;
+        const StrList words = { n_words > 0 ? cli->args.items + n_skipped : NULL, n_words };
+        _cleanup_(freep) char *command = must_have(strlist_join(&words, " "));
+        SshJob job = {
+                .address = place->address,
+                .command = n_words > 0 ? command : NULL,
+                .port = (uint32_t)cli->options.ssh_port.value,
+                .forward_agent = cli->options.forward_agent,
+                .has_terminal = isatty(STDIN_FILENO) && (n_words == 0 || isatty(STDOUT_FILENO)),
+                .leaves_stdin = is_for_all(cli),
+        };
+        Diag diag = { 0 };
+        Ssh *ssh;
+        int r = place_check(place, &diag);
+
+        if (r == 0 && strlen(command) > SSH_TEXT_MAX_BYTES)
+                r = diag_set(&diag, -E2BIG, "the command is longer than %d bytes",
+                             SSH_TEXT_MAX_BYTES);
+        if (r == 0)
+                r = cli_ssh(cli, &ssh, &diag);
+        if (r == 0)
+                r = ssh_run(ssh, &job, &diag);
+        if (r >= 0)
+                return r;
+        (void)cli_fail_because("Unable to establish SSH connection", r, &diag);
+        return is_for_all(cli) ? EXIT_NO_SSH : EXIT_FAILED;
+}
+
 /* ---- ssh --all: a command on many machines, in parallel. */
 
 typedef struct Target {
@@ -29,7 +63,6 @@ typedef struct Target {
 typedef struct All {
         Fan fan;
         Cli *cli;
-        int (*run_at)(Cli *cli, const Place *place);
         Filter filter;
         Places places;
         Target *targets; /* owned: one for each job */
@@ -46,7 +79,7 @@ static void all_done(All *all) {
 static int run_target(Fan *fan, size_t job) {
         All *all = container_of(fan, All, fan);
 
-        return all->run_at(all->cli, &all->targets[job].place);
+        return connect_to(all->cli, &all->targets[job].place, 0);
 }
 
 static int on_out(Fan *fan, size_t job, const Buf *line) {
@@ -124,19 +157,13 @@ static int check_usage(All *all, Diag *diag) {
         return filter_init_machines(&all->filter, options, &(StrList){ 0 }, diag);
 }
 
-/* Run `run_at`, which returns an exit code, for each machine that --metadata selects. Prints their
+/* Runs the command on each machine that --metadata selects. Prints their
  * output under their names, and a summary. Returns EXIT_OK if all succeeded. */
-static int ssh_all(Cli *cli, int (*run_at)(Cli *cli, const Place *place)) {
+static int ssh_all(Cli *cli) {
         _cleanup_(all_done) All all = {
-                .fan = { .n_parallel = cli->options.parallel.value,
-                         run_target,
-                         on_out,
-                         on_err,
-                         on_end,
-                         NULL,
-                         on_tick },
+                .fan = { 0, cli->options.parallel.value, run_target, on_out, on_err, on_end,
+                         .on_tick = on_tick },
                 .cli = cli,
-                .run_at = run_at,
         };
         Diag diag = { 0 };
         Ssh *ssh;
@@ -249,43 +276,6 @@ static int choose(Cli *cli, Places *places, Place *ret_place, size_t *ret_n_take
                          : fail_to_proceed("unit does not exist");
 }
 
-static bool is_for_all(const Cli *cli) {
-        return cli->options.all || cli->options.metadata;
-}
-
-static int connect_to(Cli *cli, const Place *place, char *const *words, size_t n_words) {
-        _cleanup_(buf_done) Buf command = buf_make(SSH_TEXT_MAX_BYTES);
-        SshJob job = {
-                .address = place->address,
-                .port = (uint32_t)cli->options.ssh_port.value,
-                .forward_agent = cli->options.forward_agent,
-                .has_terminal = isatty(STDIN_FILENO) && (n_words == 0 || isatty(STDOUT_FILENO)),
-                .leaves_stdin = is_for_all(cli),
-        };
-        Diag diag = { 0 };
-        Ssh *ssh;
-        int r = place_check(place, &diag);
-
-        if (r == 0)
-                r = shell_join(&command, words, n_words);
-        if (r == -ENOBUFS)
-                r = diag_set(&diag, -E2BIG, "the command is longer than %d bytes",
-                             SSH_TEXT_MAX_BYTES);
-        job.command = n_words > 0 ? command.data : NULL;
-        if (r == 0)
-                r = cli_ssh(cli, &ssh, &diag);
-        if (r == 0)
-                r = ssh_run(ssh, &job, &diag);
-        if (r >= 0)
-                return r;
-        (void)cli_fail_because("Unable to establish SSH connection", r, &diag);
-        return is_for_all(cli) ? EXIT_NO_SSH : EXIT_FAILED;
-}
-
-static int run_at(Cli *cli, const Place *place) {
-        return connect_to(cli, place, cli->args.items, cli->args.n_items);
-}
-
 static int run(Cli *cli) {
         _cleanup_(places_done) Places places = { 0 };
         Place place = { 0 };
@@ -293,13 +283,13 @@ static int run(Cli *cli) {
         int code;
 
         if (is_for_all(cli))
-                return ssh_all(cli, run_at);
+                return ssh_all(cli);
         code = choose(cli, &places, &place, &n_taken);
         if (code != EXIT_OK)
                 return code;
         if (!place.address)
                 return cli_fail("Could not determine address of machine.");
-        return connect_to(cli, &place, cli->args.items + n_taken, cli->args.n_items - n_taken);
+        return connect_to(cli, &place, n_taken);
 }
 
 static const Flag rows[] = {
@@ -320,7 +310,6 @@ static const Flag rows[] = {
           .letter = 'A' },
         SSH_PORT_FLAG,
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_ssh = {
         .name = "ssh",
@@ -340,8 +329,7 @@ const Command cmd_ssh = {
                        "side, without input. Each line is headed by its machine, and a\n"
                        "summary of the exit codes follows on stderr. The exit code is 1\n"
                        "unless COMMAND succeeded everywhere.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_PLACES,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_PLACES),
         .run = run,
 };

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* status: shows what systemd reports about units, on their machines (section 3 of
- * tests/compatibility.md). */
+/* status and journal: show what systemd reports about units and what they have logged, read on their
+ * machines (section 3 of tests/compatibility.md). */
 
+#include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
@@ -27,7 +27,6 @@ typedef struct Status {
 } Status;
 
 static void status_done(Status *status) {
-
         resolved_done(&status->resolved);
         page_done(&status->states);
         strlist_done(&status->machines);
@@ -46,12 +45,6 @@ static int status_read(Status *status, Client *client, Diag *diag) {
                            &status->states, diag);
 }
 
-/* Does the state belong to this unit, on a machine that --machine selects? */
-static bool is_of(const Status *status, const UnitState *state, const Unit *unit) {
-        return streq_optional(state->name, unit->name) &&
-               machines_include(&status->machines, state->machine_id);
-}
-
 static void append_states(Status *status, const Unit *unit, Buf *out) {
         bool is_active = false;
         size_t n = 0;
@@ -59,7 +52,8 @@ static void append_states(Status *status, const Unit *unit, Buf *out) {
         for (size_t i = 0; i < status->states.n_states; i++) {
                 const UnitState *state = &status->states.states[i];
 
-                if (!is_of(status, state, unit))
+                if (!streq_optional(state->name, unit->name) ||
+                    !machines_include(&status->machines, state->machine_id))
                         continue;
                 is_active |= active_state_is_up(state->active);
                 xbuf_append_string(out, n++ > 0 ? "," : "");
@@ -117,9 +111,9 @@ static int status_print_json(Cli *cli) {
         return status.code;
 }
 
-/* ---- the command */
+/* ---- the commands */
 
-static int run(Cli *cli) {
+static int run_status(Cli *cli) {
         static const LogsRequest logs = { .kind = LOGS_STATUS };
 
         if (cli->args.n_items == 0)
@@ -128,14 +122,13 @@ static int run(Cli *cli) {
         return cli->options.is_json ? status_print_json(cli) : remote_run_all(cli, &logs);
 }
 
-static const Flag rows[] = {
+static const Flag status_rows[] = {
         MACHINE_FLAG("MACHINE", "For global units, only this machine"),
         LOCAL_FLAG,
         SSH_PORT_FLAG,
         OUTPUT_FLAG(
                 "table for systemctl's own, or json for what the cluster knows, without asking systemctl"),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_status = {
         .name = "status",
@@ -154,8 +147,88 @@ const Command cmd_status = {
                        "The exit code is that of systemctl (3 for a unit that is not\n"
                        "active), 1 for a unit that does not exist or is on no machine, or\n"
                        "255 if there is no SSH connection.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
-        .run = run,
+        .flags = FLAG_TABLE(status_rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
+        .run = run_status,
+};
+
+static int run_journal(Cli *cli) {
+        const Options *options = &cli->options;
+        LogsRequest logs = {
+                .kind = LOGS_JOURNAL,
+                .lines = options->since ? "all" : "10",
+                .since = options->since,
+                .output = options->output,
+                .follows = options->follow,
+        };
+        char lines[32];
+
+        if (options->lines.is_given) {
+                (void)snprintf(lines, sizeof(lines), "%" PRIu64, options->lines.value);
+                logs.lines = lines;
+        }
+        return remote_run_all(cli, &logs);
+}
+
+static const Flag journal_rows[] = {
+        { .name = "unit",
+          .metavar = "UNIT",
+          .help = "The same as the argument UNIT",
+          .kind = FLAG_ARGUMENT,
+          .letter = 'u' },
+        { .name = "lines",
+          .metavar = "N",
+          .help = "Number of lines from each machine; by default 10, or all with --since",
+          FLAG_SETS(lines),
+          .letter = 'n' },
+        { .name = "since",
+          .metavar = "TIME",
+          .help = "Begin at this time of the machines, such as -10m, today or 12:30",
+          FLAG_SETS(since),
+          .letter = 'S' },
+        FOLLOW_FLAG("Keep showing new lines as they arrive"),
+        { .name = "sudo", .help = "Read the journal as root, with sudo", FLAG_SETS(sudo) },
+        { .name = "output",
+          .metavar = "MODE",
+          .fallback = "short",
+          .help = "Output format, one of journalctl's",
+          FLAG_SETS(output),
+          .letter = 'o' },
+        MACHINE_FLAG("MACHINE", "Only the journal of this machine, also if the unit has left it"),
+        { .name = "previous",
+          .help = "Read the machines that the unit was on before",
+          FLAG_SETS(previous) },
+        LOCAL_FLAG,
+        SSH_PORT_FLAG,
+};
+
+const Command cmd_journal = {
+        .name = "journal",
+        .usage =
+                "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] [--previous] [--local] [--ssh-port=PORT] UNIT...",
+        .summary = "Show the journal of a unit, wherever it runs",
+        .description = "Runs 'journalctl' on the machine of the unit: through that\n"
+                       "machine's API if it has api_listen and you have a certificate, and\n"
+                       "otherwise locally or over SSH. --sudo and --tunnel never use that API.\n"
+                       "\n"
+                       "If there are several units, as with 'web@*' or 'web db', their\n"
+                       "journals are merged by time, and each line is headed by its unit.\n"
+                       "This works with the formats short, short-precise, short-iso,\n"
+                       "short-iso-precise, cat and json. The journals of one global unit\n"
+                       "are shown machine by machine, or merged with -f. Units are read\n"
+                       "where they are when the command starts. Unless there is a\n"
+                       "web.service, 'web' stands for the instances of web@.service.\n"
+                       "\n"
+                       "With --previous, or --machine for a machine that the unit has left,\n"
+                       "it shows what was logged while fleet had the unit there, as far as\n"
+                       "the history reaches. The unit may have been destroyed.\n"
+                       "\n"
+                       "While the store is away, only the units of the machine that\n"
+                       "answers are found, as with --local.\n"
+                       "\n"
+                       "The exit code is that of journalctl, 1 for a unit that does not\n"
+                       "exist or is on no machine, or 255 if there is no SSH connection.\n",
+        .flags = FLAG_TABLE(journal_rows),
+        TAKES_ONE_OR_MORE(COMMAND_ARGS_UNITS, "One unit file must be provided.", EXIT_FAILED),
+        .run = run_journal,
 };

@@ -29,104 +29,63 @@ typedef struct TakeDown {
         bool wait_for_globals; /* wait until no machine runs a global unit */
 } TakeDown;
 
-/* What to do with a unit. */
-typedef enum Action {
-        ACTION_SKIP,   /* nothing: it is already in that state */
-        ACTION_REFUSE, /* report an error: the command cannot apply to it */
-        ACTION_CHANGE, /* change its desired state, do not wait */
-        ACTION_AWAIT,  /* change its desired state and wait */
-} Action;
-
-static Action choose_action(const Unit *unit, bool is_global, const TakeDown *how) {
-        const char *inactive = job_state_to_string(JOB_STATE_INACTIVE);
-        const char *desired = unit->desired_state ? unit->desired_state : inactive;
-        const char *current = unit->current_state ? unit->current_state : inactive;
-
-        if (is_global)
-                return how->wait_for_globals ? ACTION_AWAIT : ACTION_CHANGE;
-        if (how->refuse_inactive && streq(desired, inactive))
-                return ACTION_REFUSE;
-        if (!how->may_run_anyway && streq(desired, how->target) && streq(current, how->target))
-                return ACTION_SKIP;
-        return ACTION_AWAIT;
-}
-
 /* The units of one command, sorted by what to do. Arrays are owned, units borrowed. */
 typedef struct Sorted {
-        Unit *changed;   /* with the desired state to set */
-        bool *is_global; /* parallel to changed */
+        Unit *changed; /* with the desired state to set */
         size_t n_changed;
         Unit *awaited; /* names only */
         size_t n_awaited;
         size_t n_refused;
+        Buf triggered; /* the lines to print once the changes are sent */
 } Sorted;
 
 static void sorted_done(Sorted *sorted) {
         free(sorted->changed);
-        free(sorted->is_global);
         free(sorted->awaited);
-}
-
-static void print_triggered(const Sorted *sorted, const TakeDown *how, bool no_block) {
-        for (size_t i = 0; i < sorted->n_changed; i++)
-                if (sorted->is_global[i] || no_block)
-                        (void)printf("Triggered %sunit %s %s\n",
-                                     sorted->is_global[i] ? "global " : "", sorted->changed[i].name,
-                                     how->verb);
-        (void)fflush(stdout);
+        buf_done(&sorted->triggered);
 }
 
 /* A unit that only a pattern selected is skipped where a named one would be refused. */
-static void sort_one(Unit *unit, bool is_global, bool is_match, const TakeDown *how,
+static void sort_one(const Unit *unit, bool is_match, bool no_block, const TakeDown *how,
                      Sorted *sorted) {
-        Action action = choose_action(unit, is_global, how);
+        const char *inactive = job_state_to_string(JOB_STATE_INACTIVE);
+        const char *desired = unit->desired_state ?: inactive;
+        const bool is_global = found_is_global(unit);
 
-        if (action == ACTION_REFUSE && is_match)
-                action = ACTION_SKIP;
-
-        if (action == ACTION_REFUSE) {
-                sorted->n_refused++;
-                (void)cli_fail("Unable to %s unit %s in state inactive", how->verb, unit->name);
+        if (!is_global && how->refuse_inactive && streq(desired, inactive)) {
+                if (!is_match)
+                        (void)cli_fail("Unable to %s unit %s in state inactive", how->verb,
+                                       unit->name);
+                sorted->n_refused += !is_match;
+                return;
         }
-        if (action == ACTION_AWAIT)
-                sorted->awaited[sorted->n_awaited++] = (Unit){ .name = unit->name };
-        if (action == ACTION_CHANGE || action == ACTION_AWAIT) {
-                sorted->is_global[sorted->n_changed] = is_global;
-                sorted->changed[sorted->n_changed++] = (Unit){ .name = unit->name,
-                                                               .desired_state = how->target };
-        }
-}
+        if (!is_global && !how->may_run_anyway && streq(desired, how->target) &&
+            streq(unit->current_state ?: inactive, how->target))
+                return;
 
-static void sort_out(const Found *found, const TakeDown *how, Sorted *ret_sorted) {
-        ret_sorted->changed = xcalloc(found->n_units, sizeof(Unit));
-        ret_sorted->is_global = xcalloc(found->n_units, sizeof(bool));
-        ret_sorted->awaited = xcalloc(found->n_units, sizeof(Unit));
-
-        for (size_t i = 0; i < found->n_units; i++)
-                sort_one(&found->units[i], found_is_global(&found->units[i]), found->is_match[i],
-                         how, ret_sorted);
-}
-
-/* "[a.service b.service]", as Go prints a list (section 3 of tests/compatibility.md, stop). */
-static void format_names(const Unit *units, size_t n_units, Buf *out) {
-        xbuf_append_string(out, "[");
-        for (size_t i = 0; i < n_units; i++)
-                xbuf_printf(out, "%s%s", i > 0 ? " " : "", units[i].name);
-        xbuf_append_string(out, "]");
+        *XARRAY_APPEND(sorted->changed, sorted->n_changed) = (Unit){ .name = unit->name,
+                                                                     .desired_state = how->target };
+        if (!is_global || how->wait_for_globals)
+                *XARRAY_APPEND(sorted->awaited, sorted->n_awaited) = (Unit){ .name = unit->name };
+        if (is_global || no_block)
+                xbuf_printf(&sorted->triggered, "Triggered %sunit %s %s\n",
+                            is_global ? "global " : "", unit->name, how->verb);
 }
 
 static int conclude(const Sorted *sorted, const TakeDown *how, int r, const Diag *diag) {
         _cleanup_(buf_done) Buf names = xbuf_make();
 
-        format_names(sorted->awaited, sorted->n_awaited, &names);
+        /* "[a.service b.service]", as Go prints a list (section 3 of tests/compatibility.md, stop). */
+        for (size_t i = 0; i < sorted->n_awaited; i++)
+                xbuf_printf(&names, "%s%s", i > 0 ? " " : "", sorted->awaited[i].name);
 
         if (r != 0)
-                return cli_fail("Failed to %s units %s. err: %s", how->verb, names.data,
+                return cli_fail("Failed to %s units [%s]. err: %s", how->verb, names.data ?: "",
                                 diag->message[0] ? diag->message : "out of memory");
         if (sorted->n_refused > 0 && sorted->n_awaited == 0)
                 return EXIT_FAILED;
 
-        (void)fprintf(stderr, "Successfully %s units %s.\n", how->done, names.data);
+        (void)fprintf(stderr, "Successfully %s units [%s].\n", how->done, names.data ?: "");
         return sorted->n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 }
 
@@ -145,7 +104,7 @@ static int send_all(Client *client, const Sorted *sorted, Diag *diag) {
 }
 
 static int take_down_found(const Cli *cli, const Found *found, const TakeDown *how) {
-        _cleanup_(sorted_done) Sorted sorted = { 0 };
+        _cleanup_(sorted_done) Sorted sorted = { .triggered = xbuf_make() };
         const WaitSpec spec = {
                 .state = how->target,
                 .done = how->done,
@@ -155,12 +114,14 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         Diag diag = { 0 };
         int r;
 
-        sort_out(found, how, &sorted);
+        for (size_t i = 0; i < found->n_units; i++)
+                sort_one(&found->units[i], found->is_match[i], cli->options.no_block, how, &sorted);
         r = send_all(cli->client, &sorted, &diag);
         if (r < 0)
                 return conclude(&sorted, how, r, &diag);
 
-        print_triggered(&sorted, how, cli->options.no_block);
+        (void)fputs(sorted.triggered.data ?: "", stdout);
+        (void)fflush(stdout);
         if (cli->options.no_block)
                 return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;
 

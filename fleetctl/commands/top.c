@@ -161,7 +161,6 @@ const Command cmd_top = {
                        "Memory and CPU are measured until 10 minutes after the last key.\n"
                        "NO_COLOR in the environment turns colours off. Without a terminal,\n"
                        "machines and units are printed once.\n",
-        .args_message = "fleetctl top takes no arguments",
-        .args_exit = EXIT_USAGE,
+        TAKES_NONE("fleetctl top takes no arguments"),
         .run = run,
 };

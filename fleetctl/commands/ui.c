@@ -58,7 +58,6 @@ static const Flag rows[] = {
           .offset = offsetof(Options, port),
           .kind = FLAG_PORT },
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_ui = {
         .name = "ui",
@@ -72,8 +71,7 @@ const Command cmd_ui = {
                        "\n"
                        "The address contains a secret: on this computer, whoever has it can\n"
                        "read unit files and journals as you can, until fleetctl ends.\n",
-        .flags = &flags,
-        .args_message = "fleetctl ui takes no arguments",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(rows),
+        TAKES_NONE("fleetctl ui takes no arguments"),
         .run = run,
 };

@@ -26,10 +26,12 @@
 
 /* ---- Folders. Instances of a template have mostly the same faults, and each fault is reported once. */
 
-/* What was found, a line each. */
+/* What was found. The lists have the lines that are not printed yet. */
 typedef struct Report {
         StrList findings;
         StrList warnings;     /* no reason to fail */
+        bool has_findings;    /* some were printed */
+        Folder files;         /* those that were given one by one */
         bool lacks_systemd;   /* systemd-analyze is missing, so its checks were skipped */
         bool lacks_generator; /* the same for podman's generator */
 } Report;
@@ -151,27 +153,18 @@ static void verify_folder(const char *path, Report *report) {
 
 enum { OUTPUT_MAX_BYTES = 64 * 1024 }; /* output of systemd-analyze */
 
-/* The result so far. */
-typedef struct Outcome {
-        bool has_findings;
-        Report report; /* its lines have not been printed yet */
-        Folder files;  /* those that were given one by one */
-} Outcome;
-
-static void print_report(Outcome *outcome) {
-        Report *report = &outcome->report;
-
+static void print_report(Report *report) {
         for (size_t i = 0; i < report->warnings.n_items; i++)
                 cli_warn("%s", report->warnings.items[i]);
         for (size_t i = 0; i < report->findings.n_items; i++)
                 (void)cli_fail("%s", report->findings.items[i]);
-        outcome->has_findings |= report->findings.n_items > 0;
+        report->has_findings |= report->findings.n_items > 0;
         strlist_done(&report->warnings);
         strlist_done(&report->findings);
 }
 
-static void report_finding(Outcome *outcome, const char *path, const char *finding) {
-        outcome->has_findings = true;
+static void report_finding(Report *report, const char *path, const char *finding) {
+        report->has_findings = true;
         (void)cli_fail("%s: %s", path, finding);
 }
 
@@ -184,8 +177,7 @@ static int load(const char *name, const char *path, char **ret_path, UnitFile **
 
         r = beside_read_unit(path, name, ret_file, diag);
         if (r == SOURCE_E_NO_FILE && unit_name_is_instance(name)) {
-                free(*ret_path);
-                *ret_path = NULL;
+                free(TAKE(*ret_path));
                 r = unit_args_template_path(path, ret_path);
                 if (r == 0)
                         r = beside_read_unit(*ret_path, name, ret_file, diag);
@@ -194,7 +186,7 @@ static int load(const char *name, const char *path, char **ret_path, UnitFile **
 }
 
 /* Reports fleet's own findings. */
-static void check_file(const char *name, const char *path, const UnitFile *file, Outcome *outcome) {
+static void check_file(const char *name, const char *path, const UnitFile *file, Report *report) {
         _cleanup_(strlist_done) StrList findings = { 0 }, warnings = { 0 };
 
         unit_check_warnings(name, file, &warnings);
@@ -202,11 +194,11 @@ static void check_file(const char *name, const char *path, const UnitFile *file,
                 (void)cli_fail("warning: %s: %s", path, warnings.items[i]);
         unit_check(name, file, &findings);
         for (size_t i = 0; i < findings.n_items; i++)
-                report_finding(outcome, path, findings.items[i]);
+                report_finding(report, path, findings.items[i]);
 }
 
 /* Reports what systemd-analyze finds. Its output already names the file. */
-static void ask_systemd(char *path, Outcome *outcome) {
+static void ask_systemd(char *path, Report *report) {
         const StrList paths = { .items = &path, .n_items = 1 };
         _cleanup_(buf_done) Buf text = buf_make(OUTPUT_MAX_BYTES);
         Diag diag = { 0 };
@@ -214,19 +206,19 @@ static void ask_systemd(char *path, Outcome *outcome) {
 
         r = analyze_units(&paths, &(StrList){ 0 }, &text, &diag);
         if (r == ANALYZE_E_ABSENT)
-                outcome->report.lacks_systemd = true;
+                report->lacks_systemd = true;
         else if (r < 0)
-                report_finding(outcome, path, diag.message);
+                report_finding(report, path, diag.message);
         else if (r == ANALYZE_E_FINDINGS && text.n_bytes == 0)
-                report_finding(outcome, path, "systemd-analyze verify fails, and does not say why");
+                report_finding(report, path, "systemd-analyze verify fails, and does not say why");
         for (char *rest = text.data, *line; (line = strsep(&rest, "\n")) && *line;) {
-                outcome->has_findings |= !analyze_is_warning(line);
+                report->has_findings |= !analyze_is_warning(line);
                 (void)cli_fail("%s%s", analyze_is_warning(line) ? "warning: " : "", line);
         }
 }
 
 /* Adds a file that the unit at `path` names, if it is in the same directory. */
-static void add_named(const char *name, const char *path, Folder *folder, Outcome *outcome) {
+static void add_named(const char *name, const char *path, Folder *folder, Report *report) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(freep) char *own = unit_args_path(path, name), *real_path = NULL;
         Diag diag = { 0 };
@@ -234,12 +226,12 @@ static void add_named(const char *name, const char *path, Folder *folder, Outcom
         if (load(name, own, &real_path, &file, &diag) < 0)
                 return;
         if (quadlet_check(file, name, &diag) == -EINVAL)
-                report_finding(outcome, real_path, diag.message);
+                report_finding(report, real_path, diag.message);
         folder_add(folder, name, real_path, file, JOB_STATE_INACTIVE);
 }
 
 /* A Quadlet file has a service only together with the files that it names. */
-static void ask_podman(const char *name, const char *path, const UnitFile *file, Outcome *outcome) {
+static void ask_podman(const char *name, const char *path, const UnitFile *file, Report *report) {
         _cleanup_(strlist_done) StrList named = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
 
@@ -248,14 +240,14 @@ static void ask_podman(const char *name, const char *path, const UnitFile *file,
                 check_oom(quadlet_named(folder.units[i].file, folder.units[i].name, &named));
                 for (; n_tried < named.n_items; n_tried++)
                         if (!streq(named.items[n_tried], name))
-                                add_named(named.items[n_tried], path, &folder, outcome);
+                                add_named(named.items[n_tried], path, &folder, report);
         }
         folder_sort(&folder);
-        verify_services(path, &folder, &outcome->report);
-        print_report(outcome);
+        verify_services(path, &folder, report);
+        print_report(report);
 }
 
-static void verify(const char *name, const char *path, Outcome *outcome) {
+static void verify(const char *name, const char *path, Report *report) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(freep) char *real_path = NULL;
         Diag diag = { 0 };
@@ -263,23 +255,23 @@ static void verify(const char *name, const char *path, Outcome *outcome) {
 
         r = load(name, path, &real_path, &file, &diag);
         if (r == -ENOENT && beside_check_supported(path, &diag) < 0) {
-                outcome->has_findings = true;
+                report->has_findings = true;
                 (void)cli_fail("%s", diag.message);
                 return;
         }
         if (r < 0) {
-                report_finding(outcome, real_path, diag.message);
+                report_finding(report, real_path, diag.message);
                 return;
         }
 
-        check_file(name, real_path, file, outcome);
+        check_file(name, real_path, file, report);
         if (unit_name_check(name, NULL) < 0)
                 return;
-        folder_add(&outcome->files, name, real_path, file, JOB_STATE_INACTIVE);
+        folder_add(&report->files, name, real_path, file, JOB_STATE_INACTIVE);
         if (quadlet_kind(name) != QUADLET_NONE)
-                ask_podman(name, real_path, file, outcome);
+                ask_podman(name, real_path, file, report);
         else
-                ask_systemd(real_path, outcome);
+                ask_systemd(real_path, report);
 }
 
 /* Does the word mean a folder? "web" means web.service if there is such a file, too. */
@@ -296,45 +288,45 @@ static bool is_folder(const char *word) {
         return stat(path, &status) < 0 || S_ISDIR(status.st_mode);
 }
 
-static int verify_words(const StrList *words, Outcome *outcome, Diag *diag) {
+static int verify_words(const StrList *words, Report *report, Diag *diag) {
         _cleanup_(strlist_done) StrList files = { 0 }, names = { 0 }, paths = { 0 };
         int r;
 
         for (size_t i = 0; i < words->n_items; i++) {
                 if (is_folder(words->items[i]))
-                        verify_folder(words->items[i], &outcome->report);
+                        verify_folder(words->items[i], report);
                 else
                         xstrlist_add(&files, words->items[i]);
-                print_report(outcome);
+                print_report(report);
         }
         r = unit_args_read(&files, &names, &paths, diag);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                verify(names.items[i], paths.items[i], outcome);
-        folder_sort(&outcome->files);
+                verify(names.items[i], paths.items[i], report);
+        folder_sort(&report->files);
         if (r == 0)
-                wait_for_find_circle(&outcome->files, &(Snapshot){ 0 }, &(Changes){ 0 },
-                                     &outcome->report.findings);
-        print_report(outcome);
-        folder_done(&outcome->files);
+                wait_for_find_circle(&report->files, &(Snapshot){ 0 }, &(Changes){ 0 },
+                                     &report->findings);
+        print_report(report);
+        folder_done(&report->files);
         return r;
 }
 
 static int run(Cli *cli) {
-        Outcome outcome = { 0 };
+        Report report = { 0 };
         Diag diag = { 0 };
         int r;
 
-        r = verify_words(&cli->args, &outcome, &diag);
+        r = verify_words(&cli->args, &report, &diag);
         if (r < 0)
                 return cli_fail_because("Error verifying units", r, &diag);
 
-        if (outcome.report.lacks_generator)
+        if (report.lacks_generator)
                 (void)cli_fail(
                         "podman's generator is not installed here: podman's options in Quadlet files were not checked");
-        if (outcome.report.lacks_systemd)
+        if (report.lacks_systemd)
                 (void)cli_fail(
                         "systemd-analyze is not installed here: what systemd would say of these files was not checked");
-        return outcome.has_findings ? EXIT_FAILED : EXIT_OK;
+        return report.has_findings ? EXIT_FAILED : EXIT_OK;
 }
 
 const Command cmd_verify = {
@@ -354,10 +346,6 @@ const Command cmd_verify = {
                        "\n"
                        "A FOLDER is checked with its drop-ins and instances, for CI jobs:\n"
                        "programs that this machine lacks are not reported.\n",
-        .args = COMMAND_ARGS_FILES,
-        .min_args = 1,
-        .max_args = COMMAND_ARGS_ANY,
-        .args_message = "No unit files given",
-        .args_exit = EXIT_FAILED,
+        TAKES_ONE_OR_MORE(COMMAND_ARGS_FILES, "No unit files given", EXIT_FAILED),
         .run = run,
 };

@@ -2,18 +2,17 @@
 
 /* why: explains the state of a unit or a machine (docs/history.md). */
 
-#include "fleetctl/why/why.h"
-#include "fleetctl/alloc/alloc.h"
-#include "fleetctl/units/service-name.h"
-
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
 #include "fleetctl/remote/tail.h"
+#include "fleetctl/units/service-name.h"
+#include "fleetctl/why/why.h"
 #include "lib/unit/unit-name.h"
 
 enum { LINES_DEFAULT = 5, LINES_MAX = 1000 };
@@ -129,7 +128,6 @@ static const Flag rows[] = {
         MACHINE_FLAG("MACHINE", "Explain this machine, or a global unit's copy on it"),
         SSH_PORT_FLAG,
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_why = {
         .name = "why",
@@ -143,10 +141,8 @@ const Command cmd_why = {
                        "\n"
                        "The journal comes last, and is waited for no longer than\n"
                        "--request-timeout. The output is for people, and may change.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_PLACES,
-        .max_args = 1,
-        .args_message = "Name one unit or machine: fleetctl why UNIT",
-        .args_exit = EXIT_FAILED,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ONE_OR_NONE(COMMAND_ARGS_PLACES, "Name one unit or machine: fleetctl why UNIT",
+                          EXIT_FAILED),
         .run = run,
 };

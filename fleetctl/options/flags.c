@@ -21,11 +21,13 @@
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/options/habits.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/macro.h"
 
 enum { SECONDS_MAX = 24 * 60 * 60 }; /* a longer wait is a typing error */
+
+/* As FLAG_SETS(), for a flag that the environment and fleetctl.conf can set, too. */
+#define SETTING(field) FLAG_SETS(field), .has_environment = true
 
 /* If two flags set the same field, the variable of the later row wins, so the old names come
  * first. */
@@ -34,83 +36,62 @@ static const Flag global_rows[] = {
           .metavar = "URL",
           .fallback = "unix:///var/run/fleet.sock",
           .help = "Where the fleet API is: unix:///PATH, http://HOST:PORT or https://HOST:PORT",
-          FLAG_SETS(endpoint),
-          .has_environment = true },
+          SETTING(endpoint) },
         { .name = "cluster",
           .metavar = "NAME",
           .help = "Use this login instead of the default one; see list-clusters",
-          FLAG_SETS(cluster),
-          .has_environment = true },
+          SETTING(cluster) },
         { .name = "request-timeout",
           .metavar = "SECONDS",
           .fallback = "3",
           .help = "Retry until the API has been silent for this long",
-          FLAG_SETS(request_timeout_ms),
-          .has_environment = true },
-        { .name = "etcd-cafile", .metavar = "FILE", FLAG_SETS(ca_file), .has_environment = true },
-        { .name = "etcd-certfile",
-          .metavar = "FILE",
-          FLAG_SETS(cert_file),
-          .has_environment = true },
-        { .name = "etcd-keyfile", .metavar = "FILE", FLAG_SETS(key_file), .has_environment = true },
+          SETTING(request_timeout_ms) },
+        { .name = "etcd-cafile", .metavar = "FILE", SETTING(ca_file) },
+        { .name = "etcd-certfile", .metavar = "FILE", SETTING(cert_file) },
+        { .name = "etcd-keyfile", .metavar = "FILE", SETTING(key_file) },
         { .name = "ca-file",
           .metavar = "FILE",
           .help = "Authorities to trust for an https:// endpoint, instead of the system's",
-          FLAG_SETS(ca_file),
-          .has_environment = true },
+          SETTING(ca_file) },
         { .name = "cert-file",
           .metavar = "FILE",
           .help = "Client certificate to present to an https:// endpoint",
-          FLAG_SETS(cert_file),
-          .has_environment = true },
+          SETTING(cert_file) },
         { .name = "key-file",
           .metavar = "FILE",
           .help = "The private key of that certificate",
-          FLAG_SETS(key_file),
-          .has_environment = true },
+          SETTING(key_file) },
         { .name = "driver",
           .metavar = "NAME",
           .fallback = "API",
           .help = "How to reach the cluster; API is the only way",
-          FLAG_SETS(driver),
-          .has_environment = true },
-        { .name = "etcd-key-prefix",
-          .metavar = "PREFIX",
-          FLAG_SETS(etcd_key_prefix),
-          .has_environment = true },
-        { .name = "experimental-api", FLAG_SETS(experimental_api), .has_environment = true },
+          SETTING(driver) },
+        { .name = "etcd-key-prefix", .metavar = "PREFIX", SETTING(etcd_key_prefix) },
+        { .name = "experimental-api", SETTING(experimental_api) },
         { .name = "no-pager", FLAG_SETS(no_pager) },
-        { .name = "debug",
-          .help = "Log each request to stderr",
-          FLAG_SETS(debug),
-          .has_environment = true },
+        { .name = "debug", .help = "Log each request to stderr", SETTING(debug) },
         { .name = "tunnel",
           .metavar = "HOST[:PORT]",
           .help = "Reach the API and the machines through this SSH host",
-          FLAG_SETS(tunnel),
-          .has_environment = true },
+          SETTING(tunnel) },
         { .name = "ssh-username",
           .metavar = "USER",
           .help = "User to log in as; if not given, the one in ssh's configuration, then core",
-          FLAG_SETS(ssh_username),
-          .has_environment = true },
+          SETTING(ssh_username) },
         { .name = "ssh-timeout",
           .metavar = "SECONDS",
           .fallback = "10",
           .help = "Give up if an SSH connection takes longer than this",
-          FLAG_SETS(ssh_timeout_ms),
-          .has_environment = true },
+          SETTING(ssh_timeout_ms) },
         { .name = "known-hosts-file",
           .metavar = "FILE",
           .fallback = "~/.fleetctl/known_hosts",
           .help = "Where the keys of known SSH hosts are kept",
-          FLAG_SETS(known_hosts_file),
-          .has_environment = true },
+          SETTING(known_hosts_file) },
         { .name = "strict-host-key-checking",
           .fallback = "true",
           .help = "Check the keys of SSH hosts; =false checks and stores none",
-          FLAG_SETS(strict_host_key_checking),
-          .has_environment = true },
+          SETTING(strict_host_key_checking) },
         { .name = "help",
           .help = "Show what a command does, and its options",
           FLAG_SETS(help),
@@ -134,19 +115,14 @@ static int parse_bool(const char *text, bool *ret_value) {
         return -EINVAL;
 }
 
-static int parse_count(const char *text, uint64_t *ret_value) {
-        unsigned long long value;
+static int parse_count(const char *text, uint64_t min, uint64_t max, Count *ret_count) {
         char *end;
+        /* A number that overflows becomes the largest one, which is beyond any `max`. */
+        const unsigned long long value = strtoull(text, &end, 10);
 
-        if (!isdigit((unsigned char)text[0]))
+        if (!isdigit((unsigned char)text[0]) || *end != '\0' || value < min || value > max)
                 return -EINVAL;
-
-        errno = 0;
-        value = strtoull(text, &end, 10);
-        if (errno != 0 || *end != '\0' || value > UINT32_MAX)
-                return -EINVAL;
-
-        *ret_value = value;
+        *ret_count = (Count){ value, true };
         return 0;
 }
 
@@ -168,22 +144,14 @@ static int parse_seconds(const char *text, uint64_t *ret_ms) {
 
 static int flag_set(const Flag *flag, const char *text, Options *options) {
         void *field = (char *)options + flag->offset;
-        Count *count = field;
 
         switch (flag->kind) {
         case FLAG_BOOL:
                 return parse_bool(text, field);
         case FLAG_COUNT:
-                if (parse_count(text, &count->value) < 0)
-                        return -EINVAL;
-                count->is_given = true;
-                return 0;
+                return parse_count(text, 0, UINT32_MAX, field);
         case FLAG_PORT:
-                if (parse_count(text, &count->value) < 0 || count->value < 1 ||
-                    count->value > UINT16_MAX)
-                        return -EINVAL;
-                count->is_given = true;
-                return 0;
+                return parse_count(text, 1, UINT16_MAX, field);
         case FLAG_SECONDS:
                 return parse_seconds(text, field);
         case FLAG_FORMAT:
@@ -262,24 +230,18 @@ static int flag_unknown(const FlagParse *parse, const char *word, size_t n_bytes
         return suggestions_append(&near, "--", diag, -EINVAL);
 }
 
-static const char *kind_expects(FlagKind kind) {
+int flag_assign(const Flag *flag, const char *value, Options *options, Diag *diag) {
         static const char *const expectations[] = {
                 [FLAG_BOOL] = "true or false",
                 [FLAG_COUNT] = "a whole number of 0 or more",
                 [FLAG_PORT] = "a port, from 1 to 65535",
                 [FLAG_SECONDS] = "seconds, from 0.001 to a day",
                 [FLAG_FORMAT] = "table or json",
-                [FLAG_STRING] = "text",
-                [FLAG_OPTIONAL] = "text",
         };
 
-        return expectations[kind];
-}
-
-int flag_assign(const Flag *flag, const char *value, Options *options, Diag *diag) {
         if (flag_set(flag, value, options) < 0)
                 return diag_set(diag, -EINVAL, "invalid value \"%s\" for flag --%s: expected %s",
-                                value, flag->name, kind_expects(flag->kind));
+                                value, flag->name, expectations[flag->kind]);
         return 0;
 }
 

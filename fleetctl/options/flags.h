@@ -8,6 +8,7 @@
 #include "fleetctl/options/options.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
+#include "lib/base/macro.h"
 
 /* What value a flag takes, and the type of its field in Options. */
 typedef enum FlagKind {
@@ -38,6 +39,9 @@ typedef struct FlagTable {
         const Flag *flags; /* borrowed */
         size_t n_flags;
 } FlagTable;
+
+/* The table of an array of rows, for Command.flags. */
+#define FLAG_TABLE(rows) (&(const FlagTable){ (rows), ELEMENTSOF(rows) })
 
 /* In a row: the field of Options that the flag sets, and the usual kind for its type. */
 /* clang-format off */
@@ -71,6 +75,17 @@ typedef struct FlagTable {
         }
 #define MACHINE_FLAG(metavar_text, help_text) \
         { .name = "machine", .metavar = (metavar_text), .help = (help_text), FLAG_SETS(machine) }
+#define SET_NAME_FLAG(help_text) \
+        { .name = "set", .metavar = "NAME", .help = (help_text), FLAG_SETS(set) }
+#define FORCE_FLAG(help_text) \
+        { .name = "force", .help = (help_text), FLAG_SETS(force) }
+#define FOLLOW_FLAG(help_text) \
+        { .name = "follow", .help = (help_text), FLAG_SETS(follow), .letter = 'f' }
+#define TIMEOUT_FLAG(fallback_text, help_text)                                        \
+        {                                                                             \
+                .name = "timeout", .metavar = "SECONDS", .fallback = (fallback_text), \
+                .help = (help_text), FLAG_SETS(timeout_ms)                            \
+        }
 
 /* The flags that all commands accept. */
 extern const FlagTable global_flags;

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/macro.h"
+
 enum {
         WORD_MAX_BYTES = 32,
         NEAR_MAX_EDITS = 2,
@@ -59,18 +61,89 @@ void suggestions_offer(Suggestions *suggestions, const char *name) {
                 suggestions->names[suggestions->n_names++] = name;
 }
 
-int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag *diag, int code) {
-        size_t used;
+static void append_line(Diag *diag, const char *indent, const char *prefix, const char *text) {
+        const size_t used = strlen(diag->message);
 
+        (void)snprintf(diag->message + used, sizeof(diag->message) - used, "\n%s%s%s", indent,
+                       prefix, text);
+}
+
+int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag *diag, int code) {
         if (!diag || suggestions->n_names == 0)
                 return code;
 
-        used = strlen(diag->message);
-        (void)snprintf(diag->message + used, sizeof(diag->message) - used, "\nDid you mean this?");
-        for (size_t i = 0; i < suggestions->n_names; i++) {
-                used = strlen(diag->message);
-                (void)snprintf(diag->message + used, sizeof(diag->message) - used, "\n\t%s%s",
-                               prefix, suggestions->names[i]);
-        }
+        append_line(diag, "", "", "Did you mean this?");
+        for (size_t i = 0; i < suggestions->n_names; i++)
+                append_line(diag, "\t", prefix, suggestions->names[i]);
         return code;
+}
+
+/* --- habits. These are hints and not aliases, because few of the commands mean quite the same here. */
+
+typedef struct Habit {
+        const char *commands; /* whose flags the words are; NULL if they are commands */
+        const char *words;    /* both lists are separated by spaces */
+        const char *advice;
+} Habit;
+
+static const Habit habits[] = {
+        { NULL, "ps ls list get services pods",
+          "Use 'fleetctl list-services', 'fleetctl list-units' or 'fleetctl list-machines'." },
+        { NULL, "node nodes machines hosts", "Use 'fleetctl list-machines'." },
+        { NULL, "describe inspect show",
+          "'fleetctl why UNIT' explains a unit or a machine, and 'fleetctl cat UNIT' shows its file." },
+        { NULL, "is-active is-failed", "'fleetctl status UNIT' exits with 3 unless it is active." },
+        { NULL, "log logs tail", "Use 'fleetctl journal UNIT'." },
+        { NULL, "exec", "'fleetctl ssh UNIT COMMAND' runs a command on the machine of a unit." },
+        { NULL, "stats", "Use 'fleetctl top'." },
+        { NULL, "run up create enable",
+          "Use 'fleetctl start FILE' or 'fleetctl apply FOLDER'. Started units survive a reboot." },
+        { NULL, "edit patch set update deploy daemon-reload",
+          "Change the unit file, and run 'fleetctl apply FOLDER'. 'fleetctl cat UNIT' shows the present one." },
+        { NULL, "reload",
+          "With ReloadOn= in [X-Fleet], 'fleetctl apply FOLDER' reloads a unit whose File= has changed.\nBy hand: fleetctl ssh UNIT sudo systemctl reload UNIT" },
+        { NULL, "rollout",
+          "'fleetctl apply FOLDER' rolls out a change, 'fleetctl list-services' shows its state,\n"
+          "'fleetctl history --set=NAME' lists releases, and 'fleetctl rollback --set=NAME' goes back." },
+        { NULL, "rm delete down kill disable",
+          "'fleetctl stop UNIT' stops a unit, and 'fleetctl destroy UNIT' also deletes it." },
+        { NULL, "cordon",
+          "'fleetctl drain MACHINE' keeps new units off a machine, but also moves away those that it has." },
+        { NULL, "uncordon", "Use 'fleetctl undrain MACHINE'." },
+
+        { "apply", "--dry-run", "'fleetctl plan FOLDER' shows what apply would do." },
+        { "apply plan diff start submit destroy", "-f --filename --file -k -R",
+          "Name the folder or the file without a flag." },
+        { "start stop restart", "--now", "Leave it out: the command always acts at once." },
+        { "scale", "--replicas", "Write the number after the template: fleetctl scale web@=3" },
+        { "list-units", "-a -A --all",
+          "'fleetctl list-unit-files' also shows the units that are on no machine." },
+        { "list-units list-unit-files", "-t --type", "Use a pattern, such as '*.timer'." },
+        { "list-units list-services", "-w --watch", "Use 'fleetctl top' or 'fleetctl events -f'." },
+        { "journal events why", "--tail", "Use -n N." },
+        { "journal", "-fu -xu -eu -xeu -xe -x -e",
+          "Write each letter by itself, and leave out -x and -e: fleetctl journal -f -u UNIT" },
+        { "journal", "-p --priority -U --until -g --grep -b --boot -r --reverse",
+          "Only journalctl itself has this flag. To run that on the machine of a unit:\n"
+          "\tfleetctl ssh UNIT -- sudo journalctl -u UNIT FLAG..." },
+};
+
+static bool has_word(const char *list, const char *word, size_t n_bytes) {
+        for (size_t n; *list; list += n + (list[n] == ' ')) {
+                n = strcspn(list, " ");
+                if (n == n_bytes && memcmp(list, word, n) == 0)
+                        return true;
+        }
+        return false;
+}
+
+bool habit_append(const char *command, const char *word, size_t n_bytes, Diag *diag) {
+        for (const Habit *habit = habits; diag && habit < habits + ELEMENTSOF(habits); habit++) {
+                if (!command != !habit->commands || !has_word(habit->words, word, n_bytes) ||
+                    (command && !has_word(habit->commands, command, strlen(command))))
+                        continue;
+                append_line(diag, "", "", habit->advice);
+                return true;
+        }
+        return false;
 }

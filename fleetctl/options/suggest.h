@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* "Did you mean this?": finds names similar to what the user typed. */
+/* "Did you mean this?": finds names similar to what the user typed, and knows what users of systemctl,
+ * journalctl, docker and kubectl type. */
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/diag.h"
@@ -25,3 +27,7 @@ void suggestions_offer(Suggestions *suggestions, const char *name);
 /* Append the collected names to the message, each on a line of its own after a tab and `prefix`.
  * Appends nothing if there are none. Returns `code`. */
 int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag *diag, int code);
+
+/* Append a line that says what to use instead, if `word` is such a habit: a flag of `command` with its
+ * dashes, or a command if `command` is NULL. `word` need not end in a NUL. Returns whether it is. */
+bool habit_append(const char *command, const char *word, size_t n_bytes, Diag *diag);

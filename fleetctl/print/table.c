@@ -55,6 +55,12 @@ void cell_of_time(Cell *cell, const void *value) {
         cell_append_time(cell, *(const uint64_t *)value);
 }
 
+void cell_of_list(Cell *cell, const void *value) {
+        _cleanup_(freep) char *text = must_have(strlist_join(value, ","));
+
+        cell_append(cell, text);
+}
+
 void table_done(Table *table) {
         for (size_t i = 0; i < table->n_cells; i++)
                 free(table->cells[i]);
@@ -71,14 +77,6 @@ static const Column *column_find(const Column *all, size_t n_all, const char *na
         return NULL;
 }
 
-static size_t count_fields(const char *fields) {
-        size_t n = 1;
-
-        for (; *fields; fields++)
-                n += *fields == ',';
-        return n;
-}
-
 static int fail_unknown(const Column *all, size_t n_all, const char *field, Diag *diag) {
         _cleanup_(buf_done) Buf names = xbuf_make();
 
@@ -93,15 +91,13 @@ int table_init(Table *table, const Column *all, size_t n_all, const char *fields
         if (fields[0] == '\0')
                 return diag_set(diag, -EINVAL, "Must define output format");
 
-        table->columns = xcalloc(count_fields(fields), sizeof(Column *));
-
         for (const char *field = fields;;) {
                 size_t n = strcspn(field, ",");
                 const Column *column = column_find(all, n_all, field, n);
 
                 if (!column)
                         return fail_unknown(all, n_all, field, diag);
-                table->columns[table->n_columns++] = column;
+                *XARRAY_APPEND(table->columns, table->n_columns) = column;
                 table->needs |= column->needs;
                 if (field[n] == '\0')
                         return 0;
@@ -143,10 +139,8 @@ void table_add_row(Table *table, const void *row, const void *context) {
         assert(table->n_columns > 0);
 
         must(ARRAY_RESERVE(table->cells, table->n_cells + table->n_columns));
-        for (size_t i = 0; i < table->n_columns; i++) {
-                table->cells[table->n_cells] = make_cell(table->columns[i], row, context);
-                table->n_cells++;
-        }
+        for (size_t i = 0; i < table->n_columns; i++)
+                table->cells[table->n_cells++] = make_cell(table->columns[i], row, context);
 }
 
 /* Counts UTF-8 characters: all bytes except continuation bytes (RFC 3629). */
@@ -156,6 +150,18 @@ static size_t text_width(const char *text) {
         for (; *text; text++)
                 width += ((unsigned char)*text & 0xC0) != 0x80;
         return width;
+}
+
+static void print_cell(const Table *table, const size_t *widths, size_t i, const char *text,
+                       FILE *out) {
+        const size_t column = i % table->n_columns;
+
+        (void)fputs(text, out);
+        if (column + 1 == table->n_columns)
+                (void)fputc('\n', out);
+        else
+                for (size_t at = text_width(text); at < widths[column]; at += TAB_WIDTH)
+                        (void)fputc('\t', out);
 }
 
 static size_t column_width(const Table *table, size_t column, bool with_header) {
@@ -170,40 +176,21 @@ static size_t column_width(const Table *table, size_t column, bool with_header) 
         return (longest + TAB_WIDTH) / TAB_WIDTH * TAB_WIDTH;
 }
 
-static void print_padding(size_t n_missing, FILE *out) {
-        for (size_t n = (n_missing + TAB_WIDTH - 1) / TAB_WIDTH; n > 0; n--)
-                (void)fputc('\t', out);
-}
-
-static void print_header(const Table *table, const size_t *widths, FILE *out) {
-        for (size_t i = 0; i < table->n_columns; i++) {
-                const char *name = table->columns[i]->name;
-
-                for (const char *c = name; *c; c++)
-                        (void)fputc(toupper((unsigned char)*c), out);
-                if (i + 1 < table->n_columns)
-                        print_padding(widths[i] - strlen(name), out);
-        }
-        (void)fputc('\n', out);
-}
-
 void table_print(const Table *table, bool with_header, FILE *out) {
-        _cleanup_(freep) size_t *widths = xcalloc(table->n_columns + 1, sizeof(*widths));
+        _cleanup_(freep) size_t *widths = xcalloc(table->n_columns, sizeof(*widths));
 
         for (size_t i = 0; i < table->n_columns; i++)
                 widths[i] = column_width(table, i, with_header);
 
-        if (with_header)
-                print_header(table, widths, out);
-        for (size_t i = 0; i < table->n_cells; i++) {
-                size_t column = i % table->n_columns;
+        for (size_t i = 0; with_header && i < table->n_columns; i++) {
+                _cleanup_(freep) char *header = xstrdup(table->columns[i]->name);
 
-                (void)fputs(table->cells[i], out);
-                if (column + 1 < table->n_columns)
-                        print_padding(widths[column] - text_width(table->cells[i]), out);
-                else
-                        (void)fputc('\n', out);
+                for (char *c = header; *c; c++)
+                        *c = (char)toupper((unsigned char)*c);
+                print_cell(table, widths, i, header, out);
         }
+        for (size_t i = 0; i < table->n_cells; i++)
+                print_cell(table, widths, i, table->cells[i], out);
 }
 
 void json_print(const Schema *schema, const void *value) {
@@ -230,4 +217,12 @@ void table_print_rows(Table *table, const Options *options, TableRows rows) {
                 (void)printf("[%s]\n", json.data ?: "");
         else
                 table_print(table, !options->no_legend, stdout);
+}
+
+void table_print_fixed(const Column *columns, size_t n_columns, TableRows rows, bool with_header) {
+        _cleanup_(table_done) Table table = { 0 };
+
+        for (size_t i = 0; i < n_columns; i++)
+                *XARRAY_APPEND(table.columns, table.n_columns) = &columns[i];
+        table_print_rows(&table, &(Options){ .no_legend = !with_header }, rows);
 }

@@ -46,6 +46,9 @@ void cell_of_text(Cell *cell, const void *value);
 void cell_of_number(Cell *cell, const void *value);
 void cell_of_time(Cell *cell, const void *value);
 
+/* Append the strings of a StrList, separated by commas. */
+void cell_of_list(Cell *cell, const void *value);
+
 /* A table being filled. Created by table_init(). */
 typedef struct Table {
         const Column **columns; /* owned array of borrowed columns, in the order selected */
@@ -84,3 +87,6 @@ typedef struct TableRows {
 
 /* Print them as --output says: as a JSON array, or in the table, with `options` as the context. */
 void table_print_rows(Table *table, const Options *options, TableRows rows);
+
+/* Print rows in a table that always has all of these columns. The schema is not needed. */
+void table_print_fixed(const Column *columns, size_t n_columns, TableRows rows, bool with_header);

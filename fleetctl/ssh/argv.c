@@ -11,7 +11,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
@@ -102,16 +101,8 @@ int ssh_host_parse(const char *text, SshHost *ret_host, Diag *diag) {
 int shell_quote(Buf *out, const char *word) {
         int r = buf_append_string(out, "'");
 
-        while (r == 0 && *word) {
-                size_t n = strcspn(word, "'");
-
-                r = buf_append(out, word, n);
-                word += n;
-                if (r == 0 && *word == '\'') {
-                        r = buf_append_string(out, "'\\''");
-                        word++;
-                }
-        }
+        for (; r == 0 && *word; word++)
+                r = *word == '\'' ? buf_append_string(out, "'\\''") : buf_append(out, word, 1);
         return r < 0 ? r : buf_append_string(out, "'");
 }
 
@@ -123,49 +114,22 @@ int shell_quote_all(Buf *out, const StrList *words) {
         for (size_t i = 0; r == 0 && i < words->n_items; i++) {
                 const char *word = words->items[i];
 
-                if (i > 0)
-                        r = buf_append_string(out, " ");
-                if (r < 0)
-                        break;
-                if (word[0] != '\0' && word[strspn(word, plain)] == '\0')
-                        r = buf_append_string(out, word);
-                else
-                        r = shell_quote(out, word);
-        }
-        return r;
-}
-
-int shell_join(Buf *out, char *const *words, size_t n_words) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < n_words; i++)
-                r = buf_printf(out, "%s%s", i > 0 ? " " : "", words[i]);
-        return r;
-}
-
-/* Appends `text` with each '%' doubled, because ssh expands tokens in most values. */
-static int append_percents(Buf *out, const char *text) {
-        int r = 0;
-
-        for (; r == 0 && *text; text++)
-                r = buf_printf(out, *text == '%' ? "%%%%" : "%c", *text);
-        return r;
-}
-
-/* Appends a path to an option's value, quoted so that ssh reads it as one word, with '%'
- * escaped. */
-static int append_path(Buf *out, const char *path) {
-        int r = buf_append_string(out, "\"");
-
-        for (; r == 0 && *path; path++) {
-                if (strchr("\"\\", *path))
-                        r = buf_append_string(out, "\\");
-                else if (*path == '%')
-                        r = buf_append_string(out, "%");
+                r = buf_append_string(out, i > 0 ? " " : "");
                 if (r == 0)
-                        r = buf_append(out, path, 1);
+                        r = *word && !word[strspn(word, plain)] ? buf_append_string(out, word)
+                                                                : shell_quote(out, word);
         }
-        return r < 0 ? r : buf_append_string(out, "\"");
+        return r;
+}
+
+/* Appends a word for the shell that runs an option's value. Each '%' is doubled, because ssh expands tokens
+ * first. */
+static void append_shell_word(Buf *out, const char *word) {
+        _cleanup_(buf_done) Buf quoted = xbuf_make();
+
+        must(shell_quote(&quoted, word));
+        for (const char *c = quoted.data; *c; c++)
+                xbuf_printf(out, *c == '%' ? "%%%%" : "%c", *c);
 }
 
 /* --- arguments */
@@ -180,22 +144,23 @@ static void add_options(StrList *argv, const char *const *settings) {
                 add_option(argv, *settings);
 }
 
-static int add_path_option(StrList *argv, const char *name, const char *path) {
-        _cleanup_(buf_done) Buf value = buf_make(SSH_TEXT_MAX_BYTES);
-        int r;
+/* The path is quoted so that ssh reads it as one word, with '%' escaped. */
+static void add_path_option(StrList *argv, const char *name, const char *path) {
+        _cleanup_(buf_done) Buf value = xbuf_make();
 
-        r = buf_printf(&value, "%s=", name);
-        if (r == 0)
-                r = append_path(&value, path);
-        if (r < 0)
-                return r;
+        xbuf_printf(&value, "%s=\"", name);
+        for (; *path; path++) {
+                if (strchr("\"\\%", *path))
+                        xbuf_append_string(&value, *path == '%' ? "%" : "\\");
+                xbuf_append(&value, path, 1);
+        }
+        xbuf_append_string(&value, "\"");
         add_option(argv, value.data);
-        return 0;
 }
 
 /* No key is checked or stored. LogLevel=ERROR hides ssh's messages that a key was "added", which
  * would be false. */
-static int add_key_checks(const SshCall *call, StrList *argv) {
+static void add_key_checks(const SshCall *call, StrList *argv) {
         static const char *const unchecked[] = { "StrictHostKeyChecking=no",
                                                  "UserKnownHostsFile=/dev/null",
                                                  "GlobalKnownHostsFile=/dev/null", "LogLevel=ERROR",
@@ -203,24 +168,16 @@ static int add_key_checks(const SshCall *call, StrList *argv) {
 
         if (call->any_host_key) {
                 add_options(argv, unchecked);
-                return 0;
+                return;
         }
         add_option(argv, "StrictHostKeyChecking=ask");
-        return add_path_option(argv, "UserKnownHostsFile", call->known_hosts_file);
-}
-
-/* ssh takes whole seconds, and at least one. */
-static void add_timeout(const SshCall *call, StrList *argv) {
-        xstrlist_add(argv, "-o");
-        xstrlist_addf(argv, "ConnectTimeout=%" PRIu64,
-                      (call->timeout_ms + MS_PER_S - 1) / MS_PER_S);
+        add_path_option(argv, "UserKnownHostsFile", call->known_hosts_file);
 }
 
 /* A session reaches its host through the tunnel with another ssh as its proxy, over the tunnel's
  * master. */
-static int add_proxy(const SshCall *call, StrList *argv) {
-        _cleanup_(buf_done) Buf command = buf_make(SSH_TEXT_MAX_BYTES);
-        _cleanup_(buf_done) Buf value = buf_make(SSH_TEXT_MAX_BYTES);
+static void add_proxy(const SshCall *call, StrList *argv) {
+        _cleanup_(buf_done) Buf value = xbuf_make();
         _cleanup_(strlist_done) StrList words = { 0 };
         const SshCall proxy = {
                 .purpose = SSH_FORWARD,
@@ -228,66 +185,43 @@ static int add_proxy(const SshCall *call, StrList *argv) {
                 .control_path = call->control_path,
                 .target = "%",
         };
-        int r;
 
-        r = ssh_argv(&proxy, &words);
-        for (size_t i = 0; r == 0 && i < words.n_items; i++) {
-                if (streq(words.items[i], "%")) {
-                        r = buf_append_string(&value, "[%h]:%p ");
-                        continue;
-                }
-                buf_clear(&command);
-                r = shell_quote(&command, words.items[i]);
-                if (r == 0)
-                        r = append_percents(&value, command.data);
-                if (r == 0)
-                        r = buf_append_string(&value, " ");
+        (void)ssh_argv(&proxy, &words); /* if a word is too long, so is the whole value */
+        xbuf_append_string(&value, "ProxyCommand=");
+        for (size_t i = 0; i < words.n_items; i++) {
+                if (streq(words.items[i], "%"))
+                        xbuf_append_string(&value, "[%h]:%p");
+                else
+                        append_shell_word(&value, words.items[i]);
+                xbuf_append_string(&value, " ");
         }
-        buf_clear(&command);
-        if (r == 0)
-                r = buf_printf(&command, "ProxyCommand=%s", value.data);
-        if (r < 0)
-                return r;
-        add_option(argv, command.data);
-        return 0;
+        add_option(argv, value.data);
 }
 
 /* ssh's exit code 255 may be its own or that of the remote command. A file that ssh creates once it
  * is connected tells them apart. */
-static int add_marker(const SshCall *call, StrList *argv) {
-        _cleanup_(buf_done) Buf quoted = buf_make(SSH_TEXT_MAX_BYTES);
-        _cleanup_(buf_done) Buf value = buf_make(SSH_TEXT_MAX_BYTES);
-        int r;
+static void add_marker(const SshCall *call, StrList *argv) {
+        _cleanup_(buf_done) Buf value = xbuf_make();
 
-        r = shell_quote(&quoted, call->marker);
-        if (r == 0)
-                r = buf_append_string(&value, "LocalCommand=touch ");
-        if (r == 0)
-                r = append_percents(&value, quoted.data);
-        if (r == 0)
-                add_option(argv, "PermitLocalCommand=yes");
-        if (r < 0)
-                return r;
+        xbuf_append_string(&value, "LocalCommand=touch ");
+        append_shell_word(&value, call->marker);
+        add_option(argv, "PermitLocalCommand=yes");
         add_option(argv, value.data);
-        return 0;
 }
 
-static int add_session(const SshCall *call, StrList *argv) {
-        int r = 0;
-
+static void add_session(const SshCall *call, StrList *argv) {
         xstrlist_add(argv, call->has_terminal ? "-t" : "-T");
         if (call->forward_agent)
                 xstrlist_add(argv, "-A");
         if (call->via)
-                r = add_proxy(call, argv);
-        if (r == 0 && call->marker)
-                r = add_marker(call, argv);
-        if (r == 0 && call->command)
+                add_proxy(call, argv);
+        if (call->marker)
+                add_marker(call, argv);
+        if (call->command)
                 add_option(argv, "RemoteCommand=none");
-        return r;
 }
 
-static int add_master(const SshCall *call, StrList *argv) {
+static void add_master(const SshCall *call, StrList *argv) {
         static const char *const settings[] = { "ControlMaster=yes",     "ControlPersist=no",
                                                 "RemoteCommand=none",    "ClearAllForwardings=yes",
                                                 "ForwardAgent=no",       "ForwardX11=no",
@@ -295,39 +229,36 @@ static int add_master(const SshCall *call, StrList *argv) {
 
         xstrlist_add(argv, "-N");
         add_options(argv, settings);
-        return add_path_option(argv, "ControlPath", call->control_path);
+        add_path_option(argv, "ControlPath", call->control_path);
 }
 
 /* If the master is gone, ssh would open a connection of its own and ask questions. A proxy command
  * that fails prevents that. */
-static int add_over_master(const SshCall *call, StrList *argv) {
+static void add_over_master(const SshCall *call, StrList *argv) {
         static const char *const settings[] = { "ControlMaster=no",   "BatchMode=yes",
                                                 "ProxyCommand=false", "RemoteCommand=none",
                                                 "LogLevel=ERROR",     NULL };
-        int r;
 
         add_options(argv, settings);
-        r = add_path_option(argv, "ControlPath", call->control_path);
-        if (r < 0)
-                return r;
+        add_path_option(argv, "ControlPath", call->control_path);
         if (call->purpose == SSH_FORWARD) {
                 xstrlist_add(argv, "-W");
                 xstrlist_add(argv, call->target);
         }
         if (call->purpose == SSH_CHANNEL)
                 xstrlist_add(argv, "-T");
-        return 0;
 }
 
-static int add_connection(const SshCall *call, StrList *argv) {
+static void add_connection(const SshCall *call, StrList *argv) {
         /* ssh gives up one interval after the last probe. TCP alone would take two hours. */
         static const char *const probes[] = { "ServerAliveInterval=15", "ServerAliveCountMax=2",
                                               NULL };
-        int r = add_key_checks(call, argv);
 
-        if (r < 0)
-                return r;
-        add_timeout(call, argv);
+        add_key_checks(call, argv);
+        /* ssh takes whole seconds, and at least one. */
+        xstrlist_add(argv, "-o");
+        xstrlist_addf(argv, "ConnectTimeout=%" PRIu64,
+                      (call->timeout_ms + MS_PER_S - 1) / MS_PER_S);
         if (call->probes_host)
                 add_options(argv, probes);
         if (call->user) {
@@ -336,48 +267,44 @@ static int add_connection(const SshCall *call, StrList *argv) {
         }
         if (call->host->port)
                 xstrlist_addf(argv, "-p%u", (unsigned)call->host->port);
-        return call->purpose == SSH_MASTER ? add_master(call, argv) : add_session(call, argv);
+        if (call->purpose == SSH_MASTER)
+                add_master(call, argv);
+        else
+                add_session(call, argv);
 }
 
 int ssh_argv(const SshCall *call, StrList *argv) {
-        int r;
-
         assert(call->host && call->host->name);
 
         xstrlist_add(argv, "ssh");
-
         if (call->purpose == SSH_SESSION || call->purpose == SSH_MASTER)
-                r = add_connection(call, argv);
+                add_connection(call, argv);
         else
-                r = add_over_master(call, argv);
-        if (r < 0)
-                return r;
-
+                add_over_master(call, argv);
         if (call->is_batch)
-                add_options(argv, (const char *const[]){ "BatchMode=yes", NULL });
+                add_option(argv, "BatchMode=yes");
 
         /* After "--", neither the host nor what follows it can be read as an option. */
         xstrlist_add(argv, "--");
         xstrlist_add(argv, call->host->name);
         if (call->command)
                 xstrlist_add(argv, call->command);
+
+        for (size_t i = 0; i < argv->n_items; i++)
+                if (strlen(argv->items[i]) > SSH_TEXT_MAX_BYTES)
+                        return -ENOBUFS;
         return 0;
 }
 
 /* --- configuration */
 
-static int append_include(Buf *text, const char *home, const char *file) {
+int ssh_config_text(const char *home, Buf *text) {
         int r = buf_append_string(text, "Include \"");
 
         for (const char *c = home; r == 0 && *c; c++)
                 r = buf_printf(text, strchr("\"\\*?[", *c) ? "\\%c" : "%c", *c);
-        return r < 0 ? r : buf_printf(text, "%s\"\n", file);
-}
-
-int ssh_config_text(const char *home, Buf *text) {
-        int r = append_include(text, home, "/.ssh/config");
-
-        if (r == 0)
-                r = append_include(text, "", "/etc/ssh/ssh_config");
-        return r < 0 ? r : buf_printf(text, "User %s\n", ssh_default_user);
+        return r
+                       ?: buf_printf(text,
+                                     "/.ssh/config\"\nInclude \"/etc/ssh/ssh_config\"\nUser %s\n",
+                                     ssh_default_user);
 }

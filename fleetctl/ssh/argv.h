@@ -61,7 +61,7 @@ typedef struct SshCall {
         const char *target;           /* forward: HOST:PORT, as seen from the remote host */
 } SshCall;
 
-/* Append ssh's argv. Returns 0, -ENOMEM, or -ENOBUFS if an argument exceeds the kernel's limit. */
+/* Append ssh's argv. Returns 0, or -ENOBUFS if an argument exceeds the kernel's limit. */
 int ssh_argv(const SshCall *call, StrList *argv);
 
 /* Append a configuration file for ssh -F. It includes the configuration of the user and of the
@@ -74,6 +74,3 @@ int shell_quote(Buf *out, const char *word);
 
 /* Append words separated by blanks, quoting those that need it. Errors as buf_append(). */
 int shell_quote_all(Buf *out, const StrList *words);
-
-/* Append words separated by blanks, without quoting. Errors as buf_append(). */
-int shell_join(Buf *out, char *const *words, size_t n_words);

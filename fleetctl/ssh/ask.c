@@ -37,12 +37,11 @@ bool ask_is_host_key(const char *question) {
 
 int ask_append_question(Buf *out, const char *question) {
         const char *mark = strstr(question, choice);
-        int r;
 
         if (!mark)
                 return buf_append_string(out, question);
-        r = buf_append(out, question, (size_t)(mark - question));
-        return r < 0 ? r : buf_printf(out, "(yes/no)%s", mark + strlen(choice));
+        return buf_printf(out, "%.*s(yes/no)%s", (int)(mark - question), question,
+                          mark + strlen(choice));
 }
 
 const char *ask_answer(const char *line) {
@@ -71,9 +70,8 @@ int ask_open(Ask *ask, Diag *diag) {
         *ask = ASK_CLOSED;
         ask->text = buf_make(QUESTION_MAX_BYTES);
 
-        r = unix_socket_listen(scratch_path(SCRATCH_ASK), &ask->listen_fd);
-        if (r == 0)
-                r = link_helper();
+        ask->listen_fd = unix_socket_listen(scratch_path(SCRATCH_ASK));
+        r = ask->listen_fd < 0 ? ask->listen_fd : link_helper();
         if (r < 0)
                 return diag_set(diag, r, "unable to set up questions in %s: %s",
                                 scratch_path(SCRATCH_ASK), strerror(-r));
@@ -133,9 +131,7 @@ static void ask_read_answer(Ask *ask) {
 
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
                 return;
-        if (n == 1 && byte != '\n' && byte != '\r' && buf_append(&ask->text, &byte, 1) == 0)
-                return;
-        if (n == 1 && byte == '\r')
+        if (n == 1 && (byte == '\r' || (byte != '\n' && buf_append(&ask->text, &byte, 1) == 0)))
                 return;
 
         /* End of input without a line is no answer, which ssh treats as "no". */
@@ -185,15 +181,6 @@ bool ask_is_helper(const char *argv0) {
         return slash && streq(slash + 1, "fleetctl-askpass");
 }
 
-static int helper_connect(const char *argv0) {
-        _cleanup_(freep) char *path = NULL;
-        int n_folder = (int)(strrchr(argv0, '/') - argv0);
-        int fd;
-
-        path = xformat("%.*s/ask", n_folder, argv0);
-        return unix_socket_connect(path, &fd) < 0 ? -1 : fd;
-}
-
 /* Copies the answer to stdout until the end. Returns whether there was one. */
 static bool helper_copy_answer(int fd) {
         char bytes[1024];
@@ -205,8 +192,9 @@ static bool helper_copy_answer(int fd) {
         return has_any && puts("") >= 0 && fflush(stdout) == 0;
 }
 
-static int ask_over_socket(const char *argv0, const char *question) {
-        int fd = helper_connect(argv0);
+static int ask_over_socket(const char *folder, const char *question) {
+        _cleanup_(freep) char *path = xformat("%s/ask", folder);
+        int fd = unix_socket_connect(path);
         bool is_answered;
 
         if (fd < 0)
@@ -245,8 +233,7 @@ static int ask_on_terminal(FILE *terminal, const char *question) {
 
 /* Several ssh may ask at once, but there is one terminal. The lock on the scratch folder lasts until
  * the helper ends. */
-static void await_turn(const char *argv0) {
-        _cleanup_(freep) char *folder = xstrndup(argv0, (size_t)(strrchr(argv0, '/') - argv0));
+static void await_turn(const char *folder) {
         int fd = open(folder, O_RDONLY | O_CLOEXEC);
 
         if (fd >= 0)
@@ -254,20 +241,19 @@ static void await_turn(const char *argv0) {
 }
 
 /* Without a terminal ssh would run the user's own SSH_ASKPASS, and so does the helper (ssh(1)). */
-static int ask_secret(char *const *argv, const char *question) {
+static int ask_secret(const char *folder, char *const *argv, const char *question) {
         const char *other = getenv(OTHER_ASKPASS), *hint = getenv("SSH_ASKPASS_PROMPT");
         FILE *terminal = fopen("/dev/tty", "r+e");
         int r;
 
         if (!terminal) {
-                if (!other)
-                        return EXIT_FAILURE;
-                (void)execlp(other, other, argv[1], (char *)NULL);
+                if (other)
+                        (void)execlp(other, other, argv[1], (char *)NULL);
                 return EXIT_FAILURE;
         }
 
-        await_turn(argv[0]);
-        if (hint && streq(hint, "none")) /* a notice, such as that a key waits for a touch */
+        await_turn(folder);
+        if (streq_optional(hint, "none")) /* a notice, such as that a key waits for a touch */
                 r = fprintf(terminal, "%s\n", question) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
         else
                 r = ask_on_terminal(terminal, question);
@@ -276,8 +262,10 @@ static int ask_secret(char *const *argv, const char *question) {
 }
 
 int ask_help(char *const *argv) {
-        const char *question = argv[1] ? argv[1] : "";
+        _cleanup_(freep) char *folder = xstrndup(argv[0],
+                                                 (size_t)(strrchr(argv[0], '/') - argv[0]));
+        const char *question = argv[1] ?: "";
 
-        return ask_is_host_key(question) ? ask_over_socket(argv[0], question)
-                                         : ask_secret(argv, question);
+        return ask_is_host_key(question) ? ask_over_socket(folder, question)
+                                         : ask_secret(folder, argv, question);
 }

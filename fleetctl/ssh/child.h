@@ -7,8 +7,33 @@
 #include <sys/types.h>
 
 #include "fleetctl/ssh/ask.h"
-#include "fleetctl/ssh/escaper.h"
 #include "lib/base/diag.h"
+
+enum { ESCAPER_STDOUT, ESCAPER_STDERR, ESCAPER_OUTPUTS }; /* index `outputs` */
+enum { ESCAPER_HELD_BYTES = 3 };                          /* of a character that is not complete */
+
+/* One output of the program. Both descriptors are owned, and -1 unless ours is a terminal. */
+typedef struct EscaperOutput {
+        int read_fd;
+        int write_fd; /* for the program */
+        char held[ESCAPER_HELD_BYTES];
+        size_t n_held;
+} EscaperOutput;
+
+/* Stands between a program and the terminal, and escapes what could control it (print/text.h). Output
+ * that is redirected does not pass through here, and stays as it is. Starts as ESCAPER_CLOSED. */
+typedef struct Escaper {
+        EscaperOutput outputs[ESCAPER_OUTPUTS];
+} Escaper;
+
+/* An escaper without pipes. */
+#define ESCAPER_CLOSED ((Escaper){ { { -1, -1 }, { -1, -1 } } })
+
+/* Make the pipes. Returns 0 or a negative errno. */
+int escaper_open(Escaper *escaper);
+
+/* Close them. */
+void escaper_done(Escaper *escaper);
 
 /* How to start a program. */
 typedef struct ChildSpec {

@@ -12,7 +12,7 @@ typedef enum ScratchFile {
         SCRATCH_ASKPASS,   /* link to fleetctl; the name makes it act as the helper */
         SCRATCH_MASTER,    /* control socket of the tunnel's master connection */
         SCRATCH_API,       /* socket that forwards connections to the API, through the tunnel */
-        SCRATCH_CONFIG,    /* a configuration for ssh (user.c) */
+        SCRATCH_CONFIG,    /* a configuration for ssh -G */
         SCRATCH_SETTINGS,  /* what `ssh -G` printed */
         SCRATCH_CONNECTED, /* exists once a session is connected */
         _SCRATCH_MAX,

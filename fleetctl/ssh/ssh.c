@@ -17,7 +17,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pwd.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,12 +31,14 @@
 #include "fleetctl/ssh/child.h"
 #include "fleetctl/ssh/scratch.h"
 #include "fleetctl/ssh/unix-socket.h"
-#include "fleetctl/ssh/user.h"
+#include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum {
         SHELL_NOT_FOUND = 127, /* a shell's exit code if it cannot find the program */
         CHANNEL_END_TICK_MS = 10,
         CHANNEL_END_TICKS = 50,
+        CONFIG_MAX_BYTES = 1024 * 1024,
         CHANNELS_MAX = 64, /* processes tracked, to report how they ended */
 };
 
@@ -48,7 +49,7 @@ struct Ssh {
         Ask ask;
         pid_t master; /* 0 = not running */
         HttpTunnel relay;
-        int api_fd;                   /* owned; the relay's listening socket, or -1 */
+        int api_fd;                   /* owned; the relay's listening socket, or negative */
         pid_t channels[CHANNELS_MAX]; /* 0 = free */
         int channel_code;             /* exit code of the last channel that failed, or 0 */
 };
@@ -66,7 +67,8 @@ static const char *home_of(const char *user, size_t n_bytes) {
         return entry ? entry->pw_dir : NULL;
 }
 
-int ssh_expand_home(const char *text, char **ret_path, Diag *diag) {
+/* Expands a leading ~ or ~USER (section 2.1 of tests/compatibility.md, --known-hosts-file). */
+static int expand_home(const char *text, char **ret_path, Diag *diag) {
         size_t n_user = text[0] == '~' ? strcspn(text + 1, "/") : 0;
         const char *home = "", *rest = text;
 
@@ -93,6 +95,82 @@ static void make_folder_of(const char *path) {
         (void)mkdir(folder, 0700);
 }
 
+/* --- the user, if no flag names one (section 2.1 of tests/compatibility.md, --ssh-username)
+ *
+ * `ssh -G` prints the user, but not whether it was configured or is just the local one. In that case
+ * ssh is asked again, with a file that includes its configuration and then sets the default.
+ *
+ * Connections do not use that file: ssh treats everything that it includes as the user's configuration,
+ * and would look in ~/.ssh for what the system's configuration includes by a relative name. */
+
+/* Runs ssh with all its output going to the file. Returns as child_run(). */
+static int run_into(const char *const *argv, const char *path, Diag *diag) {
+        int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        const ChildSpec spec = {
+                .argv = (char *const *)argv, .stdin_fd = -1, .stdout_fd = fd, .stderr_fd = fd
+        };
+        int r;
+
+        if (fd < 0)
+                return diag_set(diag, -errno, "unable to write %s: %s", path, strerror(errno));
+        r = child_run(&spec, NULL, diag);
+        (void)close(fd);
+        return r;
+}
+
+/* Does this `ssh -G` print this user? Returns 1, 0 or a negative errno. */
+static int prints_user(const char *const *argv, const char *user, Diag *diag) {
+        static const char key[] = "user ";
+        const char *path = scratch_path(SCRATCH_SETTINGS);
+        _cleanup_(freep) char *text = NULL;
+        int r;
+
+        r = run_into(argv, path, diag);
+        if (r < 0)
+                return r;
+        if (r != 0 && r != SSH_FAILED)
+                return diag_set(diag, -ECANCELED, "'ssh -G' ended with code %d", r);
+        r = file_read(path, CONFIG_MAX_BYTES, &text, NULL);
+        if (r < 0)
+                return diag_set(diag, r, "unable to read %s: %s", path, strerror(-r));
+
+        for (char *rest = text, *line; (line = strsep(&rest, "\n"));)
+                if (begins_with(line, key))
+                        return streq(line + strlen(key), user);
+        return 0;
+}
+
+static int write_config(const char *home, const char *path, Diag *diag) {
+        _cleanup_(buf_done) Buf text = buf_make(CONFIG_MAX_BYTES);
+        int r = ssh_config_text(home, &text);
+
+        if (r == 0)
+                r = file_write(path, text.data, text.n_bytes, 0600);
+        return r < 0 ? diag_set(diag, r, "unable to write %s: %s", path, strerror(-r)) : 0;
+}
+
+/* Sets the user to fleet's default, unless the call has one or ssh needs none: its configuration names a user,
+ * or is broken, which the connection will report. */
+static int choose_user(SshCall *call, Diag *diag) {
+        const char *config = scratch_path(SCRATCH_CONFIG);
+        const char *const as_it_is[] = { "ssh", "-G", "--", call->host->name, NULL };
+        const char *const with_default[] = {
+                "ssh", "-G", "-F", config, "--", call->host->name, NULL
+        };
+        const struct passwd *local = call->user ? NULL : getpwuid(getuid());
+        int r = local ? prints_user(as_it_is, local->pw_name, diag) : 0;
+
+        if (r <= 0)
+                return r;
+
+        r = write_config(local->pw_dir, config, diag);
+        if (r == 0)
+                r = prints_user(with_default, ssh_default_user, diag);
+        if (r > 0)
+                call->user = ssh_default_user;
+        return r < 0 ? r : 0;
+}
+
 /* --- one ssh */
 
 /* Sets the members that are the same for every call, from the flags. */
@@ -107,28 +185,15 @@ static SshCall ssh_call(const Ssh *ssh, SshPurpose purpose, const SshHost *host)
         };
 }
 
-/* Makes an argv with a final NULL for exec. The caller frees the array; the strings belong to
- * `list`. */
-static char **argv_of(const StrList *list) {
-        char **argv = xcalloc(list->n_items + 1, sizeof(char *));
-
-        memcpy(argv, list->items, list->n_items * sizeof(char *));
-        return argv;
-}
-
 static int ssh_start(const SshCall *call, ChildSpec *spec, pid_t *ret_pid, Diag *diag) {
         _cleanup_(strlist_done) StrList list = { 0 };
         _cleanup_(freep) char **argv = NULL;
-        int r;
 
-        r = ssh_argv(call, &list);
-        if (r == 0)
-                argv = argv_of(&list);
-        if (r < 0)
-                return r == -ENOBUFS ? diag_set(diag, -E2BIG,
-                                                "the command for %s is longer than %d bytes",
-                                                call->host->name, SSH_TEXT_MAX_BYTES)
-                                     : r;
+        if (ssh_argv(call, &list) < 0)
+                return diag_set(diag, -E2BIG, "the command for %s is longer than %d bytes",
+                                call->host->name, SSH_TEXT_MAX_BYTES);
+        argv = xcalloc(list.n_items + 1, sizeof(char *));
+        memcpy(argv, list.items, list.n_items * sizeof(char *));
         spec->argv = argv;
         spec->environment = ask_environment();
         return child_start(spec, ret_pid, diag);
@@ -149,7 +214,7 @@ int ssh_new(const Options *options, Ssh **ret_ssh, Diag *diag) {
                 if (r < 0)
                         return diag_wrap(diag, r, "--tunnel");
         }
-        r = ssh_expand_home(options->known_hosts_file, &ssh->known_hosts_file, diag);
+        r = expand_home(options->known_hosts_file, &ssh->known_hosts_file, diag);
         if (r < 0)
                 return diag_wrap(diag, r, "--known-hosts-file");
         if (options->strict_host_key_checking)
@@ -210,22 +275,19 @@ int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
 
         if (ssh->master > 0)
                 return 0;
-        r = call.user ? 0 : ssh_user_find(call.host, &call.user, diag);
+        r = choose_user(&call, diag);
         if (r < 0)
                 return r;
         call.control_path = wait.ready_file;
         call.probes_host = true;
-        r = ssh_start(&call, &spec, &wait.pid, diag);
-        if (r < 0)
-                return r;
-        r = child_wait(&wait);
+        r = ssh_start(&call, &spec, &wait.pid, diag) ?: child_wait(&wait);
         if (r < 0)
                 return r;
         if (r != CHILD_READY)
                 return no_connection(ssh->tunnel.name, diag);
         ssh->master = wait.pid;
 
-        r = unix_socket_listen(scratch_path(SCRATCH_API), &ssh->api_fd);
+        r = ssh->api_fd = unix_socket_listen(scratch_path(SCRATCH_API));
         return r < 0 ? diag_set(diag, r, "unable to listen at %s: %s", scratch_path(SCRATCH_API),
                                 strerror(-r))
                      : 0;
@@ -283,8 +345,6 @@ static int serve(HttpTunnel *relay, const Endpoint *endpoint, Diag *diag) {
                         return errno == EAGAIN || errno == EINTR ? 0 : -errno;
                 r = start_channel(ssh, endpoint, fd, channel, diag);
                 (void)close(fd);
-                if (r < 0)
-                        *channel = 0;
         }
         return r;
 }
@@ -368,8 +428,8 @@ int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
                 call.via = &ssh->tunnel;
                 call.control_path = scratch_path(SCRATCH_MASTER);
         }
-        if (r == 0 && !call.user)
-                r = ssh_user_find(call.host, &call.user, diag);
+        if (r == 0)
+                r = choose_user(&call, diag);
         if (r < 0)
                 return r;
 

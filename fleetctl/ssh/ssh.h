@@ -10,8 +10,7 @@
 
 #include "fleetctl/client/http/http.h"
 #include "fleetctl/options/options.h"
-#include "fleetctl/ssh/ask.h"
-#include "fleetctl/ssh/escaper.h"
+#include "fleetctl/ssh/child.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 
@@ -57,8 +56,3 @@ typedef struct SshJob {
  * if signal N ended it, or a negative errno with a message. If there was no connection, ssh has
  * already printed the cause on stderr. */
 int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag);
-
-/* Expand a leading ~ or ~USER to the home directory (section 2.1 of tests/compatibility.md,
- * --known-hosts-file). The caller frees the path. Returns 0, or -ENOENT with a message for
- * an unknown user. */
-int ssh_expand_home(const char *text, char **ret_path, Diag *diag);

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Unix sockets. */
+/* Unix sockets. Both functions return a descriptor, which the caller closes, or a negative errno. */
 
-/* Connect to the socket at `path`, waiting if its backlog is full. The caller closes the
- * descriptor. Returns 0 or a negative errno. */
-int unix_socket_connect(const char *path, int *ret_fd);
+/* Connect to the socket at `path`, waiting if its backlog is full. */
+int unix_socket_connect(const char *path);
 
-/* Create a non-blocking listening socket at `path`. The caller closes the descriptor. Returns 0 or
- * a negative errno. */
-int unix_socket_listen(const char *path, int *ret_fd);
+/* Create a non-blocking listening socket at `path`. */
+int unix_socket_listen(const char *path);

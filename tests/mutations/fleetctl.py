@@ -133,7 +133,7 @@ MUTATIONS = [
     ("files-have-a-limit-each", "fleetctl/folder/source.c",
      "naming->n_bytes += n_bytes;", "naming->n_bytes = n_bytes;",
      "tests/unit/fleetctl/test_files.py", "the limit is for all files of a unit together"),
-    ("diff-ignores-the-version", "fleetctl/commands/diff.c",
+    ("diff-ignores-the-version", "fleetctl/commands/contents.c",
      "cli->options.to.value", "1",
      "tests/unit/fleetctl/test_versions.py", "diff --to compares with that version"),
     ("prune-destroys-any-content", "fleetctl/units/remove.c",

@@ -266,8 +266,6 @@ static void slot_end_transfer(Slot *slot) {
 }
 
 static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batch *batch) {
-        int r;
-
         assert(!slot->request);
 
         request->reply = buf_make(HTTP_REPLY_MAX_BYTES);
@@ -279,13 +277,7 @@ static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batc
         slot->n_first_rotations = slot->http->n_rotations;
         slot->cut_us = 0;
         batch->n_open++;
-
-        r = slot_send(slot);
-        if (r < 0) {
-                slot->request = NULL;
-                batch->n_open--;
-        }
-        return r;
+        return slot_send(slot);
 }
 
 /* Ends the request, successful or not, and frees the slot. */
@@ -599,60 +591,38 @@ static int http_turn(Http *http, Diag *diag) {
         return r;
 }
 
-static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, Batch *batch) {
+/* With a `stream`, there is one request. */
+static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, HttpStream *stream,
+                          Diag *diag) {
+        Batch batch = { .life_us = env_now_us(env_system()), .diag = diag };
         size_t n_started = 0;
         Slot *slot;
-        int r;
+        int r = 0;
 
-        while (batch->result == 0 && (n_started < n_requests || batch->n_open > 0)) {
-                while (n_started < n_requests && (slot = http_free_slot(http))) {
-                        r = slot_start(slot, &requests[n_started], NULL, batch);
-                        if (r < 0)
-                                return r;
-                        n_started++;
-                }
-
-                r = http_turn(http, batch->diag);
+        while (r == 0 && batch.result == 0 && (n_started < n_requests || batch.n_open > 0)) {
+                while (r == 0 && n_started < n_requests && (slot = http_free_slot(http)))
+                        r = slot_start(slot, &requests[n_started++], stream, &batch);
+                if (r == 0)
+                        r = http_turn(http, diag);
                 if (r == 0 && requests->meanwhile) {
                         r = TAKE(requests->meanwhile)(requests);
-                        batch->life_us = env_now_us(env_system());
+                        batch.life_us = env_now_us(env_system());
                 }
-                if (r < 0)
-                        return r;
-                if (batch->result == 0 && batch->n_open > 0)
+                if (r == 0 && stream && batch.n_open > 0)
+                        r = stream->on_tick(stream);
+                if (r == 0 && batch.result == 0 && batch.n_open > 0)
                         (void)curl_multi_poll(http->multi, NULL, 0, HTTP_TICK_MS, NULL);
         }
-        return batch->result;
+        http_abandon(http, &batch);
+        return r ?: batch.result;
 }
 
 int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag) {
-        Batch batch = { .life_us = env_now_us(env_system()), .diag = diag };
-        int r;
-
         assert(n_requests <= 1 || !requests->meanwhile);
 
-        r = http_run_batch(http, requests, n_requests, &batch);
-        http_abandon(http, &batch);
-        return r;
+        return http_run_batch(http, requests, n_requests, NULL, diag);
 }
 
 int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag) {
-        Batch batch = { .life_us = env_now_us(env_system()), .diag = diag };
-        Slot *slot = http_free_slot(http);
-        int r;
-
-        if (!slot)
-                return -EBUSY;
-
-        r = slot_start(slot, request, stream, &batch);
-        while (r == 0 && batch.n_open > 0) {
-                r = http_turn(http, diag);
-                if (r == 0 && batch.n_open > 0)
-                        r = stream->on_tick(stream);
-                if (r == 0 && batch.n_open > 0)
-                        (void)curl_multi_poll(http->multi, NULL, 0, HTTP_TICK_MS, NULL);
-        }
-
-        http_abandon(http, &batch);
-        return r != 0 ? r : batch.result;
+        return http_free_slot(http) ? http_run_batch(http, request, 1, stream, diag) : -EBUSY;
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* login: exchanges an invitation for a certificate, and keeps it (fleetctl/client/login.h).
+/* The logins of this workstation (fleetctl/client/login.h).
  *
- * An invitation works for one key. So the key is on disk before the authority is asked, and a repeated
- * command finds it again: among the pending keys, or in the login that the token has made. */
+ * login exchanges an invitation for a certificate, and keeps it. An invitation works for one key. So the key
+ * is on disk before the authority is asked, and a repeated command finds it again: among the pending keys,
+ * or in the login that the token has made. */
 
 #include <errno.h>
 #include <pwd.h>
@@ -13,7 +14,9 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/login.h"
-#include "fleetctl/commands/access/access.h"
+#include "fleetctl/commands/list/listing.h"
+#include "fleetctl/print/date.h"
+#include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/pki/client.h"
@@ -139,9 +142,8 @@ static int choose_name(Attempt *attempt, const StrList *names) {
 /* The token's ID comes last: from then on a repeated command takes the key from here. */
 static int write_files(Attempt *attempt, const char *directory) {
         const PkiGrant *grant = &attempt->grant;
-        bool is_ipv6 = strchr(grant->host, ':');
-        _cleanup_(freep) char *endpoint = xformat("https://%s%s%s:%d\n", is_ipv6 ? "[" : "",
-                                                  grant->host, is_ipv6 ? "]" : "", API_PORT);
+        _cleanup_(freep) char *endpoint = xformat("https://%s\n",
+                                                  address_join_port(grant->host, API_PORT).text);
         const char *const files[][2] = {
                 { LOGIN_KEY, attempt->key },        { LOGIN_CERTIFICATE, grant->certificate },
                 { LOGIN_CA, grant->machines_ca },   { LOGIN_ENDPOINTS, endpoint },
@@ -165,8 +167,8 @@ static void await_admission(const Login *login, const Options *options) {
                 r = login_learn_endpoints(login, options, &why);
         while (r == -EREMOTEIO && deadline_pause(&deadline));
         if (r < 0)
-                (void)access_fail("Warning: the login is saved, but the API cannot be used", r,
-                                  &why);
+                (void)cli_fail_escaped("Warning: the login is saved, but the API cannot be used", r,
+                                       &why);
 }
 
 static int save(Attempt *attempt, const Options *options) {
@@ -250,7 +252,7 @@ static int conclude(Attempt *attempt, const Cli *cli) {
         return 0;
 }
 
-static int run(Cli *cli) {
+static int run_login(Cli *cli) {
         _cleanup_(attempt_done) Attempt attempt = { 0 };
         const char *cluster = cli->options.cluster;
         uint16_t port;
@@ -266,19 +268,16 @@ static int run(Cli *cli) {
                 r = log_in(&attempt, cli);
         if (r == 0)
                 r = conclude(&attempt, cli);
-        return r < 0 ? access_fail("Cannot log in", r, &attempt.diag) : EXIT_OK;
+        return r < 0 ? cli_fail_escaped("Cannot log in", r, &attempt.diag) : EXIT_OK;
 }
 
-static const Flag rows[] = {
+static const Flag login_rows[] = {
         { .name = "token-file",
           .metavar = "FILE",
           .help = "Read the token from this file",
           FLAG_SETS(token_file) },
-        { .name = "force",
-          .help = "Replace the login that --cluster names, even if it is another's",
-          FLAG_SETS(force) },
+        FORCE_FLAG("Replace the login that --cluster names, even if it is another's"),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_login = {
         .name = "login",
@@ -291,10 +290,135 @@ const Command cmd_login = {
                        "--cluster gives the login a name. Otherwise it is named after\n"
                        "ADDRESS, and becomes the default; so does the first login. For\n"
                        "root on a machine, the default remains the socket.\n",
-        .flags = &flags,
-        .min_args = 1,
-        .max_args = 2,
-        .args_message = "An address and a token must be given, as fleetctl invite prints them",
-        .args_exit = EXIT_USAGE,
-        .run = run,
+        .flags = FLAG_TABLE(login_rows),
+        TAKES(COMMAND_ARGS_NONE, 1, 2,
+              "An address and a token must be given, as fleetctl invite prints them", EXIT_USAGE),
+        .run = run_login,
+};
+
+/* ---- list-clusters, use-cluster, logout. They ask no cluster. */
+
+/* A row of list-clusters; borrowed. */
+typedef struct Row {
+        const char *name, *is_default, *user, *endpoint, *expires;
+} Row;
+
+static const Column columns[] = {
+        { "cluster", COLUMN_TEXT(Row, name) },      { "default", COLUMN_TEXT(Row, is_default) },
+        { "endpoint", COLUMN_TEXT(Row, endpoint) }, { "expires", COLUMN_TEXT(Row, expires) },
+        { "user", COLUMN_TEXT(Row, user) },
+};
+
+static void add_row(Table *table, const char *name, const char *chosen) {
+        Row row = { name, streq_optional(chosen, name) ? "yes" : "no" };
+        _cleanup_(login_freep) Login *login = NULL;
+        char date[DATE_BYTES];
+        Diag diag = { 0 };
+        int r = login_load(name, &login, &diag);
+
+        if (r < 0) {
+                (void)cli_fail_escaped("Warning", r, &diag);
+        } else {
+                row.user = login->certificate.name;
+                row.endpoint = login->last;
+                row.expires = login_check_expiry(login, NULL) < 0
+                                      ? "expired"
+                                      : date_format(login->certificate.expires_s, date);
+        }
+        table_add_row(table, &row, NULL);
+}
+
+static int run_list(Cli *cli) {
+        _cleanup_(freep) char *chosen = login_default();
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(table_done) Table table = { 0 };
+        Diag diag = { 0 };
+        int r = table_init(&table, columns, ELEMENTSOF(columns), cli->options.fields, &diag);
+
+        if (r < 0)
+                return cli_fail_usage(cli, r, &diag);
+        r = login_list(&names, &diag);
+        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+                add_row(&table, names.items[i], chosen);
+        if (r < 0)
+                return cli_fail_escaped("Cannot list the clusters", r, &diag);
+        table_print(&table, !cli->options.no_legend, stdout);
+        return EXIT_OK;
+}
+
+static const Flag list_rows[] = {
+        LISTING_FIELDS_FLAG("cluster,default,user,endpoint,expires",
+                            "cluster, default, endpoint, expires, user"),
+        LISTING_NO_LEGEND_FLAG,
+};
+
+const Command cmd_list_clusters = {
+        .name = "list-clusters",
+        .usage = "[--fields=LIST] [--no-legend]",
+        .summary = "List the clusters that you have logged in to",
+        .description = "Shows for each the name that --cluster takes, the endpoint that\n"
+                       "answered last, and when your certificate expires.\n",
+        .flags = FLAG_TABLE(list_rows),
+        TAKES_NONE("No arguments are expected"),
+        .run = run_list,
+};
+
+static int run_use(Cli *cli) {
+        const char *name = *cli->args.items[0] ? cli->args.items[0] : NULL;
+        _cleanup_(login_freep) Login *login = NULL;
+        Diag diag = { 0 };
+        int r = name ? login_load(name, &login, &diag) : 0;
+
+        if (r == 0)
+                r = login_set_default(name, &diag);
+        if (r < 0)
+                return cli_fail_escaped("Cannot choose the cluster", r, &diag);
+        (void)printf("The default is %s\n", name ?: "the socket of this machine");
+        if (cli_has_own_target(cli) || cli->options.cluster)
+                (void)puts(
+                        "But your fleetctl.conf or environment sets a cluster, an endpoint, a tunnel or TLS files, which take precedence");
+        return EXIT_OK;
+}
+
+const Command cmd_use_cluster = {
+        .name = "use-cluster",
+        .usage = "NAME",
+        .summary = "Choose the cluster that commands go to by default",
+        .description = "It counts unless an option, a variable or fleetctl.conf sets a\n"
+                       "cluster, an endpoint, a tunnel or TLS files. With an empty NAME,\n"
+                       "the default is the socket of this machine again.\n",
+        TAKES_ONE(COMMAND_ARGS_NONE, "One cluster must be named", EXIT_USAGE),
+        .run = run_use,
+};
+
+static int run_logout(Cli *cli) {
+        _cleanup_(freep) char *chosen = login_default();
+        const char *name = cli->args.n_items > 0 ? cli->args.items[0] : cli->options.cluster ?: chosen;
+        _cleanup_(login_freep) Login *login = NULL;
+        Diag diag = { 0 };
+        int lock_fd = -1, r;
+
+        if (!name)
+                return cli_fail(
+                        "There is no default cluster: name one; see: fleetctl list-clusters");
+        if (login_load(name, &login, NULL) == 0)
+                lock_fd = login_lock(login->directory);
+        r = login_forget(name, &diag);
+        if (lock_fd >= 0)
+                (void)close(lock_fd);
+        if (r < 0)
+                return cli_fail_escaped("Cannot log out", r, &diag);
+        (void)printf("The login for %s is deleted\n", name);
+        return EXIT_OK;
+}
+
+const Command cmd_logout = {
+        .name = "logout",
+        .usage = "[NAME]",
+        .summary = "Forget a cluster, and delete your key for it",
+        .description = "Without NAME, this is the cluster that commands go to. To return,\n"
+                       "you need a new invitation. The cluster is not told: if a copy of\n"
+                       "the key may exist, have it revoked.\n",
+        TAKES_ONE_OR_NONE(COMMAND_ARGS_NONE, "Only one cluster can be named", EXIT_USAGE),
+        .run = run_logout,
 };

@@ -1,22 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* whoami, list-users, set-role, revoke: the people of a cluster, and their keys. */
+/* Who may use the cluster. whoami, list-users, set-role and revoke concern people and their keys; invite,
+ * create-token, list-tokens and revoke-token the tokens with which people and machines get a key. */
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/client/access.h"
-#include "fleetctl/commands/access/access.h"
-#include "fleetctl/maintenance/maintenance.h"
+#include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
+#include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/model/machine-name.h"
+#include "lib/pki/client.h"
+#include "lib/unit/options/exclusive.h"
 
 enum {
         KEY_SHORT = 12,     /* digits of a fingerprint that are shown... */
         KEY_PREFIX_MIN = 8, /* ...and that must be given */
         FILE_MAX_BYTES = 64 * 1024,
 };
+
+static int check_name(const char *name, Diag *diag) {
+        if (person_name_is_valid(name))
+                return 0;
+        return diag_set(diag, -EINVAL,
+                        "the name of a person has up to %d letters, digits and \"-_.@\", and "
+                        "begins with a letter or digit",
+                        PERSON_NAME_MAX_BYTES);
+}
+
+static int parse_role(const char *word, Role *ret_role, Diag *diag) {
+        *ret_role = role_from_string(word);
+        if (*ret_role == _ROLE_MAX || *ret_role == ROLE_NONE)
+                return diag_set(diag, -EINVAL, "the role must be view, operate or admin");
+        return 0;
+}
 
 /* whoami */
 
@@ -30,7 +50,7 @@ static int run_whoami(Cli *cli) {
                 return EXIT_FAILED;
         r = client_whoami(cli->client, &who, &diag);
         if (r < 0)
-                return access_fail("Cannot ask who you are", r, &diag);
+                return cli_fail_escaped("Cannot ask who you are", r, &diag);
         if (cli->options.is_json) {
                 json_print(&whoami_schema, &who);
                 return EXIT_OK;
@@ -48,7 +68,6 @@ static int run_whoami(Cli *cli) {
 }
 
 static const Flag whoami_rows[] = { OUTPUT_FLAG("table, or json for the API's object") };
-static const FlagTable whoami_flags = { whoami_rows, ELEMENTSOF(whoami_rows) };
 
 const Command cmd_whoami = {
         .name = "whoami",
@@ -56,9 +75,8 @@ const Command cmd_whoami = {
         .summary = "Show your name and role in the cluster",
         .description = "Asks the API who you are to it. With a certificate, also shows the\n"
                        "fingerprint of your key, and when the certificate expires.\n",
-        .flags = &whoami_flags,
-        .args_message = "No arguments are expected",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(whoami_rows),
+        TAKES_NONE("No arguments are expected"),
         .run = run_whoami,
 };
 
@@ -88,7 +106,7 @@ static void append_since(Cell *cell, const void *row) {
         cell_append(cell, date_format(key->revoked_s ?: key->issued_s, date));
 }
 
-static const Column columns[] = {
+static const Column key_columns[] = {
         { "by", COLUMN_TEXT(KeyEntry, key.by) },
         { "key", append_key },
         { "name", COLUMN_TEXT(KeyEntry, key.name) },
@@ -106,12 +124,13 @@ static int compare_keys(const void *a, const void *b) {
                        ?: strcmp(x->fingerprint, y->fingerprint);
 }
 
-static int run_list(Cli *cli) {
+static int run_list_users(Cli *cli) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         _cleanup_(table_done) Table table = { 0 };
         Diag diag = { 0 };
         size_t n = 0;
-        int r = table_init(&table, columns, ELEMENTSOF(columns), cli->options.fields, &diag);
+        int r = table_init(&table, key_columns, ELEMENTSOF(key_columns), cli->options.fields,
+                           &diag);
 
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
@@ -123,19 +142,18 @@ static int run_list(Cli *cli) {
         while (n < keys.n_items && keys.items[n].key.kind != HOLDER_MACHINE)
                 n++;
         if (r < 0)
-                return access_fail("Cannot list the users", r, &diag);
+                return cli_fail_escaped("Cannot list the users", r, &diag);
         table_print_rows(&table, &cli->options,
                          (TableRows){ &key_entry_schema, keys.items, n, sizeof(KeyEntry) });
         return EXIT_OK;
 }
 
-static const Flag list_rows[] = {
+static const Flag list_users_rows[] = {
         LISTING_FIELDS_FLAG("name,role,key,state,since", "by, key, name, role, since, state"),
         LISTING_FULL_FLAG("Do not shorten fingerprints"),
         LISTING_NO_LEGEND_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
 };
-static const FlagTable list_flags = { list_rows, ELEMENTSOF(list_rows) };
 
 const Command cmd_list_users = {
         .name = "list-users",
@@ -143,10 +161,9 @@ const Command cmd_list_users = {
         .summary = "List the people who have logged in, and their keys",
         .description = "Shows a row for each key, revoked ones included. Open invitations\n"
                        "are in list-tokens. The rules of access.conf are not shown.\n",
-        .flags = &list_flags,
-        .args_message = "No arguments are expected",
-        .args_exit = EXIT_USAGE,
-        .run = run_list,
+        .flags = FLAG_TABLE(list_users_rows),
+        TAKES_NONE("No arguments are expected"),
+        .run = run_list_users,
 };
 
 /* set-role */
@@ -156,8 +173,7 @@ static int run_set_role(Cli *cli) {
         const char *name = cli->args.items[0];
         Role role = ROLE_NONE;
         Diag diag = { 0 };
-        int r = access_check_name(name, &diag)
-                        ?: access_parse_role(cli->args.items[1], &role, &diag);
+        int r = check_name(name, &diag) ?: parse_role(cli->args.items[1], &role, &diag);
 
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
@@ -165,7 +181,7 @@ static int run_set_role(Cli *cli) {
                 return EXIT_FAILED;
         r = client_set_role(cli->client, name, role, &keys, &diag);
         if (r < 0)
-                return access_fail("Cannot change the role", r, &diag);
+                return cli_fail_escaped("Cannot change the role", r, &diag);
         (void)printf("User %s has the role %s\n", name, role_to_string(role));
         return EXIT_OK;
 }
@@ -177,10 +193,7 @@ const Command cmd_set_role = {
         .description = "Applies to all keys and open invitations of that name, on every\n"
                        "machine within seconds. Nobody has to log in again. A higher role\n"
                        "in a machine's access.conf still counts there.\n",
-        .min_args = 2,
-        .max_args = 2,
-        .args_message = "A name and a role must be given",
-        .args_exit = EXIT_USAGE,
+        TAKES(COMMAND_ARGS_NONE, 2, 2, "A name and a role must be given", EXIT_USAGE),
         .run = run_set_role,
 };
 
@@ -253,7 +266,7 @@ static int run_revoke(Cli *cli) {
         if (!request.person == !cli->options.key)
                 r = diag_set(&diag, -EINVAL, "give either the name of a person or --key");
         else if (request.person)
-                r = access_check_name(request.person, &diag);
+                r = check_name(request.person, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
         if (cli_connect(cli) < 0)
@@ -271,7 +284,7 @@ static int run_revoke(Cli *cli) {
                         "nobody called %s has been invited; see: fleetctl list-users. For a certificate of fleet-certs, use --key=FILE",
                         request.person);
         if (r < 0)
-                return access_fail("Cannot revoke", r, &diag);
+                return cli_fail_escaped("Cannot revoke", r, &diag);
 
         for (size_t i = 0; i < keys.n_items; i++)
                 text_print_line(stdout, "Key %.*s%s%s is revoked", KEY_SHORT,
@@ -287,11 +300,8 @@ static const Flag revoke_rows[] = {
           .metavar = "KEY",
           .help = "Revoke only this key: a fingerprint, as in list-users, or a certificate's file",
           FLAG_SETS(key) },
-        { .name = "force",
-          .help = "With --key, also revoke the key of a machine",
-          FLAG_SETS(force) },
+        FORCE_FLAG("With --key, also revoke the key of a machine"),
 };
-static const FlagTable revoke_flags = { revoke_rows, ELEMENTSOF(revoke_rows) };
 
 const Command cmd_revoke = {
         .name = "revoke",
@@ -301,9 +311,264 @@ const Command cmd_revoke = {
                        "connections. NAME also loses its open invitations. A revocation\n"
                        "cannot be undone, but the name can be invited again. --key also\n"
                        "works for certificates of fleet-certs.\n",
-        .flags = &revoke_flags,
-        .max_args = 1,
-        .args_message = "Only one name can be given",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(revoke_rows),
+        TAKES_ONE_OR_NONE(COMMAND_ARGS_NONE, "Only one name can be given", EXIT_USAGE),
         .run = run_revoke,
+};
+
+/* invite, create-token */
+
+static int parse_expires(const char *text, uint64_t *ret_s, Diag *diag) {
+        uint64_t span_us = 0;
+
+        if (timespan_parse(text, &span_us) < 0 || span_us < US_PER_S ||
+            span_us / US_PER_S > TOKEN_TTL_MAX_S)
+                return diag_set(diag, -EINVAL,
+                                "--expires must be a time from 1s to 365d, such as 30min or 7d");
+        *ret_s = span_us / US_PER_S;
+        return 0;
+}
+
+/* The secret is made here; the cluster gets only its hash. */
+static int create_token(Client *client, TokenRequest request, PkiToken *ret_token,
+                        TokenEntry *ret_entry, Diag *diag) {
+        char hash[PKI_DIGEST_BYTES];
+        int r = pki_token_new("", ret_token) ?: pki_token_hash(ret_token, hash);
+
+        request.token.hash = hash;
+        if (r == 0)
+                r = client_create_token(client, ret_token->id, &request, ret_entry, diag);
+        if (r != 0)
+                return r;
+        if (!ret_entry->pin || !fingerprint_is_valid(ret_entry->pin) ||
+            ret_entry->authorities.n_items == 0) {
+                (void)client_revoke_token(client, ret_token->id, &(Diag){ 0 });
+                return diag_set(
+                        diag, -EOPNOTSUPP,
+                        "the machine that was asked knows no authority: tokens need a cluster that 'fleetd init' has secured");
+        }
+        memcpy(ret_token->pin, ret_entry->pin, sizeof(ret_token->pin));
+        return 0;
+}
+
+static int create_and_print(Cli *cli, TokenRequest request) {
+        _cleanup_(token_entry_done) TokenEntry entry = { 0 };
+        char text[PKI_TOKEN_BYTES], date[DATE_BYTES];
+        _cleanup_(freep) char *host = NULL;
+        const char *address;
+        PkiToken token = { 0 };
+        Diag diag = { 0 };
+        uint16_t port = 0;
+        int r = parse_expires(cli->options.expires, &request.ttl_s, &diag);
+
+        if (r < 0)
+                return cli_fail_usage(cli, r, &diag);
+        if (cli_connect(cli) < 0)
+                return EXIT_FAILED;
+        r = create_token(cli->client, request, &token, &entry, &diag);
+        if (r == 0)
+                r = pki_address_parse(entry.authorities.items[0], &host, &port, &diag);
+        if (r != 0)
+                return cli_fail_escaped("Cannot create the token", r, &diag);
+
+        address = port == PKI_PORT ? host : entry.authorities.items[0];
+        pki_token_format(&token, text);
+        (void)date_format(entry.token.expires_s, date);
+        if (cli->options.quiet)
+                (void)puts(text);
+        else if (request.token.kind == HOLDER_PERSON)
+                (void)printf("Invited %s with the role %s. The invitation works once, until %s.\n"
+                             "On the workstation, run:\n    fleetctl login %s %s\n",
+                             request.token.name, role_to_string(request.token.role), date, address,
+                             text);
+        else if (request.token.is_for_store)
+                (void)printf(
+                        "The token works for any number of machines, until %s. Whoever has it is root on the cluster, and can get the authorities' keys.\n"
+                        "To add a member of the store, run there:\n"
+                        "    fleetd join --store %s %s\n",
+                        date, address, text);
+        else
+                (void)printf(
+                        "The token works for any number of machines, until %s. Whoever has it is root on the cluster.\n"
+                        "To add a machine, run there:\n    fleetd join %s %s\n",
+                        date, address, text);
+        return EXIT_OK;
+}
+
+static int run_invite(Cli *cli) {
+        TokenRequest request = { .token = { .kind = HOLDER_PERSON, .name = cli->args.items[0] } };
+        Diag diag = { 0 };
+        int r = check_name(request.token.name, &diag)
+                        ?: parse_role(cli->options.role, &request.token.role, &diag);
+
+        return r < 0 ? cli_fail_usage(cli, r, &diag) : create_and_print(cli, request);
+}
+
+static int run_create(Cli *cli) {
+        return create_and_print(cli,
+                                (TokenRequest){ .token = { .kind = HOLDER_MACHINE,
+                                                           .is_for_store = cli->options.store } });
+}
+
+static const Flag create_rows[] = {
+        { .name = "role",
+          .metavar = "ROLE",
+          .fallback = "view",
+          .help = "What the person may do: view, operate or admin",
+          FLAG_SETS(role) },
+        { .name = "expires",
+          .metavar = "TIME",
+          .fallback = "1d",
+          .help = "How long the token works, such as 30min or 7d",
+          FLAG_SETS(expires) },
+        { .name = "quiet", .help = "Print only the token", FLAG_SETS(quiet), .letter = 'q' },
+        { .name = "store",
+          .help = "The token also admits members of the replicated store",
+          FLAG_SETS(store) },
+};
+static const FlagTable invite_flags = { create_rows, ELEMENTSOF(create_rows) - 1 };
+static const FlagTable create_flags = { create_rows + 1, ELEMENTSOF(create_rows) - 1 };
+
+const Command cmd_invite = {
+        .name = "invite",
+        .usage = "[--role=ROLE] [--expires=TIME] [-q] NAME",
+        .summary = "Invite a person, and print their login command",
+        .description = "The invitation works once, for one workstation. Invite the same\n"
+                       "name again for another workstation, or after a key was lost. The\n"
+                       "token is shown only now. An admin is root on every machine.\n",
+        .flags = &invite_flags,
+        TAKES_ONE(COMMAND_ARGS_NONE, "One name must be given", EXIT_USAGE),
+        .run = run_invite,
+};
+
+const Command cmd_create_token = {
+        .name = "create-token",
+        .usage = "[--store] [--expires=TIME] [-q]",
+        .summary = "Create a token with which machines join",
+        .description = "Any number of machines can join with the token until it expires or\n"
+                       "is revoked. It is shown only now. Whoever has it is root on the\n"
+                       "cluster, and can obtain every secret.\n",
+        .flags = &create_flags,
+        TAKES_NONE("No arguments are expected"),
+        .run = run_create,
+};
+
+/* list-tokens */
+
+static void append_kind(Cell *cell, const void *row) {
+        const TokenRecord *token = &((const TokenEntry *)row)->token;
+
+        if (token->kind == HOLDER_PERSON)
+                cell_append(cell, "invitation");
+        else
+                cell_append(cell, token->is_for_store ? "store" : "join");
+}
+
+static void append_token_role(Cell *cell, const void *row) {
+        const TokenRecord *token = &((const TokenEntry *)row)->token;
+
+        if (token->role != ROLE_NONE)
+                cell_append(cell, role_to_string(token->role));
+}
+
+static void append_token_state(Cell *cell, const void *row) {
+        const TokenRecord *token = &((const TokenEntry *)row)->token;
+
+        cell_append(cell, token->used_by ? "used" : token->is_revoked ? "revoked" : "valid");
+}
+
+static void append_expires(Cell *cell, const void *row) {
+        char date[DATE_BYTES];
+
+        cell_append(cell, date_format(((const TokenEntry *)row)->token.expires_s, date));
+}
+
+static const Column token_columns[] = {
+        { "by", COLUMN_TEXT(TokenEntry, token.by) },
+        { "expires", append_expires },
+        { "id", COLUMN_TEXT(TokenEntry, id) },
+        { "kind", append_kind },
+        { "name", COLUMN_TEXT(TokenEntry, token.name) },
+        { "role", append_token_role },
+        { "state", append_token_state },
+};
+
+static int run_list_tokens(Cli *cli) {
+        _cleanup_(token_list_done) TokenList tokens = { 0 };
+        _cleanup_(table_done) Table table = { 0 };
+        Diag diag = { 0 };
+        int r = table_init(&table, token_columns, ELEMENTSOF(token_columns), cli->options.fields,
+                           &diag);
+
+        if (r < 0)
+                return cli_fail_usage(cli, r, &diag);
+        if (cli_connect(cli) < 0)
+                return EXIT_FAILED;
+        r = client_list_tokens(cli->client, &tokens, &diag);
+        if (r < 0)
+                return cli_fail_escaped("Cannot list the tokens", r, &diag);
+        table_print_rows(&table, &cli->options,
+                         (TableRows){ &token_entry_schema, tokens.items, tokens.n_items,
+                                      sizeof(TokenEntry) });
+        return EXIT_OK;
+}
+
+static const Flag list_tokens_rows[] = {
+        LISTING_FIELDS_FLAG("id,kind,name,role,state,expires",
+                            "by, expires, id, kind, name, role, state"),
+        LISTING_NO_LEGEND_FLAG,
+        OUTPUT_FLAG(OUTPUT_HELP),
+};
+
+const Command cmd_list_tokens = {
+        .name = "list-tokens",
+        .usage = "[--fields=LIST] [--no-legend] [-o json]",
+        .summary = "List the join tokens and invitations",
+        .description = "Shows the ID of each, which is the part after fleet1-. The cluster\n"
+                       "does not have the tokens themselves.\n",
+        .flags = FLAG_TABLE(list_tokens_rows),
+        TAKES_NONE("No arguments are expected"),
+        .run = run_list_tokens,
+};
+
+/* revoke-token */
+
+static int revoke_token(Client *client, const char *word, Diag *diag) {
+        bool is_whole = begins_with(word, "fleet1-");
+        PkiToken token = { 0 };
+        const char *id = is_whole ? token.id : word;
+        int r = is_whole ? pki_token_parse(word, &token, diag) : 0;
+
+        if (r == 0 && !token_id_is_valid(id))
+                r = diag_set(diag, -EINVAL, "give a token or its ID; see: fleetctl list-tokens");
+        if (r == 0)
+                r = client_revoke_token(client, id, diag);
+        if (r == 0)
+                (void)printf("Token %s is revoked\n", id);
+        return r;
+}
+
+static int run_revoke_token(Cli *cli) {
+        int code = EXIT_OK;
+
+        if (cli_connect(cli) < 0)
+                return EXIT_FAILED;
+        for (size_t i = 0; i < cli->args.n_items; i++) {
+                Diag diag = { 0 };
+                int r = revoke_token(cli->client, cli->args.items[i], &diag);
+
+                if (r < 0)
+                        code = cli_fail_escaped("Cannot revoke the token", r, &diag);
+        }
+        return code;
+}
+
+const Command cmd_revoke_token = {
+        .name = "revoke-token",
+        .usage = "ID|TOKEN...",
+        .summary = "Revoke join tokens and invitations",
+        .description = "Machines and people that have entered with them stay: see remove\n"
+                       "and revoke.\n",
+        TAKES_ONE_OR_MORE(COMMAND_ARGS_NONE, "One or more tokens must be named", EXIT_USAGE),
+        .run = run_revoke_token,
 };

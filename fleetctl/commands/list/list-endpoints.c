@@ -101,11 +101,12 @@ static int run(Cli *cli) {
                 return cli_fail_usage(cli, r, &diag);
         if (r == 0)
                 r = client_announced(cli->client, &list, &diag);
-        if (r == 0 && list.n_items > 0)
+        if (r < 0)
+                return cli_fail_because("Cannot list the endpoints", r, &diag);
+        if (list.n_items > 0)
                 qsort(list.items, list.n_items, sizeof(*list.items), compare_entries);
-        if (r == 0)
-                print(cli, &filter, &list, &table);
-        return r < 0 ? cli_fail_because("Cannot list the endpoints", r, &diag) : EXIT_OK;
+        print(cli, &filter, &list, &table);
+        return EXIT_OK;
 }
 
 static const Flag rows[] = {
@@ -116,7 +117,6 @@ static const Flag rows[] = {
         LISTING_MACHINE_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_endpoints = {
         .name = "list-endpoints",
@@ -126,8 +126,7 @@ const Command cmd_list_endpoints = {
                        "it is active, its health check is not failing, and it is not about\n"
                        "to be stopped. Arguments restrict the list to names like web, to\n"
                        "units, or to patterns like 'web@*'.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,
 };

@@ -29,7 +29,7 @@ static void append_hostname(Cell *cell, const void *row) {
 
 /* How many units the machine reports. */
 static void append_units(Cell *cell, const void *row) {
-        const Page *page = ((const ListContext *)cell->context)->states;
+        const Page *page = &((const ListContext *)cell->context)->states;
         const UnitState key = { .machine_id = ((const Machine *)row)->id }, *first = NULL, *last;
 
         if (page->n_states > 0)
@@ -92,7 +92,7 @@ static void append_state(Cell *cell, const void *row) {
 
 /* The machine's part in a replicated store. */
 static void append_store(Cell *cell, const void *row) {
-        const QuorumMember *member = quorum_find(((const ListContext *)cell->context)->quorum,
+        const QuorumMember *member = quorum_find(&((const ListContext *)cell->context)->quorum,
                                                  ((const Machine *)row)->id ?: "");
 
         if (!member)
@@ -105,13 +105,6 @@ static void append_store(Cell *cell, const void *row) {
                 cell_append(cell, "behind");
         else
                 cell_append(cell, member->is_leader ? "leader" : "follower");
-}
-
-static const char *reason(const void *row, const char **ret_name) {
-        const Machine *machine = row;
-
-        *ret_name = machine->id;
-        return machine->is_leaving ? "leaves the cluster; its units move to other machines" : NULL;
 }
 
 static const Column columns[] = {
@@ -205,18 +198,6 @@ static void remark(Client *client, const Page *page, bool full) {
         }
 }
 
-static int report_error(int error, const Diag *diag) {
-        (void)cli_fail("Error retrieving list of active machines from fleet API (%s)",
-                       diag->message[0] ? diag->message : strerror(-error));
-        /* fleet 1.0 adds these lines to every error, but they apply only to this one, which only its
-         * text identifies. */
-        if (!strstr(diag->message, "unable to communicate with etcd"))
-                return EXIT_FAILED;
-        (void)cli_fail("Possible issues:");
-        (void)cli_fail("  etcd is unhealthy and/or lost quorum");
-        return cli_fail("  connection cannot be established to any etcd servers");
-}
-
 static int run(Cli *cli) {
         static const Listing listing = {
                 .kind = LIST_MACHINES,
@@ -224,9 +205,7 @@ static int run(Cli *cli) {
                 .n_columns = ELEMENTSOF(columns),
                 .init_filter = filter_init_machines,
                 .complete = machines_add_missing,
-                .reason = reason,
                 .remark = remark,
-                .report_error = report_error,
         };
 
         const char *fields = cli->options.fields;
@@ -250,7 +229,6 @@ static const Flag rows[] = {
           FLAG_SETS(metadata) },
         OUTPUT_FLAG(OUTPUT_HELP),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_machines = {
         .name = "list-machines",
@@ -267,8 +245,7 @@ const Command cmd_list_machines = {
                        "\n"
                        "The column store marks the members of a replicated store: leader,\n"
                        "follower, learner, behind, or down.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_MACHINES,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_MACHINES),
         .run = run,
 };

@@ -96,10 +96,9 @@ static const Flag rows[] = {
                             "healthy, running, service, set, update, version, wanted"),
         LISTING_FULL_FLAG("Do not shorten hashes"),
         LISTING_NO_LEGEND_FLAG,
-        { .name = "set", .metavar = "NAME", .help = "Only services of this set", FLAG_SETS(set) },
+        SET_NAME_FLAG("Only services of this set"),
         OUTPUT_FLAG(OUTPUT_HELP),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_services = {
         .name = "list-services",
@@ -112,8 +111,7 @@ const Command cmd_list_services = {
                        "\n"
                        "update is in progress, canary, interrupted or failed for the last apply\n"
                        "or rollback of the set, and unfinished for another command's update.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,
 };

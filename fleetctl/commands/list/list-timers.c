@@ -162,11 +162,6 @@ static int init_filter(Filter *filter, const Options *options, const StrList *wo
         return filter_init_units(filter, options, &names, diag);
 }
 
-static const char *reason(const void *row, const char **ret_name) {
-        *ret_name = ((const UnitState *)row)->name;
-        return ((const UnitState *)row)->why;
-}
-
 static int run(Cli *cli) {
         static const Listing listing = {
                 .kind = LIST_STATES,
@@ -174,8 +169,6 @@ static int run(Cli *cli) {
                 .n_columns = ELEMENTSOF(columns),
                 .init_filter = init_filter,
                 .join = join_services,
-                .reason = reason,
-                .report_error = listing_report_units_error,
         };
 
         return listing_run(cli, &listing);
@@ -190,7 +183,6 @@ static const Flag rows[] = {
         LISTING_MACHINE_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_timers = {
         .name = "list-timers",
@@ -202,8 +194,7 @@ const Command cmd_list_timers = {
                        "that name, or that match a pattern like 'backup@*'. Machines with\n"
                        "fleetd 2.0.0 report no runs. The timers of a missing machine are not\n"
                        "listed; 'fleetctl why TIMER' explains them.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,
 };

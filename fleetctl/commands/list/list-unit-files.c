@@ -13,7 +13,7 @@
 
 /* The unit's active state; for a global unit, every distinct state that its machines report. */
 static void append_active(Cell *cell, const void *row) {
-        const Page *page = ((const ListContext *)cell->context)->states;
+        const Page *page = &((const ListContext *)cell->context)->states;
         size_t n_states;
         const UnitState *states = states_of_unit(page, ((const Unit *)row)->name, &n_states);
         _cleanup_(strlist_done) StrList words = { 0 };
@@ -21,8 +21,7 @@ static void append_active(Cell *cell, const void *row) {
         for (size_t i = 0; i < n_states; i++)
                 if (states[i].active)
                         xstrlist_add_once(&words, states[i].active);
-        for (size_t i = 0; i < words.n_items; i++)
-                cell_printf(cell, "%s%s", i > 0 ? "," : "", words.items[i]);
+        cell_of_list(cell, &words);
 }
 
 static void append_desc(Cell *cell, const void *row) {
@@ -79,13 +78,6 @@ static const Column columns[] = {
         { "why", COLUMN_TEXT(Unit, why) },
 };
 
-/* A substring search is enough: no other field's name contains "tmachine". */
-static void warn_deprecated(const char *fields) {
-        if (strstr(fields, "tmachine"))
-                (void)cli_fail(
-                        "WARNING: The \"tmachine\" field is deprecated. Use \"target\" instead");
-}
-
 /* Rejects unknown states, because a typing error would otherwise just produce an empty list. */
 static int check_states(const StrList *states, Diag *diag) {
         for (size_t i = 0; i < states->n_items; i++)
@@ -98,17 +90,7 @@ static int check_states(const StrList *states, Diag *diag) {
 }
 
 static int init_filter(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
-        int r;
-
-        r = filter_init_units(filter, options, words, diag);
-        if (r == 0)
-                r = check_states(&filter->states, diag);
-        return r < 0 ? r : check_states(&filter->desired, diag);
-}
-
-static const char *reason(const void *row, const char **ret_name) {
-        *ret_name = ((const Unit *)row)->name;
-        return ((const Unit *)row)->why;
+        return filter_init_units(filter, options, words, diag) ?: check_states(&filter->states, diag) ?: check_states(&filter->desired, diag);
 }
 
 static void explain_copies(Unit *unit, const Page *page) {
@@ -152,11 +134,12 @@ static int run(Cli *cli) {
                 .n_columns = ELEMENTSOF(columns),
                 .init_filter = init_filter,
                 .explain = explain_globals,
-                .reason = reason,
-                .report_error = listing_report_units_error,
         };
 
-        warn_deprecated(cli->options.fields);
+        /* A substring search is enough: no other field's name contains "tmachine". */
+        if (strstr(cli->options.fields, "tmachine"))
+                (void)cli_fail(
+                        "WARNING: The \"tmachine\" field is deprecated. Use \"target\" instead");
         return listing_run(cli, &listing);
 }
 
@@ -177,7 +160,6 @@ static const Flag rows[] = {
         LISTING_MACHINE_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_unit_files = {
         .name = "list-unit-files",
@@ -189,8 +171,7 @@ const Command cmd_list_unit_files = {
                        "--fields=unit,dstate,active,why shows what systemd says of a unit,\n"
                        "and why it is not where it should be. UNIT restricts the list to\n"
                        "units of that name, or that match a pattern like 'web@*'.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,
 };

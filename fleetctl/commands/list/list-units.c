@@ -28,27 +28,13 @@ static const Column columns[] = {
         { "why", COLUMN_TEXT(UnitState, why) },
 };
 
-static const char *reason(const void *row, const char **ret_name) {
-        *ret_name = ((const UnitState *)row)->name;
-        return ((const UnitState *)row)->why;
-}
-
-static int report_error(int error, const Diag *diag) {
-        (void)listing_report_units_error(error, diag);
-        if (client_may_lack_store(error, diag))
-                (void)cli_fail(
-                        "Without the store, 'fleetctl list-units --local' shows the units of one machine.");
-        return EXIT_FAILED;
-}
-
 static int run(Cli *cli) {
         static const Listing listing = {
                 .kind = LIST_STATES,
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
                 .init_filter = filter_init_units,
-                .reason = reason,
-                .report_error = report_error,
+                .has_local = true,
         };
 
         return listing_run(cli, &listing);
@@ -69,7 +55,6 @@ static const Flag rows[] = {
         LOCAL_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_units = {
         .name = "list-units",
@@ -88,8 +73,7 @@ const Command cmd_list_units = {
                        "\n"
                        "With --local, the machine that answers lists its own units, as it\n"
                        "knows them at that moment. That works while the store is away.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_UNITS,
-        .max_args = COMMAND_ARGS_ANY,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,
 };

@@ -33,14 +33,14 @@ enum {
         NEEDS_QUORUM = 1 << 6,
 };
 
-/* The context of a cell. */
+/* The context of a cell. What no column needs is empty. */
 typedef struct ListContext {
-        const Page *machines; /* sorted by ID; empty if no column needs addresses */
-        const Page *states;   /* sorted like the rows; empty if no column needs them */
-        ListKind kind;        /* of the rows */
-        const Usages *usages; /* sorted; empty if no column needs them */
-        const Quorum *quorum; /* empty if no column needs it */
-        bool full;            /* do not shorten IDs and hashes */
+        ListKind kind; /* of the rows */
+        bool full;     /* do not shorten IDs and hashes */
+        Page machines; /* sorted by ID */
+        Page states;   /* sorted like the rows */
+        Usages usages; /* sorted */
+        Quorum quorum;
 } ListContext;
 
 /* A list command. */
@@ -57,13 +57,10 @@ typedef struct Listing {
         int (*join)(Client *client, Page *page, Diag *diag);
         /* Add reasons that the server's rows lack. Called only if reasons are shown. May be NULL. */
         int (*explain)(Client *client, Page *page, Diag *diag);
-        /* Why the row is not where it should be, or NULL. */
-        const char *(*reason)(const void *row, const char **ret_name);
         /* Prints on stderr what a table with a legend, but without "state", does not show. May be
          * NULL. */
         void (*remark)(Client *client, const Page *page, bool full);
-        int (*report_error)(int error, const Diag *diag); /* report that the list could not be read;
-                                                         returns the exit code */
+        bool has_local; /* the command has --local, which is suggested if the store is away */
 } Listing;
 
 /* Read the list and print it as --output says. Returns the exit code. At a terminal, the table is
@@ -85,23 +82,10 @@ void listing_append_hash(Cell *cell, const char *hash);
 void listing_append_reserved(Cell *cell, const void *row);
 void listing_append_used(Cell *cell, const void *row);
 
-/* Report "Error retrieving list of units from repository: ...". Returns the exit code. */
-int listing_report_units_error(int error, const Diag *diag);
-
-/* --- listing-facts.c: the columns with the facts of states (lib/model/facts.h), for lists of states and
- * of units. A global unit shows its latest change, its latest failure or else its latest end, and the sum
- * of its restarts. */
-
-/* Column.append() of the columns with these names. */
+/* The columns with the facts of states (lib/model/facts.h), for lists of states and of units. A global unit
+ * shows its latest change, its latest failure or else its latest end, and the sum of its restarts. */
 void listing_append_ended(Cell *cell, const void *row);
 void listing_append_exit(Cell *cell, const void *row);
 void listing_append_restarts(Cell *cell, const void *row);
 void listing_append_result(Cell *cell, const void *row);
 void listing_append_since(Cell *cell, const void *row);
-
-/* Add to the `why` of each row how the unit has stopped unexpectedly. A list of units takes that from
- * `states`, which is sorted. */
-void listing_explain_failures(Page *page, const Page *states);
-
-/* Append a list of units as a JSON array, each with its `states`. */
-void listing_encode_with_states(const Page *page, const Page *states, Buf *out);

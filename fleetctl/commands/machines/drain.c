@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* drain has the leader move the units off machines; undrain cancels that. */
+/* The commands that have the leader move units. drain moves them off machines, and undrain cancels that.
+ * rebalance evens out the cluster, now or whenever a machine joins. */
 
 #include <errno.h>
 
@@ -28,7 +29,7 @@ static int await(Maintenance *maintenance, const OperationSpec *operation, Deadl
         return 0;
 }
 
-static int run(Cli *cli) {
+static int run_drain(Cli *cli) {
         _cleanup_(maintenance_done) Maintenance maintenance = { 0 };
         int code = maintenance_begin(&maintenance, cli, "drains");
         Deadline deadline;
@@ -58,15 +59,11 @@ static int run(Cli *cli) {
         return code;
 }
 
-static const Flag rows[] = {
+static const Flag drain_rows[] = {
         { .name = "wait", .help = "Wait until the units have moved", FLAG_SETS(wait) },
-        { .name = "timeout",
-          .metavar = "SECONDS",
-          .help = "With --wait, exit with 1 after this time; the drain continues",
-          FLAG_SETS(timeout_ms) },
+        TIMEOUT_FLAG(NULL, "With --wait, exit with 1 after this time; the drain continues"),
         MAINTENANCE_PARALLEL_FLAG,
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_drain = {
         .name = "drain",
@@ -79,9 +76,9 @@ const Command cmd_drain = {
                        "\n"
                        "MACHINE is a host name, an address, an ID, or a pattern of host\n"
                        "names such as 'web*'.\n",
-        .flags = &flags,
+        .flags = FLAG_TABLE(drain_rows),
         TAKES_MACHINES,
-        .run = run,
+        .run = run_drain,
 };
 
 static int run_undrain(Cli *cli) {
@@ -108,4 +105,88 @@ const Command cmd_undrain = {
                        "rebalance. MACHINE is as for drain, and may be switched off.\n",
         TAKES_MACHINES,
         .run = run_undrain,
+};
+
+/* --- rebalance --- */
+
+static int set_automatic(Maintenance *maintenance) {
+        const OperationSpec operation = { OPERATION_AUTO,
+                                          .n_parallel = maintenance->options->parallel.value };
+        int r = streq(maintenance->options->automatic, "on")
+                        ? operations_request(&maintenance->operations, &operation,
+                                             &maintenance->diag)
+                        : operations_cancel(&maintenance->operations, &operation,
+                                            &maintenance->diag);
+
+        if (r == 0)
+                text_print_line(stdout, "Automatic rebalancing is %s",
+                                maintenance->options->automatic);
+        return r;
+}
+
+static int rebalance(Maintenance *maintenance) {
+        const OperationSpec operation = { maintenance->options->dry_run ? OPERATION_PREVIEW
+                                                                        : OPERATION_REBALANCE,
+                                          .n_parallel = maintenance->options->parallel.value };
+        MoveTally moves = { 0 };
+        int r = operations_request(&maintenance->operations, &operation, &maintenance->diag);
+
+        if (r == 0)
+                r = moves_follow(maintenance, &operation, moves_deadline(maintenance), &moves);
+        /* Otherwise a later leader would carry it out unexpectedly. */
+        if (r == -ENOMSG)
+                (void)operations_cancel(&maintenance->operations, &operation, &(Diag){ 0 });
+        if (r < 0)
+                return r;
+
+        if (moves.n_troubled > 0)
+                return diag_set(&maintenance->diag, -EBUSY,
+                                "not all units run where they were to go");
+        if (moves.n_printed == 0)
+                text_print_line(stdout, "Nothing is left to move");
+        return 0;
+}
+
+static int check_rebalance(const Options *options, Diag *diag) {
+        if (!options->automatic)
+                return 0;
+        if (!streq(options->automatic, "on") && !streq(options->automatic, "off"))
+                return diag_set(diag, -EINVAL, "--auto must be on or off");
+        return options->dry_run ? diag_set(diag, -EINVAL, "--auto and --dry-run exclude each other")
+                                : 0;
+}
+
+static int run_rebalance(Cli *cli) {
+        _cleanup_(maintenance_done) Maintenance maintenance = { 0 };
+        int r, code = maintenance_begin(&maintenance, cli, "drains");
+
+        if (code != EXIT_OK)
+                return code;
+
+        r = cli->options.automatic ? set_automatic(&maintenance) : rebalance(&maintenance);
+        return r < 0 ? maintenance_fail(&maintenance, "rebalancing", NULL, r) : EXIT_OK;
+}
+
+static const Flag rebalance_rows[] = {
+        { .name = "dry-run", .help = "Only show what would move", FLAG_SETS(dry_run) },
+        { .name = "auto",
+          .metavar = "SETTING",
+          .help = "on: the cluster rebalances by itself after a machine has joined or returned; off: it does not",
+          FLAG_SETS(automatic) },
+        MAINTENANCE_PARALLEL_FLAG,
+};
+
+const Command cmd_rebalance = {
+        .name = "rebalance",
+        .usage = "[--dry-run] [--parallel=N] [--auto=on|off]",
+        .summary = "Even out the units over the machines",
+        .description = "Moves units by spread, memory and number, a few at a time, and\n"
+                       "waits for that. Each stops once its successor runs. Exclusive and\n"
+                       "pinned units never move, nor do jobs, units that are only loaded,\n"
+                       "or those that have moved within the last hour. The cluster\n"
+                       "continues if the command is interrupted.\n",
+        .flags = FLAG_TABLE(rebalance_rows),
+        TAKES_NONE("rebalance takes no arguments"),
+        .check = check_rebalance,
+        .run = run_rebalance,
 };

@@ -3,10 +3,10 @@
 /* reboot: checks with all machines first, then reboots one at a time. The reboot requests are removed
  * only when all are done, so that a second run knows which machines have rebooted. */
 
-#include "fleetctl/maintenance/reboot.h"
-#include "fleetctl/alloc/alloc.h"
-
 #include <errno.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/maintenance/reboot.h"
 
 /* A reboot in progress comes first, so that two machines are never down at once. */
 static int rank(const RebootTurn *turn) {
@@ -106,14 +106,9 @@ static const Flag rows[] = {
         { .name = "only-if-needed",
           .help = "Only machines that have /run/reboot-required",
           FLAG_SETS(only_if_needed) },
-        { .name = "force",
-          .help = "Reboot a machine even if some of its units cannot move",
-          FLAG_SETS(force) },
-        { .name = "timeout",
-          .metavar = "SECONDS",
-          .fallback = "900",
-          .help = "How long a machine may take to drain, to come back, and to run its units",
-          FLAG_SETS(timeout_ms) },
+        FORCE_FLAG("Reboot a machine even if some of its units cannot move"),
+        TIMEOUT_FLAG("900",
+                     "How long a machine may take to drain, to come back, and to run its units"),
         { .name = "healthy-for",
           .metavar = "SECONDS",
           .fallback = "2",
@@ -124,7 +119,6 @@ static const Flag rows[] = {
           FLAG_SETS(cancel) },
         MAINTENANCE_PARALLEL_FLAG,
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_reboot = {
         .name = "reboot",
@@ -145,7 +139,7 @@ const Command cmd_reboot = {
                        "A member of a replicated store is rebooted only while the others\n"
                        "have a quorum without it, even with --force, and so never if there\n"
                        "are fewer than three. It counts as back when it has caught up.\n",
-        .flags = &flags,
+        .flags = FLAG_TABLE(rows),
         TAKES_MACHINES,
         .run = run,
 };

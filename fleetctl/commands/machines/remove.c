@@ -2,7 +2,7 @@
 
 /* remove: takes a machine out of the cluster for good.
  *
- *   check --> drain, if it is a member --> take it out of the replicated store --> revoke its keys
+ *   check --> drain, if it is present --> take it out of the replicated store --> revoke its keys
  *         --> wait until its lease has expired --> evict it --> delete its drain and metadata
  *
  * A member whose etcd is down is taken out as soon as the drain has begun: that may take minutes, and no
@@ -33,11 +33,11 @@ typedef struct Remove {
         char *id, *name;
         size_t n_keys, n_valid_keys; /* of this machine, at the start */
         Removal removal;
-        bool was_in_store; /* it was a member of the replicated store... */
-        bool is_taken_out;
-        bool keeps_units; /* the drain has left some, and --force continues */
-        bool has_left;    /* ...and left the cluster when it was taken out */
-        Page units;       /* that it kept while it was missing */
+        bool was_in_store; /* it was a member of the replicated store */
+        bool is_taken_out; /* of that store */
+        bool keeps_units;  /* the drain has left some, and --force continues */
+        bool has_left;     /* it left the cluster by itself when it was taken out of the store */
+        Page units;        /* that it kept while it was missing */
 } Remove;
 
 static void remove_done(Remove *self) {
@@ -94,8 +94,8 @@ static int find_among_known(Remove *self, const char *word) {
         return 0;
 }
 
-/* Several may have one name. Members count first, then those that only have a key, as after a join that was
- * refused, and then those that were removed. */
+/* Several may have one name. The machines of the cluster count first, then those that only have a key, as
+ * after a join that was refused, and then those that were removed. */
 static int find(Remove *self, const char *word) {
         Maintenance *maintenance = &self->maintenance;
         int r = client_list_keys(self->client, &self->keys, &maintenance->diag)
@@ -137,7 +137,7 @@ static Deadline answer_deadline(const Remove *self) {
                               (self->removal.is_store_replicated ? RESTART_MS : 0));
 }
 
-static int look(Remove *self) {
+static int read_removal(Remove *self) {
         const Deadline deadline = answer_deadline(self);
         int r;
 
@@ -158,13 +158,13 @@ static bool loses_store(const Remove *self) {
         return is_store_ours(self) && self->n_keys > 0;
 }
 
-/* Its own API would fail halfway. */
+/* The API of the machine that is being removed would fail halfway. */
 static int ask_another_machine(Remove *self) {
         int r = 0;
 
         for (int i = 0; r == 0 && self->removal.is_server && loses_store(self); i++)
                 r = i < LOGIN_ENDPOINTS_MAX && http_next_endpoint(self->client->http)
-                            ? look(self)
+                            ? read_removal(self)
                             : diag_set(
                                       &self->maintenance.diag, -EPERM,
                                       "it is the machine that fleetctl talks to: run the command on another one, or name that with --endpoint");
@@ -172,16 +172,14 @@ static int ask_another_machine(Remove *self) {
 }
 
 static int refuse_for_data(Remove *self) {
-        _cleanup_(buf_done) Buf names = xbuf_make();
         const Removal *removal = &self->removal;
+        _cleanup_(freep) char *names = must_have(strlist_join(&removal->data, ", "));
 
-        for (size_t i = 0; i < removal->data.n_items; i++)
-                xbuf_printf(&names, "%s%s", i > 0 ? ", " : "", removal->data.items[i]);
         return diag_set(
                 &self->maintenance.diag, -EBUSY,
                 "it has the local data of %" PRIu64
                 " unit%s, which can run nowhere else: %.300s. Move the data and the units, or destroy them; --force removes it anyway",
-                removal->n_data, removal->n_data == 1 ? "" : "s", names.data ?: "");
+                removal->n_data, removal->n_data == 1 ? "" : "s", names);
 }
 
 static int check(Remove *self) {
@@ -280,7 +278,7 @@ static int drain(Remove *self) {
         if (r == -EREMOTEIO) {
                 Diag refusal = maintenance->diag;
 
-                if (look(self) == 0 && !self->removal.is_member)
+                if (read_removal(self) == 0 && !self->removal.is_member)
                         return 0;
                 maintenance->diag = refusal;
         }
@@ -289,7 +287,7 @@ static int drain(Remove *self) {
         text_print_line(stdout, "Machine %s is being drained", self->name);
         r = take_out_if_down(self);
         r = r ?: moves_follow(maintenance, &spec, moves_deadline(maintenance), &moves);
-        r = r ?: look(self) ?: check(self);
+        r = r ?: read_removal(self) ?: check(self);
         if (r == 0 && moves.n_troubled > 0 && self->removal.is_member &&
             !maintenance->options->force)
                 return diag_set(
@@ -309,7 +307,7 @@ static int take_out(Remove *self) {
         if (r != 0 || !self->was_in_store || self->keeps_units)
                 return r;
         do
-                r = look(self);
+                r = read_removal(self);
         while (r == 0 && self->removal.is_member &&
                maintenance_pause(&self->maintenance, &deadline));
         self->has_left = was_drained && !self->removal.is_member;
@@ -347,7 +345,7 @@ static int await_departure(Remove *self) {
                 for (size_t i = 0; i < machines.n_machines; i++)
                         is_member |= streq(machines.machines[i].id, self->id);
                 if (!is_member)
-                        return look(self);
+                        return read_removal(self);
         } while (maintenance_pause(maintenance, &deadline));
         return diag_set(
                 &maintenance->diag, -ETIMEDOUT,
@@ -435,14 +433,14 @@ static void report_removed(const Remove *self) {
 }
 
 static int carry_out(Remove *self) {
-        int r = look(self) ?: check(self) ?: await_quorum(self) ?: ask_another_machine(self);
+        int r = read_removal(self) ?: check(self) ?: await_quorum(self) ?: ask_another_machine(self);
 
         if (r == 0 && self->removal.is_member)
                 r = drain(self);
         if (r == 0 && self->removal.is_store_replicated)
                 r = take_out(self);
         if (r == 0 && self->n_keys > 0)
-                r = revoke_keys(self) ?: look(self);
+                r = revoke_keys(self) ?: read_removal(self);
         if (r == 0 && self->removal.is_member && loses_store(self))
                 r = await_departure(self);
         if (r != 0)
@@ -485,17 +483,10 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { .name = "force",
-          .help = "Remove it although it has local data, or units cannot move",
-          FLAG_SETS(force) },
-        { .name = "timeout",
-          .metavar = "SECONDS",
-          .fallback = "900",
-          .help = "Exit with 1 if a step takes longer; the same command resumes",
-          FLAG_SETS(timeout_ms) },
+        FORCE_FLAG("Remove it although it has local data, or units cannot move"),
+        TIMEOUT_FLAG("900", "Exit with 1 if a step takes longer; the same command resumes"),
         MAINTENANCE_PARALLEL_FLAG,
 };
-static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_remove = {
         .name = "remove",
@@ -513,11 +504,7 @@ const Command cmd_remove = {
                        "On your own etcd, or without a key from fleetd join, the machine\n"
                        "stays a member until you stop fleet there. MACHINE is a host name,\n"
                        "an address or an ID.\n",
-        .flags = &flags,
-        .args = COMMAND_ARGS_MACHINES,
-        .min_args = 1,
-        .max_args = 1,
-        .args_message = "One machine must be named",
-        .args_exit = EXIT_USAGE,
+        .flags = FLAG_TABLE(rows),
+        TAKES_ONE(COMMAND_ARGS_MACHINES, "One machine must be named", EXIT_USAGE),
         .run = run,
 };
