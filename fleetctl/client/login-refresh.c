@@ -59,7 +59,7 @@ static bool is_usable(const char *api) {
                strlen("https://") + strspn(api + strlen("https://"), allowed) == strlen(api);
 }
 
-/* Those that are known come first, so that the list changes only when machines do. */
+/* Endpoints that the login has already come first, so that the list changes only when machines do. */
 static void choose_endpoints(const Login *login, const Page *machines, StrList *chosen) {
         xstrlist_add(chosen, login->endpoints.items[0]);
         for (int pass = 0; pass < 2; pass++)

@@ -101,7 +101,7 @@ static ChangeKind kind_of(const PlanEntry *entry, JobState desired) {
                        : CHANGE_STATE;
 }
 
-/* A unit that is replaced without being brought up, by submit or as a template, was inactive before. */
+/* A unit that is replaced but not brought up (by submit, or as a template) was inactive, and stays so. */
 static void add_entry(Work *work, const PlanEntry *entry) {
         const bool is_up = is_brought_up(work, entry);
         const JobState desired = is_up ? job_state_from_string(work->how->target)

@@ -155,7 +155,7 @@ static void note_scaled(Run *run, const Unit *template) {
                         n_left == 1 ? "is" : "are", template->name, n_all);
 }
 
-/* With --set, too: the store does not know the set of a unit that it lacks. */
+/* Notes units that run but that a restored store lacks. Also with --set, since their sets are unknown. */
 static void note_lacking(Run *run) {
         const Page *states = &run->cluster.states;
         const char *last = NULL;

@@ -88,7 +88,7 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
         return 0;
 }
 
-/* Units that are named may be all that a release has changed. */
+/* Rolling back named units may have undone a whole release, so the releases of their sets are reviewed. */
 static void review_sets(const Cli *cli, const Intent *intent) {
         _cleanup_(strlist_done) StrList sets = { 0 };
 

@@ -148,7 +148,7 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
                 diag);
 }
 
-/* An update changes only the instances that it has found. */
+/* An update that is in progress does not reach instances that were created after it began. */
 static void note_update(Client *client, const Unit *template) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
 

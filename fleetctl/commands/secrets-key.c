@@ -40,7 +40,7 @@ static Place place_of(const Round *round, size_t job) {
         return places_get(&round->places, round->places.machines.machines[job].id);
 }
 
-/* The text is smaller than any pipe. */
+/* Makes the keys our stdin. The text fits into any pipe, so the write does not block. */
 static int set_input(const Keyring *keyring) {
         char text[KEYRING_TEXT_BYTES];
         const size_t n_bytes = keyring_print(keyring, text);

@@ -14,7 +14,7 @@
 enum {
         PRINTED_COLUMNS = 512, /* without a terminal */
         LOST_PACE_US = US_PER_S,
-        LOOK_MS = 10 * 60 * 1000, /* for how long after a key somebody is taken to look */
+        LOOK_MS = 10 * 60 * 1000, /* memory and CPU are measured for this long after a key */
         CLOSED = 1,               /* ends the feed */
 };
 

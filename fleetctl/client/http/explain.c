@@ -41,6 +41,7 @@ typedef struct Remedy {
         const char *text;
         const char *for_login; /* instead, for a user who has set no flags; NULL = the same */
 } Remedy;
+#define REMEDY(...) (&(const Remedy){ __VA_ARGS__ })
 
 /* A row. Members that are zero match anything. */
 typedef struct Explanation {
@@ -107,8 +108,7 @@ static const Explanation explanations[] = {
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_UNIX,
           .error = EACCES,
-          .remedy = &(
-                  const Remedy){ "run fleetctl as root, or as a member of the socket's group" } },
+          .remedy = REMEDY("run fleetctl as root, or as a member of the socket's group") },
         /* Can happen while fleetd restarts; there is no errno then. */
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_UNIX,
@@ -120,23 +120,21 @@ static const Explanation explanations[] = {
           .remedy = &check_there },
         { .code = CURLE_COULDNT_CONNECT, .remedy = &check_there },
         { .code = CURLE_COULDNT_RESOLVE_HOST,
-          .remedy = &(const Remedy){ "check the host name in --endpoint or FLEETCTL_ENDPOINT",
-                                     reach } },
+          .remedy = REMEDY("check the host name in --endpoint or FLEETCTL_ENDPOINT", reach) },
         { .code = CURLE_URL_MALFORMAT,
-          .remedy = &(const Remedy){ "check --endpoint or FLEETCTL_ENDPOINT", reach } },
+          .remedy = REMEDY("check --endpoint or FLEETCTL_ENDPOINT", reach) },
 
         /* The server's certificate. */
         { .code = CURLE_ABORTED_BY_CALLBACK,
           .kind = KIND_TLS,
           .cause = "its certificate is revoked by a CRL in the CA file",
-          .remedy = &(const Remedy){ "have it replaced" } },
+          .remedy = REMEDY("have it replaced") },
         { .verify_result = CERTIFICATE_EXPIRED,
           .cause = "its certificate has expired",
-          .remedy = &(const Remedy){ "have it renewed, and check the clock of this machine" } },
+          .remedy = REMEDY("have it renewed, and check the clock of this machine") },
         { .verify_result = CERTIFICATE_NOT_YET_VALID,
           .cause = "its certificate is not valid yet",
-          .remedy = &(
-                  const Remedy){ "check the clocks of this machine and of the one that made it" } },
+          .remedy = REMEDY("check the clocks of this machine and of the one that made it") },
         { .verify_result = CERTIFICATE_SELF_SIGNED,
           .cause = "its certificate is self-signed",
           .remedy = &name_authority },
@@ -152,7 +150,7 @@ static const Explanation explanations[] = {
         { .code = CURLE_PEER_FAILED_VERIFICATION,
           .words = "match",
           .cause = "its certificate is for another name",
-          .remedy = &(const Remedy){ "write the endpoint with a name that the certificate has" } },
+          .remedy = REMEDY("write the endpoint with a name that the certificate has") },
         /* The server's certificate was accepted: libcurl uses this message if the server found ours
          * expired. */
         { .code = CURLE_PEER_FAILED_VERIFICATION,
@@ -164,7 +162,7 @@ static const Explanation explanations[] = {
         /* Our own files. tls.c has already checked that each is of the right kind. */
         { .code = CURLE_SSL_CACERT_BADFILE,
           .cause = "the file of authorities is damaged",
-          .remedy = &(const Remedy){ "check --ca-file or FLEETCTL_CA_FILE" } },
+          .remedy = REMEDY("check --ca-file or FLEETCTL_CA_FILE") },
         { .code = CURLE_SSL_CERTPROBLEM,
           .words = "private key",
           .cause = "the private key of fleetctl does not belong to its certificate, or is damaged",
@@ -194,15 +192,13 @@ static const Explanation explanations[] = {
         { .code = CURLE_SSL_CONNECT_ERROR,
           .words = "wrong version number",
           .cause = "it does not speak TLS",
-          .remedy =
-                  &(const Remedy){
-                          "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of api_listen or of a TLS proxy",
-                          reach } },
+          .remedy = REMEDY(
+                  "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of api_listen or of a TLS proxy",
+                  reach) },
         { .code = CURLE_SSL_CONNECT_ERROR,
-          .remedy =
-                  &(const Remedy){
-                          "check that --endpoint or FLEETCTL_ENDPOINT names api_listen or a TLS proxy",
-                          reach } },
+          .remedy = REMEDY(
+                  "check that --endpoint or FLEETCTL_ENDPOINT names api_listen or a TLS proxy",
+                  reach) },
 
         /* Request and reply. */
         { .code = CURLE_UNSUPPORTED_PROTOCOL,
@@ -212,10 +208,9 @@ static const Explanation explanations[] = {
         { .code = CURLE_UNSUPPORTED_PROTOCOL,
           .words = "HTTP/0.9",
           .cause = "it does not answer in HTTP",
-          .remedy =
-                  &(const Remedy){
-                          "write https:// in --endpoint or FLEETCTL_ENDPOINT if it speaks TLS, and check that it is the API of fleetd",
-                          reach } },
+          .remedy = REMEDY(
+                  "write https:// in --endpoint or FLEETCTL_ENDPOINT if it speaks TLS, and check that it is the API of fleetd",
+                  reach) },
         { .code = CURLE_RECV_ERROR,
           .kind = KIND_TLS,
           .is_transient = true,

@@ -404,8 +404,8 @@ static void report_access(const Remove *self) {
                         "fleet cannot close your etcd to it. As long as etcd admits it, it can be a member, and is root on the cluster: revoke its certificate or password there");
 }
 
-/* Nothing but stopping its daemon takes it out. */
-static int report_member(Remove *self) {
+/* The machine is still in the cluster, and leaves it only when its daemon is stopped. */
+static int report_still_present(Remove *self) {
         report_access(self);
         text_print_line(
                 stdout,
@@ -446,7 +446,7 @@ static int carry_out(Remove *self) {
         if (r != 0)
                 return r;
         if (self->removal.is_member)
-                return report_member(self);
+                return report_still_present(self);
 
         r = evict_and_forget(self);
         if (r < 0)
