@@ -91,6 +91,8 @@ int unit_directory_read(const UnitDirectory *directory, const char *name, char *
                 return -errno;
         if (!S_ISREG(st.st_mode))
                 return -EINVAL;
+        if (st.st_size > UNIT_FILE_MAX_BYTES)
+                return -EFBIG;
         return file_read_fd(fd, UNIT_FILE_MAX_BYTES, ret_text, ret_n_bytes);
 }
 
