@@ -224,30 +224,7 @@ static bool is_temporary(const char *name) {
         return name[0] == '.' && n > n_suffix && streq(name + n - n_suffix, temporary_suffix);
 }
 
-static int scan_file(const UnitDirectory *directory, const struct dirent *item,
-                     int (*fn)(const char *name, const char hash[UNIT_HASH_BYTES], void *userdata),
-                     void *userdata) {
-        _cleanup_(freep) char *text = NULL;
-        char hash[UNIT_HASH_BYTES] = "";
-        size_t n_bytes;
-        int r;
-
-        if (is_temporary(item->d_name))
-                (void)unit_directory_remove(directory, item->d_name);
-        if (!unit_directory_is_unit(item->d_name))
-                return 0;
-
-        r = unit_directory_read(directory, item->d_name, &text, &n_bytes);
-        if (r == -ENOMEM)
-                return r;
-        if (r >= 0)
-                unit_text_hash(text, n_bytes, hash);
-        return fn(item->d_name, hash, userdata);
-}
-
-int unit_directory_scan(const UnitDirectory *directory,
-                        int (*fn)(const char *name, const char hash[UNIT_HASH_BYTES],
-                                  void *userdata),
+int unit_directory_scan(const UnitDirectory *directory, int (*fn)(const char *name, void *userdata),
                         void *userdata) {
         _cleanup_(directory_closep) DIR *stream = opendir(directory->path);
         struct dirent *item;
@@ -259,7 +236,9 @@ int unit_directory_scan(const UnitDirectory *directory,
         while ((errno = 0, item = readdir(stream))) {
                 if (item->d_type == DT_DIR)
                         continue;
-                r = scan_file(directory, item, fn, userdata);
+                if (is_temporary(item->d_name))
+                        (void)unit_directory_remove(directory, item->d_name);
+                r = unit_directory_is_unit(item->d_name) ? fn(item->d_name, userdata) : 0;
                 if (r != 0)
                         return r;
         }

@@ -33,12 +33,10 @@ int unit_directory_create(const UnitDirectory *directory);
 /* Does systemd take a file of this name for a unit? */
 bool unit_directory_is_unit(const char *name);
 
-/* Call `fn` for each file that has a unit name, with the hash of its content (empty if it cannot be
- * read). Leftovers of an interrupted unit_directory_write() are removed. Returns 0, the first
- * non-zero result of `fn`, which ends the scan, or a negative errno. */
-int unit_directory_scan(const UnitDirectory *directory,
-                        int (*fn)(const char *name, const char hash[UNIT_HASH_BYTES],
-                                  void *userdata),
+/* Call `fn` for each entry that has a unit name and is no folder. Leftovers of an interrupted
+ * unit_directory_write() are removed. Returns 0, the first non-zero result of `fn`, which ends the
+ * scan, or a negative errno. */
+int unit_directory_scan(const UnitDirectory *directory, int (*fn)(const char *name, void *userdata),
                         void *userdata);
 
 /* Read a file. The text is NUL-terminated, and the caller frees it. Returns 0, -ENOENT, -EFBIG

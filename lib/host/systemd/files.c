@@ -120,8 +120,7 @@ static void check_name(HostSystemd *host, const char *name) {
         }
 }
 
-static int check_found(const char *name, const char hash[UNIT_HASH_BYTES], void *userdata) {
-        (void)hash;
+static int check_found(const char *name, void *userdata) {
         check_name(userdata, name);
         return 0;
 }
@@ -267,15 +266,15 @@ static void adopt_isolation(HostSystemd *host, const char *name) {
                 (void)unit_directory_set_stale(&host->directory, true);
 }
 
-static int adopt(const char *name, const char hash[UNIT_HASH_BYTES], void *userdata) {
+static int adopt(const char *name, void *userdata) {
         HostSystemd *host = userdata;
-        char again[UNIT_HASH_BYTES];
+        char hash[UNIT_HASH_BYTES];
         HostEntry *entry;
-        int r;
+        int r = file_hash(host, name, hash);
 
-        /* Something with that name exists but cannot be read as a file. */
-        if (hash[0] == '\0')
-                return file_hash(host, name, again);
+        /* Something with that name may exist that cannot be read as a file. */
+        if (r < 0 || hash[0] == '\0')
+                return r;
 
         r = host_entry_add(&host->base, name, &entry);
         if (r == 0) {
