@@ -18,24 +18,14 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/host/systemd/steps.h"
 
-/* One kind of call. */
-typedef struct SystemdStageKind {
-        const char *member;  /* of the manager */
-        bool has_paths;      /* takes file paths instead of unit names */
-        bool has_units;      /* takes a list of units */
-        unsigned n_booleans; /* runtime, force: always true */
-        size_t n_max;        /* operations per call */
-        uint64_t timeout_us; /* for the answer */
-} SystemdStageKind;
-
-static const SystemdStageKind kinds[_SYSTEMD_STAGE_MAX] = {
-        [SYSTEMD_STAGE_DISABLE] = { "DisableUnitFiles", false, true, 1, SYSTEMD_BATCH_MAX,
-                                    SYSTEMD_CALL_TIMEOUT_US },
-        [SYSTEMD_STAGE_LINK] = { "LinkUnitFiles", true, true, 2, SYSTEMD_BATCH_MAX,
-                                 SYSTEMD_CALL_TIMEOUT_US },
-        [SYSTEMD_STAGE_ENABLE] = { "EnableUnitFiles", false, true, 2, SYSTEMD_BATCH_MAX,
-                                   SYSTEMD_CALL_TIMEOUT_US },
-        [SYSTEMD_STAGE_RELOAD] = { "Reload", false, false, 0, SIZE_MAX, SYSTEMD_RELOAD_TIMEOUT_US },
+static const struct {
+        char member[20];  /* of the manager */
+        char failure[40]; /* begins the reason */
+} kinds[_SYSTEMD_STAGE_MAX] = {
+        [SYSTEMD_STAGE_DISABLE] = { "DisableUnitFiles", "systemd cannot disable the unit" },
+        [SYSTEMD_STAGE_LINK] = { "LinkUnitFiles", "systemd cannot link the unit file" },
+        [SYSTEMD_STAGE_ENABLE] = { "EnableUnitFiles", "systemd cannot enable the unit" },
+        [SYSTEMD_STAGE_RELOAD] = { "Reload", "systemd cannot reload its unit files" },
 };
 
 static SystemdStageId stage_id(const SystemdStage *stage) {
@@ -54,15 +44,8 @@ void systemd_stage_add(SystemdOp *op, SystemdStageId id, SystemdOnStage then) {
 }
 
 void systemd_stage_fail(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
-        static const char *const what[_SYSTEMD_STAGE_MAX] = {
-                [SYSTEMD_STAGE_LINK] = "systemd cannot link the unit file",
-                [SYSTEMD_STAGE_ENABLE] = "systemd cannot enable the unit",
-                [SYSTEMD_STAGE_RELOAD] = "systemd cannot reload its unit files",
-                [SYSTEMD_STAGE_DISABLE] = "systemd cannot disable the unit",
-        };
-
         systemd_op_end_by_error(op, systemd_error_is_lack(error) ? HOST_E_LACK : HOST_E_LOAD,
-                                what[id], error);
+                                kinds[id].failure, error);
 }
 
 /* Moves the operations that the next call covers to `running`. */
@@ -106,13 +89,11 @@ static void stage_answer(List *done, SystemdStageId id, bool is_shared, const sd
         while ((node = list_pop(done))) {
                 SystemdOp *op = container_of(node, SystemdOp, node);
 
-                if (error && is_shared && !systemd_error_is_timeout(error)) {
-                        op->is_alone = true;
+                op->is_alone = error && is_shared && !systemd_error_is_timeout(error);
+                if (op->is_alone)
                         systemd_stage_add(op, id, op->on_stage);
-                } else {
-                        op->is_alone = false;
+                else
                         op->on_stage(op, id, error);
-                }
         }
 }
 
@@ -142,25 +123,23 @@ static void stage_remove_links(SystemdStage *stage) {
                 loop_defer(stage->host->base.loop, &stage->host->flush);
 }
 
-static int stage_append(SystemdStage *stage, const SystemdStageKind *kind, sd_bus_message *call) {
-        int r;
+static int stage_append_units(SystemdStage *stage, sd_bus_message *call) {
+        const SystemdStageId id = stage_id(stage);
+        int r = sd_bus_message_open_container(call, 'a', "s");
 
-        if (!kind->has_units)
-                return 0;
-
-        r = sd_bus_message_open_container(call, 'a', "s");
         FOREACH_IN_LIST (SystemdOp, op, &stage->running, node) {
                 const char *name = host_op_name(&op->base);
 
                 if (r >= 0)
-                        r = kind->has_paths ? systemd_append_path(stage->host, call, name)
-                                            : sd_bus_message_append_basic(call, 's', name);
+                        r = id == SYSTEMD_STAGE_LINK ? systemd_append_path(stage->host, call, name)
+                                                     : sd_bus_message_append_basic(call, 's', name);
         }
         if (r >= 0)
                 r = sd_bus_message_close_container(call);
-        for (unsigned i = 0; i < kind->n_booleans && r >= 0; i++)
-                r = sd_bus_message_append(call, "b", true);
-        return r;
+        if (r < 0)
+                return r;
+        /* "runtime" and, for the methods that have it, "force". */
+        return sd_bus_message_append(call, id == SYSTEMD_STAGE_DISABLE ? "b" : "bb", true, true);
 }
 
 /* A reload has ended that began after this number of file changes. */
@@ -182,7 +161,7 @@ static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
         SystemdStageId id = stage_id(stage);
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         List done = { 0 };
-        bool is_shared = kinds[id].has_units && stage->n_sent > 1;
+        bool is_shared = id != SYSTEMD_STAGE_RELOAD && stage->n_sent > 1;
 
         (void)ret_error;
         if (systemd_reply_is_void(stage->host))
@@ -202,24 +181,25 @@ static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
         return 0;
 }
 
-static int stage_send(SystemdStage *stage, const SystemdStageKind *kind) {
+static int stage_send(SystemdStage *stage) {
+        const bool is_reload = stage_id(stage) == SYSTEMD_STAGE_RELOAD;
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
-        int r = systemd_manager_call(stage->host, &call, kind->member, "");
+        int r = systemd_manager_call(stage->host, &call, kinds[stage_id(stage)].member, "");
 
-        if (r >= 0)
-                r = stage_append(stage, kind, call);
+        if (r >= 0 && !is_reload)
+                r = stage_append_units(stage, call);
         if (r >= 0)
                 r = sd_bus_call_async(stage->host->bus, &stage->slot, call, on_reply, stage,
-                                      kind->timeout_us);
+                                      is_reload ? SYSTEMD_RELOAD_TIMEOUT_US
+                                                : SYSTEMD_CALL_TIMEOUT_US);
         return r;
 }
 
 static void stage_flush(SystemdStage *stage) {
-        const SystemdStageKind *kind = &kinds[stage_id(stage)];
         ListNode *node;
         int r;
 
-        stage_gather(stage, kind->n_max);
+        stage_gather(stage, stage_id(stage) == SYSTEMD_STAGE_RELOAD ? SIZE_MAX : SYSTEMD_BATCH_MAX);
         if (stage_id(stage) == SYSTEMD_STAGE_DISABLE)
                 stage_remove_links(stage);
         else
@@ -227,11 +207,8 @@ static void stage_flush(SystemdStage *stage) {
         if (list_is_empty(&stage->running))
                 return;
 
-        r = stage_send(stage, kind);
-        if (r >= 0)
-                return;
-
-        while ((node = list_pop(&stage->running)))
+        r = stage_send(stage);
+        while (r < 0 && (node = list_pop(&stage->running)))
                 systemd_op_end_by_errno(container_of(node, SystemdOp, node), r);
 }
 
