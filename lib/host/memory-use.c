@@ -44,7 +44,7 @@ static uint64_t to_mib(uint64_t n_bytes) {
 static char *read_text(const char *folder, const char *name) {
         char path[PATH_MAX], *text = NULL;
 
-        if (snprintf(path, sizeof(path), "%s/%s", folder, name) < PATH_MAX)
+        if (path_format(path, "%s/%s", folder, name) == 0)
                 (void)file_read(path, TEXT_MAX_BYTES, &text, NULL);
         return text;
 }

@@ -176,7 +176,7 @@ static void set_modes(int folder, const UnitFile *file) {
 
         FOREACH_OPTION (option, file, attached_modes_section, NULL) {
                 char content[UNIT_HASH_BYTES + 1];
-                int fd;
+                _cleanup_(fd_closep) int fd = -1;
 
                 if (!unit_hash_is_valid(option->value)) {
                         own = 0755;
@@ -184,10 +184,8 @@ static void set_modes(int folder, const UnitFile *file) {
                 }
                 content_name(option->value, content);
                 fd = openat(folder, content, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-                if (fd < 0)
-                        continue;
-                (void)fchmod(fd, streq(option->name, "Executable") ? 0755 : 0644);
-                (void)close(fd);
+                if (fd >= 0)
+                        (void)fchmod(fd, streq(option->name, "Executable") ? 0755 : 0644);
         }
         (void)fchmod(folder, own);
 }

@@ -367,14 +367,12 @@ static void host_systemd_begin(Host *base, HostOp *base_op) {
                 [HOST_VERB_PREPARE] = systemd_prepare_begin,
                 [HOST_VERB_RELOAD] = systemd_reload_unit_begin,
         };
-        HostSystemd *host = systemd_of(base);
+        SystemdOp *op = container_of(base_op, SystemdOp, base);
 
-        if (host->connection != SYSTEMD_CONNECTION_READY) {
+        if (systemd_of(base)->connection != SYSTEMD_CONNECTION_READY)
                 host_op_end(base_op, -ENOTCONN, "systemd is not connected");
-                return;
-        }
-        if (systemd_quadlet_admit(container_of(base_op, SystemdOp, base)))
-                begins[base_op->verb](container_of(base_op, SystemdOp, base));
+        else if (systemd_quadlet_admit(op))
+                begins[base_op->verb](op);
 }
 
 static void host_systemd_abandon(Host *base, HostOp *op) {

@@ -49,22 +49,15 @@ bool systemd_timer_release(HostSystemd *host, const char *name) {
                drop_in_remove(host->link_directory, name, drop_in_name) > 0;
 }
 
-static bool option_is_trigger(const UnitOption *option) {
-        return streq(option->section, "Timer") &&
-               STREQ_ANY(option->name, "OnActiveSec", "OnBootSec", "OnStartupSec",
-                         "OnUnitActiveSec", "OnUnitInactiveSec", "OnCalendar");
-}
-
 /* Repeats all triggers of the file, in order, because an empty value there removes those before. */
 static int drop_in_print(const UnitFile *file, uint64_t active_us, Buf *out) {
         int r = buf_append_string(out,
                                   "# Written by fleet: a reload must not make the timer fire.\n"
                                   "[Timer]\nOnActiveSec=\n");
 
-        for (size_t i = 0; i < file->n_options && r >= 0; i++) {
-                const UnitOption *option = &file->options[i];
-
-                if (!option_is_trigger(option))
+        FOREACH_OPTION (option, file, "Timer", NULL) {
+                if (r < 0 || !STREQ_ANY(option->name, "OnActiveSec", "OnBootSec", "OnStartupSec",
+                                        "OnUnitActiveSec", "OnUnitInactiveSec", "OnCalendar"))
                         continue;
                 if (streq(option->name, "OnActiveSec") && option->value[0] != '\0')
                         r = buf_printf(out, "OnStartupSec=%" PRIu64 "us %s\n", active_us,

@@ -129,28 +129,29 @@ static void load_verify(SystemdOp *op) {
  * and drop-ins. A unit can run without those, so their failure is ignored, except for those that
  * it asks for. NULL = the unit is being removed. */
 static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
-        const char *directory = systemd_of_op(op)->link_directory, *name = host_op_name(&op->base);
+        HostSystemd *host = systemd_of_op(op);
+        const char *directory = host->link_directory, *name = host_op_name(&op->base);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         int r = text ? unit_file_parse(text, n_bytes, &file, NULL) : 0;
 
-        systemd_timer_release(systemd_of_op(op), name);
+        systemd_timer_release(host, name);
         if (r != -ENOMEM)
                 r = guard_bind(directory, name, file);
         if (r >= 0)
-                r = systemd_checks_bind(systemd_of_op(op), name, text);
+                r = systemd_checks_bind(host, name, text);
         if (r >= 0)
-                r = systemd_after_bind(systemd_of_op(op), name, file);
+                r = systemd_after_bind(host, name, file);
         if (r >= 0)
-                r = systemd_names_bind(systemd_of_op(op), name, text, file);
+                r = systemd_names_bind(host, name, text, file);
         if (r >= 0)
-                r = attached_files_set(systemd_of_op(op)->files_directory, name, file);
+                r = attached_files_set(host->files_directory, name, file);
         if (r >= 0)
-                r = secret_files_bind(systemd_of_op(op)->files_directory, directory, name, file);
+                r = secret_files_bind(host->files_directory, directory, name, file);
         if (r < 0)
                 return r;
         (void)isolation_set(directory, name, file);
         systemd_slices_bind(op, file);
-        systemd_outcome_bind(systemd_of_op(op), name, file);
+        systemd_outcome_bind(host, name, file);
         return 0;
 }
 
