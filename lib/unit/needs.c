@@ -10,32 +10,30 @@
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
-int unit_read_words(const UnitFile *file, const char *section, const char *key, const char *name,
-                    StrList *ret_words) {
+/* Reads the options after `option`, or all if that is NULL. */
+static int read_words(const UnitFile *file, const UnitOption *option, const char *section,
+                      const char *key, const char *name, StrList *ret_words) {
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < file->n_options; i++) {
+        while (r == 0 && (option = unit_file_next(file, option, section, key))) {
                 _cleanup_(freep) char *value = NULL;
-                char *word;
 
-                if (!unit_option_is(&file->options[i], section, key))
-                        continue;
-                r = specifier_expand(file->options[i].value, name, &value);
-                for (char *rest = value; r == 0 && (word = strsep(&rest, " \t\""));)
+                r = specifier_expand(option->value, name, &value);
+                for (char *rest = value, *word; r == 0 && (word = strsep(&rest, " \t\""));)
                         r = *word ? strlist_add(ret_words, word) : 0;
         }
         return r;
 }
 
+int unit_read_words(const UnitFile *file, const char *section, const char *key, const char *name,
+                    StrList *ret_words) {
+        return read_words(file, NULL, section, key, name, ret_words);
+}
+
 int unit_read_list(const UnitFile *file, const char *section, const char *key, const char *name,
                    StrList *ret_words) {
-        UnitFile rest = { .options = file->options, .n_options = file->n_options };
-
-        for (size_t i = 0; i < file->n_options; i++)
-                if (!*file->options[i].value && unit_option_is(&file->options[i], section, key))
-                        rest = (UnitFile){ .options = file->options + i,
-                                           .n_options = file->n_options - i };
-        return unit_read_words(&rest, section, key, name, ret_words);
+        return read_words(file, unit_file_last_reset(file, section, key), section, key, name,
+                          ret_words);
 }
 
 /* A socket with Accept=yes starts an instance for each connection, and needs no service at first. */

@@ -275,8 +275,7 @@ bool unit_file_has_section(const UnitFile *file, const char *section) {
 }
 
 static bool options_equal(const UnitOption *a, const UnitOption *b) {
-        return streq(a->section, b->section) && streq(a->name, b->name) &&
-               streq(a->value, b->value);
+        return unit_option_is(a, b->section, b->name) && streq(a->value, b->value);
 }
 
 bool unit_file_equals(const UnitFile *a, const UnitFile *b) {

@@ -107,13 +107,13 @@ enum { GENERATED_COMMANDS = 2 /* of a container or pod: ExecStop= and ExecStopPo
 /* The options of a unit type. */
 typedef struct StopType {
         const char *section;
-        const char *stop;        /* with the commands */
-        const char *timeouts[2]; /* with the timeout; the last one in the file counts */
+        const char *stop;    /* with the commands */
+        const char *timeout; /* besides TimeoutSec=; the last one in the file counts */
 } StopType;
 
 static const StopType types[] = {
-        { "Service", "ExecStop", { "TimeoutStopSec", "TimeoutSec" } },
-        { "Socket", "ExecStopPre", { "TimeoutSec", "TimeoutSec" } },
+        { "Service", "ExecStop", "TimeoutStopSec" },
+        { "Socket", "ExecStopPre", "TimeoutSec" },
 };
 
 /* Other unit types that run something, or end by other means. */
@@ -177,7 +177,7 @@ static int read_option(const StopType *type, const UnitOption *option, Stop *sto
                 *n = *option->value ? *n + count_commands(option->value) : 0;
                 return 0;
         }
-        if (streq(option->name, type->timeouts[0]) || streq(option->name, type->timeouts[1])) {
+        if (STREQ_ANY(option->name, type->timeout, "TimeoutSec")) {
                 stop->has_timeout = true;
                 return read_time(option, &stop->timeout_us, diag);
         }

@@ -103,10 +103,9 @@ int names_check(const UnitFile *file, Diag *diag) {
 }
 
 static const UnitOption *find_mention(const UnitFile *file) {
-        for (size_t i = 0; i < file->n_options; i++)
-                if (!streq(file->options[i].section, "Unit") &&
-                    strstr(file->options[i].value, "." ENDPOINT_DOMAIN))
-                        return &file->options[i];
+        FOREACH_OPTION (option, file, NULL, NULL)
+                if (!streq(option->section, "Unit") && strstr(option->value, "." ENDPOINT_DOMAIN))
+                        return option;
         return NULL;
 }
 

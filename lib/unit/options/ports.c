@@ -207,8 +207,7 @@ bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hi
             declared.place == ENDPOINT_PUBLISHED ||
             add_bound(&bound, file, unit_name_is_template(name) ? NULL : name) < 0)
                 return false;
-        for (const EndpointPort *port = declared.items; port < declared.items + declared.n_items;
-             port++)
+        FOREACH_IN_ARRAY (const EndpointPort, port, declared.items, declared.n_items)
                 if (is_only_on_loopback(&bound, port, declared.place == ENDPOINT_IN_CONTAINER))
                         return diag_set(
                                        ret_hint, -EINVAL,
@@ -299,10 +298,8 @@ static bool ranges_clash(const PortRange *a, const PortRange *b) {
 }
 
 bool ports_clash(const Ports *a, const Ports *b, char *ret_text) {
-        for (size_t i = 0; i < a->n_ranges; i++)
-                for (size_t k = 0; k < b->n_ranges; k++) {
-                        const PortRange *x = &a->ranges[i], *y = &b->ranges[k];
-
+        FOREACH_IN_ARRAY (const PortRange, x, a->ranges, a->n_ranges)
+                FOREACH_IN_ARRAY (const PortRange, y, b->ranges, b->n_ranges) {
                         if (!ranges_clash(x, y))
                                 continue;
                         if (ret_text)
