@@ -6,17 +6,16 @@
 #include "programs/dns/bridge.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <linux/ethtool.h>
 #include <linux/rtnetlink.h>
 #include <linux/sockios.h>
 #include <net/if.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { LOOPBACK_INDEX = 1 /* in every network namespace */, CACHE_US = US_PER_S };
 
@@ -45,19 +44,15 @@ int bridge_set_route(const char *address, bool is_wanted) {
                 struct nlmsghdr header;
                 struct nlmsgerr result;
         } reply = { .result.error = -EPROTO };
-        int fd, r;
+        _cleanup_(fd_closep) int fd = -1;
 
         if (inet_pton(AF_INET, address, &request.destination) != 1)
                 return -EINVAL;
         fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-        if (fd < 0)
+        if (fd < 0 || send(fd, &request, sizeof(request), 0) < 0 ||
+            recv(fd, &reply, sizeof(reply), 0) < 0)
                 return -errno;
-        if (send(fd, &request, sizeof(request), 0) < 0 || recv(fd, &reply, sizeof(reply), 0) < 0)
-                r = -errno;
-        else
-                r = reply.result.error;
-        (void)close(fd);
-        return r == (is_wanted ? -EEXIST : -ESRCH) ? 0 : r;
+        return reply.result.error == (is_wanted ? -EEXIST : -ESRCH) ? 0 : reply.result.error;
 }
 
 /* Is it a virtual Ethernet device, or gone? Containers stop while their bridge is examined. */
@@ -73,8 +68,7 @@ static bool is_container_bridge(int fd, int index) {
         struct ifreq request = { .ifr_ifindex = index };
         char path[sizeof("/sys/class/net//brif") + IF_NAMESIZE];
         const struct dirent *port;
-        bool is_admitted = true;
-        DIR *ports;
+        _cleanup_(directory_closep) DIR *ports = NULL;
 
         if (ioctl(fd, SIOCGIFNAME, &request) < 0)
                 return false;
@@ -82,10 +76,10 @@ static bool is_container_bridge(int fd, int index) {
         ports = opendir(path);
         if (!ports)
                 return false;
-        while (is_admitted && (port = readdir(ports)))
-                is_admitted = port->d_type == DT_DIR || is_veth_or_gone(fd, port->d_name);
-        (void)closedir(ports);
-        return is_admitted;
+        while ((port = readdir(ports)))
+                if (port->d_type != DT_DIR && !is_veth_or_gone(fd, port->d_name))
+                        return false;
+        return true;
 }
 
 bool bridge_admits(BridgeCache *cache, int fd, int index, uint64_t now_us) {

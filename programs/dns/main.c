@@ -87,7 +87,7 @@ int main(int argc, char *argv[]) {
 
         if (argc == 5 && streq(argv[1], "serve"))
                 r = serve(argv[2], argv[3], argv[4]);
-        else if (argc == 3 && (streq(argv[1], "add-route") || streq(argv[1], "remove-route")))
+        else if (argc == 3 && STREQ_ANY(argv[1], "add-route", "remove-route"))
                 r = set_route(argv[2], streq(argv[1], "add-route"));
         else if (argc == 3 && streq(argv[1], "record-port-owner"))
                 r = port_record_owner(argv[2]);

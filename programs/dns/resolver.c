@@ -157,9 +157,9 @@ static int ask(Attempt *attempt, const Address *server) {
                 return r;
         if (connect(fd, &server->any, address_size(server)) < 0 && errno != EINPROGRESS)
                 return -errno;
-        return query->client.connection || send(fd, frame->message, frame->n_bytes, 0) >= 0
-                       ? 0
-                       : -errno;
+        if (type == SOCK_DGRAM && send(fd, frame->message, frame->n_bytes, 0) < 0)
+                return -errno;
+        return 0;
 }
 
 /* Of the server that was asked most recently. */

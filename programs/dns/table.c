@@ -5,8 +5,6 @@
 #include "programs/dns/table.h"
 
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/collections/foreach.h"
@@ -14,10 +12,6 @@
 #include "lib/base/system/file.h"
 
 enum { REWATCH_US = US_PER_S, WARNING_INTERVAL_US = 60 * US_PER_S };
-
-static void make_path(const char *directory, const char *key, char ret_path[static PATH_MAX]) {
-        (void)snprintf(ret_path, PATH_MAX, "%s/%s", directory, key);
-}
 
 static TableName *find(const Table *table, const char *key) {
         return foreach_item(hash_map_get(&table->names, key), offsetof(TableName, node));
@@ -36,7 +30,7 @@ static void name_free(Table *table, TableName *name) {
 static void forget(Table *table, TableName *name) {
         char path[PATH_MAX];
 
-        make_path(table->asked_directory, name->key, path);
+        (void)path_format(path, "%s/%s", table->asked_directory, name->key);
         (void)unlink(path);
         name_free(table, name);
 }
@@ -47,7 +41,7 @@ static bool load(Table *table, TableName *name) {
         char path[PATH_MAX], *text;
         Answer answer;
 
-        make_path(table->answers_directory, name->key, path);
+        (void)path_format(path, "%s/%s", table->answers_directory, name->key);
         if (file_read(path, ANSWER_FILE_MAX_BYTES, &text, NULL) < 0 ||
             answer_parse(text, &answer) < 0)
                 return false;
@@ -91,22 +85,16 @@ static bool make_file(const Table *table, const char *file) {
         char path[PATH_MAX];
         int fd;
 
-        make_path(table->asked_directory, file, path);
+        (void)path_format(path, "%s/%s", table->asked_directory, file);
         fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
         return fd >= 0 && close(fd) == 0;
 }
 
 static TableName *add(Table *table, const char *key) {
-        TableName *name = calloc(1, sizeof(*name) + strlen(key) + 1);
+        TableName *name = hash_map_put_new(&table->names, key, offsetof(TableName, key));
 
         if (!name)
                 return NULL;
-        memcpy(name->key, key, strlen(key) + 1);
-        if (hash_map_put(&table->names, &name->node, name->key) < 0) {
-                free(name);
-                return NULL;
-        }
-
         if (!make_file(table, key)) {
                 name_free(table, name);
                 return NULL;

@@ -12,8 +12,8 @@
 
 enum {
         POLL_MS = 50,
-        AFTER_EXIT_FAILED =
-                3, /* not 1, which lets the later unit start (lib/host/systemd/after.c) */
+        /* Not 1, which lets the later unit start (lib/host/systemd/after.c). */
+        AFTER_EXIT_FAILED = 3,
 };
 
 /* What systemd says of the start. */

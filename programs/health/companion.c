@@ -95,10 +95,6 @@ static int print_option(const char *name, const char *key, const char *value, Bu
         return r < 0 ? r : buf_append_string(out, "\n\n");
 }
 
-static bool says_yes(const UnitFile *file, const char *key) {
-        return boolean_parse(unit_file_get_last(file, "Service", key) ?: "") > 0;
-}
-
 /* Without these, a mount would give the command a namespace that its unit does not have. */
 static bool needs_mounts(const UnitFile *file) {
         static const char keys[][20] = { "DynamicUser",   "ProtectHome",
@@ -116,7 +112,7 @@ static bool needs_mounts(const UnitFile *file) {
 static bool is_private(const UnitFile *file, const SandboxDirectory *kind) {
         const char *preserves = unit_file_get_last(file, "Service", "RuntimeDirectoryPreserve");
 
-        return says_yes(file, "DynamicUser") && kind->specifier != 'E' &&
+        return unit_file_is_true(file, "Service", "DynamicUser") && kind->specifier != 'E' &&
                (kind->specifier != 't' || boolean_parse(preserves ?: "no") != 0);
 }
 

@@ -2,7 +2,6 @@
 
 /* What /proc says about processes (proc(5)). */
 
-#include <dirent.h>
 #include <signal.h>
 #include <stdio.h>
 
@@ -53,13 +52,11 @@ static pid_t next_process(DIR *stream) {
 }
 
 pid_t process_find_child(pid_t parent) {
-        DIR *stream = opendir("/proc");
+        _cleanup_(directory_closep) DIR *stream = opendir("/proc");
         pid_t pid;
 
         while ((pid = next_process(stream)) > 0 && parent_of(pid) != parent)
                 ;
-        if (stream)
-                (void)closedir(stream);
         return pid;
 }
 
@@ -82,14 +79,12 @@ static bool has_escaped(pid_t pid, const char *service) {
 /* All are found before any is killed, which would cut the line of its children. */
 bool process_kill_escaped(const char *service) {
         _cleanup_(freep) pid_t *found = NULL;
-        DIR *stream = opendir("/proc");
+        _cleanup_(directory_closep) DIR *stream = opendir("/proc");
         size_t n_found = 0;
 
         for (pid_t pid; (pid = next_process(stream)) > 0;)
                 if (has_escaped(pid, service) && ARRAY_RESERVE(found, n_found + 1) == 0)
                         found[n_found++] = pid;
-        if (stream)
-                (void)closedir(stream);
         for (size_t i = 0; i < n_found; i++)
                 (void)kill(found[i], SIGKILL);
         return n_found > 0;

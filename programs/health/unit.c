@@ -394,11 +394,9 @@ static Checked *checked_new(Checker *checker, const char *name) {
 
         if (check_spec_read(checker->link_directory, name, &spec) < 0)
                 return NULL;
-        unit = calloc(1, sizeof(*unit) + strlen(name) + 1);
-        if (!unit || hash_map_put(&checker->units, &unit->node,
-                                  memcpy(unit->name, name, strlen(name) + 1)) < 0) {
+        unit = hash_map_put_new(&checker->units, name, offsetof(Checked, name));
+        if (!unit) {
                 log_unit(LOG_ERR, name, "Cannot check it: %s", strerror(ENOMEM));
-                free(unit);
                 /* The next run finds the unit again. */
                 loop_exit(checker->loop, EXIT_FAILURE);
                 return NULL;
@@ -419,7 +417,7 @@ static Checked *checked_new(Checker *checker, const char *name) {
 static UnitPhase phase_of(const char *active, const char *sub) {
         if (active_state_is_up(active))
                 return UNIT_UP;
-        if (streq(active, "inactive") || streq(active, "failed"))
+        if (STREQ_ANY(active, "inactive", "failed"))
                 return UNIT_DOWN;
         if (begins_with(sub, "auto-restart"))
                 return UNIT_FALLEN;

@@ -11,10 +11,8 @@
  * which leaves out jobs and units that are starting. So this enters the namespaces itself.
  */
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -84,7 +82,8 @@ static int compose(Buf *out) {
 /* In place, because the file is mounted. The line of the name server stays where it is. */
 static int write_conf(void) {
         _cleanup_(buf_done) Buf text = buf_make((size_t)2 * TEXT_MAX_BYTES);
-        int fd, r = compose(&text);
+        _cleanup_(fd_closep) int fd = -1;
+        int r = compose(&text);
 
         if (r < 0)
                 return r;
@@ -94,9 +93,8 @@ static int write_conf(void) {
         errno = ENOSPC;
         if (write(fd, text.data, text.n_bytes) != (ssize_t)text.n_bytes ||
             ftruncate(fd, (off_t)text.n_bytes) < 0)
-                r = -errno;
-        (void)close(fd);
-        return r;
+                return -errno;
+        return 0;
 }
 
 /* systemd creates missing mount points on the machine, so a source exists only where it is needed. */
@@ -171,31 +169,26 @@ static void mount_lost(const struct stat *machines) {
 /* A process may be in the machine's namespace: it is about to leave it, or is older than its drop-in.
  * Fails only if there is no way back. */
 static int visit(const char *pid, int home_fd, const struct stat *machines) {
+        _cleanup_(fd_closep) int fd = -1;
         struct stat home, init, its;
         char path[PATH_MAX];
-        int fd, r = 0;
 
         (void)snprintf(path, sizeof(path), "/proc/%s/ns/mnt", pid);
         fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (fd < 0)
+        if (fd < 0 || fstat(fd, &its) < 0 || fstat(home_fd, &home) < 0 || is_same(&its, &home) ||
+            stat("/proc/1/ns/mnt", &init) < 0 || is_same(&its, &init))
                 return 0;
-        if (fstat(fd, &its) == 0 && fstat(home_fd, &home) == 0 && !is_same(&its, &home) &&
-            stat("/proc/1/ns/mnt", &init) == 0 && !is_same(&its, &init)) {
-                if (setns(fd, CLONE_NEWNS) < 0)
-                        (void)complain(-errno, "enter", path);
-                else {
-                        mount_lost(machines);
-                        if (setns(home_fd, CLONE_NEWNS) < 0)
-                                r = complain(-errno, "leave", path);
-                }
+        if (setns(fd, CLONE_NEWNS) < 0) {
+                (void)complain(-errno, "enter", path);
+                return 0;
         }
-        (void)close(fd);
-        return r;
+        mount_lost(machines);
+        return setns(home_fd, CLONE_NEWNS) < 0 ? complain(-errno, "leave", path) : 0;
 }
 
 static int visit_all(int home_fd) {
         struct stat machines[N_MOUNTS] = { 0 };
-        DIR *processes = opendir("/proc");
+        _cleanup_(directory_closep) DIR *processes = opendir("/proc");
         const struct dirent *item;
         int r = 0;
 
@@ -206,7 +199,6 @@ static int visit_all(int home_fd) {
         while (r == 0 && (item = readdir(processes)))
                 if (*item->d_name >= '1' && *item->d_name <= '9' && has_names(item->d_name))
                         r = visit(item->d_name, home_fd, machines);
-        (void)closedir(processes);
         return r;
 }
 

@@ -8,28 +8,11 @@
 #include "programs/quadlet/task.h"
 
 static bool is_dependency(const UnitOption *option) {
-        static const char *const names[] = {
-                "After",
-                "Before",
-                "BindsTo",
-                "Conflicts",
-                "OnFailure",
-                "OnSuccess",
-                "PartOf",
-                "PropagatesReloadTo",
-                "PropagatesStopTo",
-                "ReloadPropagatedFrom",
-                "Requires",
-                "Requisite",
-                "StopPropagatedFrom",
-                "Upholds",
-                "Wants",
-        };
-
-        for (size_t i = 0; i < ELEMENTSOF(names); i++)
-                if (streq(option->section, "Unit") && streq(option->name, names[i]))
-                        return true;
-        return false;
+        return streq(option->section, "Unit") &&
+               STREQ_ANY(option->name, "After", "Before", "BindsTo", "Conflicts", "OnFailure",
+                         "OnSuccess", "PartOf", "PropagatesReloadTo", "PropagatesStopTo",
+                         "ReloadPropagatedFrom", "Requires", "Requisite", "StopPropagatedFrom",
+                         "Upholds", "Wants");
 }
 
 static const char *service_of(const Task *task, const char *name, QuadletName *room) {
@@ -174,9 +157,8 @@ int adapt_source(const Task *task, const Source *source, UnitFile *file) {
         size_t last = source->file->n_options - 1;
         int r;
 
-        for (size_t i = 0; i < file->n_options; i++)
-                last -= streq(file->options[i].section, quadlet_section(kind)) &&
-                        streq(file->options[i].name, "ServiceName");
+        FOREACH_OPTION (option, file, quadlet_section(kind), "ServiceName")
+                last--;
         r = drop_service_name(source, kind, file);
         if (r == 0)
                 r = add_defaults(source, kind, file);

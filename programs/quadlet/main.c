@@ -117,8 +117,7 @@ int main(int argc, char **argv) {
                                       argv[4], argv[2], strerror(-r));
                 return r < 0;
         }
-        if (argc != 8 ||
-            !(streq(argv[1], "prepare") || streq(argv[1], "explain") || streq(argv[1], "remove")) ||
+        if (argc != 8 || !STREQ_ANY(argv[1], "prepare", "explain", "remove") ||
             unit_name_check(argv[2], NULL) < 0) {
                 (void)fputs(
                         "Usage, by fleetd: fleet-quadlet prepare|explain|remove UNIT --system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",

@@ -71,23 +71,14 @@ static int find_flag(const char *command, const char *flag, const char **ret_val
         return 0;
 }
 
-/* The command that creates the container or pod. */
-static const char *find_creation(const UnitFile *file, bool is_pod) {
-        const char *command = "";
-
-        for (size_t i = 0; i < file->n_options; i++)
-                if (streq(file->options[i].section, "Service") &&
-                    streq(file->options[i].name, is_pod ? "ExecStartPre" : "ExecStart"))
-                        command = file->options[i].value;
-        return command;
-}
-
 /* Commands of the file run before those of drop-ins, so a health check finds the address. Where one more
  * command would reset the service's files, a service of its own records it just after the start. */
 static int add_address_commands(const Task *task, UnitFile *file, bool is_pod) {
         const bool is_apart = sandbox_resets_files(file);
         _cleanup_(buf_done) Buf command = buf_make(UNIT_FILE_MAX_BYTES);
-        const char *creation = find_creation(file, is_pod), *name, *network;
+        const char *creation =
+                unit_file_get_last(file, "Service", is_pod ? "ExecStartPre" : "ExecStart") ?: "";
+        const char *name, *network;
         const int n_name = find_flag(creation, " --name", &name);
         const int n_network = find_flag(creation, " --network", &network);
         int r;

@@ -101,18 +101,13 @@ static int split(char *text, StrList *words) {
 
 /* The words of an option that is a list. */
 static StrList read_list(Command *command, const char *section, const char *name) {
-        const UnitFile *file = command->source->file;
         StrList words = { 0 };
 
-        for (size_t i = 0; command->error == 0 && i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
+        FOREACH_OPTION_IN_FORCE (option, command->source->file, section, name) {
                 _cleanup_(freep) char *line = NULL;
 
-                if (!streq(option->section, section) || !streq(option->name, name))
-                        continue;
-                if (!*option->value)
-                        strlist_done(&words);
-                command->error = specifier_expand(option->value, NULL, &line);
+                if (command->error == 0)
+                        command->error = specifier_expand(option->value, NULL, &line);
                 if (command->error == 0)
                         command->error = split(line, &words);
         }

@@ -4,7 +4,6 @@
  * cluster's. podman learns only their paths. Variables are set by fleet-env (env.c). */
 
 #include <errno.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -4,7 +4,6 @@
  * prepared ones. So one run also removes what a crash or a power cut has left. Volumes and images
  * stay. */
 
-#include <dirent.h>
 #include <errno.h>
 #include <ftw.h>
 #include <stdio.h>
@@ -26,14 +25,13 @@ static int remove_one(const char *path, const struct stat *status, int type, str
 }
 
 int tidy_folder(const char *path) {
-        return nftw(path, remove_one, TIDY_DESCRIPTORS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) < 0 &&
-                               errno != ENOENT
-                       ? -errno
-                       : 0;
+        if (nftw(path, remove_one, TIDY_DESCRIPTORS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) < 0)
+                return errno == ENOENT ? 0 : -errno;
+        return 0;
 }
 
 static int list_folder(const char *path, const char *prefix, StrList *ret_names) {
-        DIR *stream = opendir(path);
+        _cleanup_(directory_closep) DIR *stream = opendir(path);
         const struct dirent *item;
         int r = 0;
 
@@ -43,7 +41,6 @@ static int list_folder(const char *path, const char *prefix, StrList *ret_names)
                 if (begins_with(item->d_name, prefix) && item->d_type != DT_LNK &&
                     unit_name_check(item->d_name, NULL) == 0)
                         r = strlist_add(ret_names, item->d_name);
-        (void)closedir(stream);
         return r;
 }
 
@@ -121,7 +118,7 @@ static void remove_files(const Task *task) {
         QuadletName room;
         const char *service = quadlet_service(task->name, &room);
         const struct dirent *item;
-        DIR *stream;
+        _cleanup_(directory_closep) DIR *stream = NULL;
 
         if (access(task_join(task->units_directory, ".", service, path), F_OK) == 0 ||
             !(stream = opendir(task_join(task->files_directory, service, "", folder))))
@@ -129,7 +126,6 @@ static void remove_files(const Task *task) {
         while ((item = readdir(stream)))
                 if (attached_name_is_valid(item->d_name, strcspn(item->d_name, "~")))
                         (void)tidy_folder(task_join(folder, ".", item->d_name, path));
-        (void)closedir(stream);
         (void)rmdir(folder);
 }
 
