@@ -395,19 +395,13 @@ static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
         if (node)
                 return container_of(node, AgentFile, node);
 
-        file = calloc(1, sizeof(*file) + strlen(hash) + 1);
+        file = hash_map_put_new(&agent->files, hash, offsetof(AgentFile, key));
         if (!file)
                 return NULL;
 
         file->agent = agent;
-        memcpy(file->key, hash, strlen(hash) + 1);
         file->kind = kind;
         file->recall.fn = on_recall;
-        if (hash_map_put(&agent->files, &file->node, file->key) < 0) {
-                free(file);
-                return NULL;
-        }
-
         if (agent->recall)
                 loop_defer(agent->loop, &file->recall);
         else if (must_queue(agent))

@@ -40,9 +40,7 @@ static ssize_t read_text(const char *path, char *text, size_t n_bytes) {
 
 /* Removes the first line from the text and returns it. */
 static const char *next_line(char **text) {
-        char *line = strsep(text, "\n");
-
-        return line ? line : "";
+        return strsep(text, "\n") ?: "";
 }
 
 EarlierRun lease_file_read(const char *path, const char *machine, const char *prefix) {

@@ -48,11 +48,11 @@ static void after_check(After *after) {
 }
 
 static After *after_of(RegistryFollow *follow) {
-        return container_of(container_of(follow, AgentWait, follow), After, base);
+        return container_of(follow, After, base.follow);
 }
 
 static void on_absent(LoopTimer *timer) {
-        After *after = container_of(container_of(timer, AgentWait, timer), After, base);
+        After *after = container_of(timer, After, base.timer);
 
         /* Otherwise, the list in progress calls after_check() when it is complete. */
         if (after->base.follow.is_synced)
@@ -98,9 +98,7 @@ static int after_begin(AgentUnit *unit) {
         after->base.unit = unit;
         after->base.timer.fn = on_absent;
         for (size_t i = 0; i < machines->n_items; i++)
-                keys[i].key = (RecordKey){ .kind = RECORD_STATE,
-                                           .machine = machines->items[i],
-                                           .unit = unit->name };
+                keys[i].key = (RecordKey){ RECORD_STATE, machines->items[i], unit->name };
         r = registry_follow_start(unit->agent->registry, &after->base.follow, keys,
                                   machines->n_items, &fns);
         if (r < 0) {

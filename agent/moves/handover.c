@@ -85,7 +85,7 @@ typedef struct Handover {
 static int handover_follow(Handover *handover, HandoverWatch watch);
 
 static Handover *handover_of(RegistryFollow *follow) {
-        return container_of(container_of(follow, AgentWait, follow), Handover, base);
+        return container_of(follow, Handover, base.follow);
 }
 
 static bool is_here(const Handover *handover) {
@@ -249,7 +249,7 @@ static void handover_check(Handover *handover) {
 }
 
 static void on_comeback_over(LoopTimer *timer) {
-        Handover *handover = container_of(container_of(timer, AgentWait, timer), Handover, base);
+        Handover *handover = container_of(timer, Handover, base.timer);
         const Agent *agent = handover->base.unit->agent;
 
         /* If the machine has not rejoined yet, or did so again, the wait starts over. */

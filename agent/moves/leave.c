@@ -74,12 +74,8 @@ static bool unit_is_let_go(const AgentUnit *unit) {
 
 /* Units of these types come before basic.target, so in a shutdown their stop waits for ours. */
 static bool unit_outlasts_us(const AgentUnit *unit) {
-        static const char *const types[] = { ".automount", ".mount", ".path", ".socket", ".swap" };
-
-        for (size_t i = 0; unit->agent->is_shutdown && i < ELEMENTSOF(types); i++)
-                if (agent_unit_has_type(unit, types[i]))
-                        return true;
-        return false;
+        return unit->agent->is_shutdown && STREQ_ANY(strrchr(unit->name, '.'), ".automount",
+                                                     ".mount", ".path", ".socket", ".swap");
 }
 
 /* Counts the units still here. Returns how many of them wait for a successor. */

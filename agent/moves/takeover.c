@@ -35,7 +35,6 @@ typedef struct TakeoverUnit {
         char successor[MACHINE_BYTES]; /* the other machine with an assignment; "" = none */
         uint64_t generation;           /* of that assignment */
         char started[MACHINE_BYTES];   /* the other machine that has answered last; "" = none */
-        char name[];
 } TakeoverUnit;
 
 struct Takeover {
@@ -48,22 +47,9 @@ struct Takeover {
         void *userdata;
 };
 
-static TakeoverUnit *unit_add(Takeover *takeover, const char *name) {
-        TakeoverUnit *unit = calloc(1, sizeof(*unit) + strlen(name) + 1);
-
-        if (!unit)
-                return NULL;
-        memcpy(unit->name, name, strlen(name) + 1);
-        if (hash_map_put(&takeover->units, &unit->node, unit->name) < 0) {
-                free(unit);
-                return NULL;
-        }
-        return unit;
-}
-
 static void on_own_assignment(Takeover *takeover, TakeoverUnit *unit, const Record *record) {
         if (!unit)
-                unit = unit_add(takeover, record->key.unit);
+                unit = hash_map_put_new(&takeover->units, record->key.unit, sizeof(*unit));
         if (!unit)
                 registry_follow_restart(&takeover->follow);
         else if (record->is_deleted)

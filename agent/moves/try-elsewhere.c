@@ -121,20 +121,13 @@ static int tries_conclude(AgentUnit *unit, const TriesRecord *record) {
         return r == -ENOSPC ? 0 : r;
 }
 
-/* A read or a write has ended. Returns whether to continue. */
-static bool request_ended(AgentTries *tries) {
-        if (tries->unit->agent->is_closing)
-                return false;
-        agent_mark_work(tries->unit);
-        return true;
-}
-
 static void on_written(RegistryWrite *write, int status, int64_t revision) {
         AgentTries *tries = container_of(write, AgentTries, write);
 
         (void)revision;
-        if (!request_ended(tries))
+        if (tries->unit->agent->is_closing)
                 return;
+        agent_mark_work(tries->unit);
         if (status == 0)
                 timer_set_in(tries->unit->agent->loop, &tries->timer, 0);
         else
@@ -181,8 +174,9 @@ static int tries_decide(AgentTries *tries, const Record *record) {
 static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
         AgentTries *tries = container_of(read, AgentTries, read);
 
-        if (!request_ended(tries))
+        if (tries->unit->agent->is_closing)
                 return;
+        agent_mark_work(tries->unit);
         if (status != 0 || !is_current(tries) ||
             tries_decide(tries, page->n_records > 0 ? page->records : NULL) < 0)
                 agent_retry_request(tries->unit->agent, &tries->timer);
@@ -196,7 +190,7 @@ static void on_timer(LoopTimer *timer) {
         if (!is_current(tries))
                 tries_free(tries->unit);
         else if (registry_read(agent->registry, &tries->read, &range, on_read) < 0)
-                agent_retry_request(tries->unit->agent, &tries->timer);
+                agent_retry_request(agent, &tries->timer);
 }
 
 static bool tries_update(AgentUnit *unit) {

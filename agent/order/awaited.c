@@ -537,25 +537,6 @@ static void on_machines(Sweep *sweep) {
         target_update(container_of(sweep, Target, sweep));
 }
 
-static Target *target_new(AwaitedSet *set, const char *name) {
-        Target *target = calloc(1, sizeof(*target));
-
-        if (!target)
-                return NULL;
-        *target = (Target){ .set = set,
-                            .name = strdup(name),
-                            .copies = calloc(1, sizeof(Copy)),
-                            .timer.fn = on_target_timer,
-                            .sweep = { set->agent, RECORD_MACHINE, .n_max = MACHINES_MAX,
-                                       .judge = judge_machines, .changed = on_machines } };
-        if (target->name && target->copies && target_follow(target) == 0)
-                return target;
-        free(target->name);
-        free(target->copies);
-        free(target);
-        return NULL;
-}
-
 static void target_free(Target *target) {
         if (!target)
                 return;
@@ -571,6 +552,23 @@ static void target_free(Target *target) {
         free(target->copies);
         free(target->name);
         free(target);
+}
+
+static Target *target_new(AwaitedSet *set, const char *name) {
+        Target *target = calloc(1, sizeof(*target));
+
+        if (!target)
+                return NULL;
+        *target = (Target){ .set = set,
+                            .name = strdup(name),
+                            .copies = calloc(1, sizeof(Copy)),
+                            .timer.fn = on_target_timer,
+                            .sweep = { set->agent, RECORD_MACHINE, .n_max = MACHINES_MAX,
+                                       .judge = judge_machines, .changed = on_machines } };
+        if (target->name && target->copies && target_follow(target) == 0)
+                return target;
+        target_free(target);
+        return NULL;
 }
 
 /* Templates */

@@ -216,16 +216,20 @@ static const char *lock_text(const AgentUnit *unit) {
 
 /* The lock's object */
 
-static void lock_free(AgentUnit *unit) {
-        AgentLock *lock = TAKE(*lock_slot(unit));
-
-        if (!lock)
+static void lock_close(AgentUnit *unit) {
+        if (!lock_of(unit))
                 return;
-        registry_follow_stop(&lock->follow);
-        timer_clear(&lock->retry);
-        registry_write_clear(&lock->write);
+        registry_follow_stop(&lock_of(unit)->follow);
+        timer_clear(&lock_of(unit)->retry);
+}
+
+static void lock_free(AgentUnit *unit) {
+        if (!lock_of(unit))
+                return;
+        lock_close(unit);
+        registry_write_clear(&lock_of(unit)->write);
         unit->agent->stats.n_locks--;
-        free(lock);
+        free(TAKE(*lock_slot(unit)));
         agent_mark_state(unit);
 }
 
@@ -599,7 +603,7 @@ static void lock_write(AgentLock *lock, LockWrite what) {
         else
                 registry_write_delete_lock(&lock->write, unit->name, agent->machine);
         if (registry_write_commit(&lock->write, on_written) < 0) {
-                agent_retry_request(lock->unit->agent, &lock->retry);
+                agent_retry_request(agent, &lock->retry);
                 return;
         }
 
@@ -638,11 +642,9 @@ static AgentLock *lock_get(AgentUnit *unit) {
 static void unit_take(AgentUnit *unit) {
         AgentLock *lock = lock_get(unit);
 
-        if (!lock || !agent_may_run_exclusive(unit->agent) || unit->bar != AGENT_BAR_NONE ||
-            lock->is_others || !lock_can_write(lock))
-                return;
-
-        lock_write(lock, LOCK_TAKING);
+        if (lock && agent_may_run_exclusive(unit->agent) && unit->bar == AGENT_BAR_NONE &&
+            !lock->is_others && lock_can_write(lock))
+                lock_write(lock, LOCK_TAKING);
 }
 
 static void unit_give(AgentUnit *unit) {
@@ -723,13 +725,6 @@ static void lock_describe(const AgentUnit *unit, AgentSituation *situation) {
 static void lock_report(const AgentUnit *unit, StateRecord *state) {
         if (!state->waits && unit->failure != AGENT_FAILURE_LACK && !agent_is_refused(unit))
                 state->waits = lock_text(unit);
-}
-
-static void lock_close(AgentUnit *unit) {
-        if (!lock_of(unit))
-                return;
-        registry_follow_stop(&lock_of(unit)->follow);
-        timer_clear(&lock_of(unit)->retry);
 }
 
 const AgentFeature lock_feature = {

@@ -127,20 +127,16 @@ static void on_reset(RegistryFollow *follow) {
         runs->watch->copy.present = 0;
 }
 
-static void runs_take_record(JobRuns *runs, const Record *record) {
-        job_record_done(&runs->record);
-        runs->revision = record->is_deleted ? 0 : record->mod_revision;
-        /* Without memory for the copy, the record counts as unreadable, and is read again. */
-        runs->is_bad = record->is_bad ||
-                       (!record->is_deleted && job_record_copy(&record->job, &runs->record) < 0);
-}
-
 static void on_record(RegistryFollow *follow, const Record *record) {
         JobRuns *runs = runs_of(follow);
 
-        if (record->key.kind == RECORD_JOB)
-                runs_take_record(runs, record);
-        else
+        if (record->key.kind == RECORD_JOB) {
+                job_record_done(&runs->record);
+                runs->revision = record->is_deleted ? 0 : record->mod_revision;
+                /* Without memory for the copy, the record counts as unreadable, and is read again. */
+                runs->is_bad = record->is_bad || (!record->is_deleted &&
+                                                  job_record_copy(&record->job, &runs->record) < 0);
+        } else
                 copy_watch_note(&runs->watch->copy, 0, record);
         if (follow->is_synced)
                 runs->changed(runs);
@@ -178,8 +174,9 @@ static int watch_begin(JobRuns *runs, bool is_lasting) {
         runs->watch = watch;
         watch->runs = runs;
         watch->is_lasting = is_lasting;
-        return text_copy(is_lasting ? runs->record.machine : NULL, &watch->machine)
-                       ?: watch_start(watch);
+        if (is_lasting && text_copy(runs->record.machine, &watch->machine) < 0)
+                return -ENOMEM;
+        return watch_start(watch);
 }
 
 static void runs_ask(JobRuns *runs, bool is_lasting) {

@@ -15,7 +15,6 @@
  */
 
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -24,6 +23,7 @@
 #include "agent/core/step.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 
 static const char restart_prefix[] = ".";
 
@@ -43,8 +43,7 @@ RequestNote agent_note(const AgentUnit *unit) {
 static bool link_path(const AgentUnit *unit, const char *prefix, char ret_path[PATH_MAX]) {
         const char *folder = unit->agent->requests_path;
 
-        return folder &&
-               snprintf(ret_path, PATH_MAX, "%s/%s%s", folder, prefix, unit->name) < PATH_MAX;
+        return folder && path_format(ret_path, "%s/%s%s", folder, prefix, unit->name) == 0;
 }
 
 bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]) {

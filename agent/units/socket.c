@@ -102,12 +102,9 @@ static AgentStep socket_filter(AgentUnit *unit, AgentStep step) {
 
 void agent_socket_resume(const AgentUnit *service) {
         FOREACH_IN_MAP (AgentUnit, unit, &service->agent->units, node) {
-                AgentUnit *found;
-
-                if (!agent_unit_has_type(unit, ".socket") && !agent_unit_has_type(unit, ".path"))
-                        continue;
-                if (!streq(agent_unit_active(unit), "failed") || unit->why ||
-                    find_service(unit, &found) < 0 || found != service)
+                if (!STREQ_ANY(strrchr(unit->name, '.'), ".socket", ".path") ||
+                    !streq(agent_unit_active(unit), "failed") || unit->why ||
+                    agent_socket_service(unit) != service)
                         continue;
                 unit->done_generation = 0;
                 agent_mark(unit);
