@@ -72,21 +72,21 @@ int operation_note(Operation *operation, const Move *move) {
 }
 
 static int list_moves(Advance *advance, const Moves *moves) {
-        ProgressRecord *progress = &advance->operation->progress;
+        int r = 0;
 
         FOREACH_IN_LIST (const Move, move, &moves->all, node) {
-                const bool is_open = move->stage == MOVE_OPEN;
-
                 /* In the whole cluster: two of them may be members of one quorum. */
-                advance->moves_exclusive |= move->is_exclusive && is_open;
-                if (operation_owns(advance->operation, move) &&
-                    progress_list_add(is_open ? &advance->moving : &progress->units,
-                                      entry_of(move, is_open ? PROGRESS_MOVING : PROGRESS_STUCK)) <
-                            0)
-                        return -ENOMEM;
+                advance->moves_exclusive |= move->is_exclusive && move->stage == MOVE_OPEN;
+                if (r < 0 || !operation_owns(advance->operation, move))
+                        continue;
+                if (move->stage == MOVE_OPEN)
+                        r = progress_list_add(&advance->moving, entry_of(move, PROGRESS_MOVING));
+                else
+                        r = progress_list_add(&advance->operation->progress.units,
+                                              entry_of(move, PROGRESS_STUCK));
         }
         advance->n_elsewhere = moves->n_moves - advance->moving.n_items;
-        return 0;
+        return r;
 }
 
 static bool has_turn(const Advance *advance) {

@@ -87,7 +87,6 @@ static void forget_lost_machines(StoppedCopies *copies, ClusterUnit *unit) {
 }
 
 static void poll_units(StoppedCopies *copies) {
-
         FOREACH_IN_LIST (ClusterUnitExtra, leaving, &copies->cluster->leaving_units, leaving_node) {
                 ClusterUnit *unit = leaving->unit;
                 uint32_t n = ++unit->extra->n_left_polls;

@@ -98,9 +98,9 @@ static int pool_key(const ClusterUnit *unit, Buf *key) {
                 r = key_append_list(key, &requirements->spread);
         FOREACH_IN_ARRAY (const MetadataComparison, wanted, requirements->metadata,
                           requirements->n_metadata)
-                r = r
-                            ?: buf_printf(key, "%s\n%s\n%s\n", wanted->key, comparison_sign(wanted),
-                                          wanted->value);
+                if (r == 0)
+                        r = buf_printf(key, "%s\n%s\n%s\n", wanted->key, comparison_sign(wanted),
+                                       wanted->value);
         return r;
 }
 
@@ -233,7 +233,6 @@ static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *poo
  * get fuller. */
 static int remember_excluded(const Candidates *candidates, CandidatesPool *pool,
                              const ClusterUnit *unit, const char *key) {
-
         for (size_t i = 0; i < pool->n_machines; i++) {
                 const ClusterMachine *machine = candidates->cluster->by_id[pool->ranks[i]];
 

@@ -57,7 +57,6 @@ static bool has_replaces(const ClusterUnit *unit) {
 }
 
 static void walk_step(Walk *walk, const ClusterUnit *unit) {
-
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
                 walk_push(walk, link->peer);
 

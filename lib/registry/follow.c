@@ -441,7 +441,7 @@ static void on_retry(LoopTimer *timer) {
         RegistryFollow *follow = container_of(timer, RegistryFollow, retry);
 
         /* After a complete list, either the watches could not be started or were denied, so there is no
- * position to resume from; or the polling interval has passed. List again. */
+         * position to resume from; or the polling interval has passed. List again. */
         if (follow->is_paused)
                 follow_resume(follow);
         else if (follow->i_listing == follow_n_listed(follow))

@@ -297,9 +297,9 @@ static int recheck_source(Migration *copy, Diag *diag) {
 static int copy_records(Migration *copy, Diag *diag) {
         int r = read_source_revision(copy, diag);
 
-        r = r
-                    ?: blocking_list(copy->from, copy->report.revision, false, take_key, write_page,
-                                     copy, diag);
+        if (r == 0)
+                r = blocking_list(copy->from, copy->report.revision, false, take_key, write_page,
+                                  copy, diag);
         r = r ?: write_origin(copy, diag);
         r = r ?: count_target(copy, diag);
         r = r ?: recheck_source(copy, diag);

@@ -177,9 +177,9 @@ int store_range(Store *store, StoreRequest *request, const StoreRange *range, ui
         int r = store_begin(store, request, STORE_KIND_RANGE, done);
 
         assert(range->limit >= 0 && range->revision >= 0);
-        return r
-                       ?: store_began(store, request,
-                                      store->vtable->range(store, request, range, timeout_us));
+        if (r == 0)
+                r = store->vtable->range(store, request, range, timeout_us);
+        return store_began(store, request, r);
 }
 
 int store_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us,
@@ -201,10 +201,9 @@ static int start_lease(Store *store, StoreRequest *request, StoreKind kind, int6
         int r = store_begin(store, request, kind, done);
 
         assert(kind == STORE_KIND_LEASE_GRANT ? ttl_s > 0 : lease != 0);
-        return r
-                       ?: store_began(
-                                  store, request,
-                                  store->vtable->lease(store, request, lease, ttl_s, timeout_us));
+        if (r == 0)
+                r = store->vtable->lease(store, request, lease, ttl_s, timeout_us);
+        return store_began(store, request, r);
 }
 
 int store_lease_grant(Store *store, StoreRequest *request, int64_t ttl_s, uint64_t timeout_us,
@@ -252,9 +251,10 @@ int store_compact(Store *store, StoreRequest *request, int64_t revision, uint64_
                                        : -EOPNOTSUPP;
 
         assert(revision > 0);
-        return r
-                       ?: store_began(store, request,
-                                      store->vtable->compact(store, request, revision, timeout_us));
+        if (r < 0)
+                return r;
+        return store_began(store, request,
+                           store->vtable->compact(store, request, revision, timeout_us));
 }
 
 void store_push(Store *store) {
