@@ -153,13 +153,11 @@ static void stop_waiting(ClusterUnit *unit) {
 
 static int place_on(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine) {
         ClusterAssignment *assignment = cluster_find_assignment(unit, machine);
-        int r;
 
         if (!assignment)
                 pair_mark_activators(cluster, unit);
-        r = cluster_want_assignment(cluster, unit, machine, assignment);
-        if (r < 0)
-                return r;
+        if (cluster_want_assignment(cluster, unit, machine, assignment) < 0)
+                return -ENOMEM;
 
         drop_assignments(cluster, unit, machine);
         mark_pushed(cluster, unit, machine);
@@ -214,11 +212,9 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment 
         const ClusterPlacement *known = cluster_placement(unit);
         const char *id = current->machine->id;
         char why[128 + MACHINE_NAME_BYTES];
-        int r;
 
-        r = cluster_want_assignment(cluster, unit, current->machine, current);
-        if (r < 0)
-                return r;
+        if (cluster_want_assignment(cluster, unit, current->machine, current) < 0)
+                return -ENOMEM;
 
         stop_waiting(unit);
         if (!current->machine->is_retained)
@@ -379,21 +375,16 @@ static bool is_placed(const ClusterUnit *unit) {
         return current && current->machine->is_present;
 }
 
-/* The machine that the placement names although the unit has no assignment, if it fits there; or NULL.
- * The assignment was removed while there was no leader. */
-static ClusterMachine *place_without_assignment(Cluster *cluster, const ClusterUnit *unit) {
-        ClusterMachine *machine = NULL;
-
-        if (list_is_empty(&unit->assignments) && unit->stored.machine)
-                machine = cluster_find_machine(cluster, unit->stored.machine);
-        return machine && fit_holds(cluster, unit, machine) ? machine : NULL;
-}
-
 /* The machine that the unit was about to leave, if it fits there after all now that others have
- * left; or the one from place_without_assignment(); or NULL. */
+ * left; or NULL. */
 static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) {
-        ClusterMachine *stay = place_without_assignment(cluster, unit);
+        ClusterMachine *stay = NULL;
 
+        /* The assignment was removed while there was no leader, but the placement is left. */
+        if (list_is_empty(&unit->assignments) && unit->stored.machine) {
+                stay = cluster_find_machine(cluster, unit->stored.machine);
+                return stay && fit_holds(cluster, unit, stay) ? stay : NULL;
+        }
         FOREACH_IN_LIST (const ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->is_stored &&
                     (!stay || strcmp(assignment->machine->id, stay->id) < 0) &&
@@ -526,12 +517,6 @@ static int place(Round *round, ClusterUnit *unit) {
                                           : place_single(round, unit);
 }
 
-static void count_awaited(ClusterUnit *unit) {
-        unit->n_awaited = 0;
-        FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node)
-                unit->n_awaited += link->peer->is_pending;
-}
-
 /* Appends the companions that were waiting for this unit alone. */
 static void release_companions(const ClusterUnit *unit, ClusterUnit **ready, size_t *io_n) {
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node)
@@ -548,7 +533,10 @@ static int place_pending(Round *round, ClusterUnit **units, size_t n_units, Clus
 
         for (size_t i = 0; i < n_units; i++)
                 if (units[i]->is_pending) {
-                        count_awaited(units[i]);
+                        units[i]->n_awaited = 0;
+                        FOREACH_IN_LIST (ClusterLink, link, &units[i]->extra->follows,
+                                         companion_node)
+                                units[i]->n_awaited += link->peer->is_pending;
                         if (units[i]->n_awaited == 0)
                                 ready[n_ready++] = units[i];
                 }
@@ -583,26 +571,17 @@ static int place_globals_first(Round *round, ClusterUnit **units, size_t n_units
 
 /* Rounds */
 
-/* Takes the dirty units, sorted by name. The array, which the caller frees, has room for as
- * many behind them. */
-static int take_dirty(Cluster *cluster, ClusterUnit ***ret_units, size_t *ret_n) {
-        ClusterUnit **units;
-        size_t n = 0;
-        ListNode *node;
+/* Takes all `n` dirty units, sorted by name. The array, which the caller frees, has room for as
+ * many behind them. NULL if out of memory. */
+static ClusterUnit **take_dirty(Cluster *cluster, size_t n) {
+        ClusterUnit **units = reallocarray(NULL, 2 * n + 1, sizeof(ClusterUnit *));
 
-        for (node = list_first(&cluster->dirty); node; node = list_next(&cluster->dirty, node))
-                n++;
-        units = reallocarray(NULL, 2 * n + 1, sizeof(ClusterUnit *));
         if (!units)
-                return -ENOMEM;
-
-        n = 0;
-        while ((node = list_pop(&cluster->dirty)))
-                units[n++] = container_of(node, ClusterUnit, dirty_node);
+                return NULL;
+        for (size_t i = 0; i < n; i++)
+                units[i] = container_of(list_pop(&cluster->dirty), ClusterUnit, dirty_node);
         qsort(units, n, sizeof(ClusterUnit *), cluster_compare_units);
-        *ret_units = units;
-        *ret_n = n;
-        return 0;
+        return units;
 }
 
 static int plan_pass(Round *round) {
@@ -611,12 +590,14 @@ static int plan_pass(Round *round) {
         int r = 0;
 
         /* Before any unit leaves: its assignments show whether a pair is together. */
-        FOREACH_IN_LIST (ClusterUnit, unit, &round->cluster->dirty, dirty_node)
-                r = r ?: pair_update(round->cluster, unit);
-        if (r == 0)
-                r = take_dirty(round->cluster, &units, &n);
-        if (r < 0)
-                return r;
+        FOREACH_IN_LIST (ClusterUnit, unit, &round->cluster->dirty, dirty_node) {
+                if (pair_update(round->cluster, unit) < 0)
+                        return -ENOMEM;
+                n++;
+        }
+        units = take_dirty(round->cluster, n);
+        if (!units)
+                return -ENOMEM;
 
         round_step(round);
         for (size_t i = 0; r == 0 && i < n; i++)
