@@ -24,7 +24,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <sys/param.h>
-#include <syslog.h>
 
 #include "lib/base/backoff.h"
 #include "lib/model/cluster-ttl.h"

@@ -198,11 +198,10 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
         if (status == REGISTRY_E_CONFLICT &&
             (engine->commit_kind == COMMIT_PROGRESS || engine->commit_kind == COMMIT_FILES))
                 status = -ECANCELED;
-        /* A list that overlapped this commit may lack it: list again. */
-        if ((status == 0 || status == -ECANCELED) && engine->view == VIEW_TAINTED &&
-            engine_is_leading(engine))
-                engine_read_again(engine);
         if (status == 0 || status == -ECANCELED) {
+                /* A list that overlapped this commit may lack it: list again. */
+                if (engine->view == VIEW_TAINTED && engine_is_leading(engine))
+                        engine_read_again(engine);
                 (void)commit_end(&engine->cluster, false);
                 return;
         }

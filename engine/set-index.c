@@ -115,10 +115,8 @@ static void repair(SetIndex *index) {
                 write_difference(index, difference);
                 keyed_free(&index->differences, difference);
         }
-        if (is_complete) {
-                keyed_free_all(&index->differences);
+        if (is_complete)
                 put_text(index, index_key, SET_INDEX_COMPLETE);
-        }
         commit(index, is_complete ? INDEX_COMPLETING : INDEX_REPAIRING);
 }
 

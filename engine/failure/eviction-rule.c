@@ -7,15 +7,12 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 size_t evict_limit(EvictRule rule, size_t n_machines) {
-        size_t share;
+        const size_t share = (n_machines * rule.percent + 50) / 100;
 
-        if (rule.percent == 0)
-                return rule.count;
-
-        share = (n_machines * rule.percent + 50) / 100;
-        return share > EVICT_PERCENT_LEAST ? share : EVICT_PERCENT_LEAST;
+        return rule.percent == 0 ? rule.count : MAX(share, EVICT_PERCENT_LEAST);
 }
 
 static int compare_times(const void *a, const void *b) {
@@ -32,8 +29,7 @@ static size_t most_at_once(const EvictCase *c) {
         for (size_t last = 0; last < c->n_vanished; last++) {
                 while (c->vanished[last] - c->vanished[first] >= c->window_us)
                         first++;
-                if (last - first + 1 > most)
-                        most = last - first + 1;
+                most = MAX(most, last - first + 1);
         }
         return most;
 }

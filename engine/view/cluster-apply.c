@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Applying records to the view. Each change marks the units that it concerns.
- */
+/* Applying records to the view. Each change marks the units that it concerns. */
 
 #include <errno.h>
 
@@ -136,12 +135,11 @@ static int unit_take_requirements(ClusterUnit *unit) {
 
 /* Reads the unit's requirements from its file. */
 static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
-        int r;
-
         cluster_forget_requirements(cluster, unit);
 
         if (unit->file && unit->file->fleet) {
-                r = unit_take_requirements(unit);
+                int r = unit_take_requirements(unit);
+
                 if (r == 0)
                         r = cluster_link_peers(cluster, unit);
                 if (r == 0 &&

@@ -324,18 +324,15 @@ int cluster_want_assignment_as(Cluster *cluster, ClusterUnit *unit, ClusterMachi
         _cleanup_(shared_text_unrefp) const char *origins = NULL;
         _cleanup_(shared_text_unrefp) const char *file = NULL;
         bool is_new = !assignment || !assignment->is_wanted;
-        int r;
 
         assert(!assignment || (assignment->unit == unit && assignment->machine == machine));
         assert(role != ASSIGNMENT_OUTGOING || unit->extra->rollout);
 
-        r = is_new && !cluster_unit_is_global(unit)
-                    ? cluster_origins(cluster, unit, machine, &origins)
-                    : 0;
-        if (r == 0)
-                r = shared_text_get(&cluster->texts, file_on(unit, machine, role), &file);
-        if (r < 0)
-                return r;
+        if (is_new && !cluster_unit_is_global(unit) &&
+            cluster_origins(cluster, unit, machine, &origins) < 0)
+                return -ENOMEM;
+        if (shared_text_get(&cluster->texts, file_on(unit, machine, role), &file) < 0)
+                return -ENOMEM;
         if (!assignment)
                 assignment = cluster_assignment_new(unit, machine);
         if (!assignment || cluster_edit_assignment(assignment) < 0)

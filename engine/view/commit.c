@@ -104,12 +104,6 @@ static bool commit_is_full(const Fill *fill) {
                registry_write_bytes(fill->write) >= COMMIT_BYTES_MAX;
 }
 
-/* Is there room for one more assignment of the unit that is being written? */
-static bool commit_has_room(const RegistryWrite *write) {
-        return registry_write_size(write) < COMMIT_ASSIGNMENTS_MAX &&
-               registry_write_bytes(write) < COMMIT_BYTES_MAX;
-}
-
 /* Agents know no other machines, so they get the names with the assignment. Names are not compared:
  * a new host name rewrites nothing. Returns 0 or -ENOMEM. */
 static int put_assignment(const Cluster *cluster, const ClusterAssignment *assignment,
@@ -170,7 +164,8 @@ static int commit_assignments(Fill *fill, ClusterUnit *unit, bool are_reached) {
                             are_reached ||
                     !cluster_assignment_differs(assignment))
                         continue;
-                fill->is_cut = !commit_has_room(fill->write);
+                fill->is_cut = registry_write_size(fill->write) >= COMMIT_ASSIGNMENTS_MAX ||
+                               registry_write_bytes(fill->write) >= COMMIT_BYTES_MAX;
                 if (fill->is_cut)
                         break;
                 if (commit_assignment(fill, assignment) < 0)

@@ -71,20 +71,16 @@ void shared_text_unref(const char *shared) {
                 keyed_free(entry->texts, entry);
 }
 
-/* No leader writes a larger number, so one that is cut off still differs from what is wanted. */
-static uint32_t at_most_32_bits(uint64_t number) {
-        return number < UINT32_MAX ? (uint32_t)number : UINT32_MAX;
-}
-
+/* No leader writes a number beyond 32 bits, so one that is cut still differs from what is wanted. */
 int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                                  ClusterSchedule *ret_schedule) {
         *ret_schedule = (ClusterSchedule){
                 .generation = record->generation,
                 .keeps = record->keeps,
                 .restart = record->restart,
-                .exclusive_s = at_most_32_bits(record->exclusive_s),
+                .exclusive_s = (uint32_t)MIN(record->exclusive_s, UINT32_MAX),
                 .healthy_ms = record->healthy_ms,
-                .memory_mib = at_most_32_bits(record->memory_mib),
+                .memory_mib = (uint32_t)MIN(record->memory_mib, UINT32_MAX),
                 .desired = record->desired,
                 .has_secrets = record->has_secrets,
                 .has_wait_for = record->has_wait_for,

@@ -237,9 +237,12 @@ static void write_fill(const RegistryWrite *write, StoreCompare *compares, Store
 }
 
 int registry_write_commit(RegistryWrite *write, RegistryWriteDone done) {
-        _cleanup_(freep) StoreCompare *compares = NULL;
-        _cleanup_(freep) StoreOp *ops = NULL;
-        StoreTxn txn = { .n_compares = write->n_compares, .n_ops = write->n_ops };
+        _cleanup_(freep) StoreCompare *compares = calloc(write->n_compares + 1, sizeof(*compares));
+        _cleanup_(freep) StoreOp *ops = calloc(write->n_ops + 1, sizeof(*ops));
+        const StoreTxn txn = { .compares = compares,
+                               .n_compares = write->n_compares,
+                               .ops = ops,
+                               .n_ops = write->n_ops };
 
         assert(write->registry);
         assert(!registry_write_is_pending(write));
@@ -247,15 +250,10 @@ int registry_write_commit(RegistryWrite *write, RegistryWriteDone done) {
 
         if (write->error < 0)
                 return write->error;
-
-        compares = calloc(write->n_compares + 1, sizeof(*compares));
-        ops = calloc(write->n_ops + 1, sizeof(*ops));
         if (!compares || !ops)
                 return -ENOMEM;
 
         write_fill(write, compares, ops);
-        txn.compares = compares;
-        txn.ops = ops;
         write->done = done;
         return store_txn(write->registry->store, &write->request, &txn,
                          registry_timeout_us(write->registry, write->is_awaited), on_txn);
