@@ -121,10 +121,10 @@ static void check_send(Registry *registry, CheckStep step) {
                 range = (StoreRange){ .key = store_bytes_of(&key) };
         } else if (step != CHECK_NOW)
                 range.revision = history->revision - (step == CHECK_BEFORE);
-        r = r
-                    ?: store_range(registry->store, &check->request, &range,
-                                   registry->call_timeout_us + store_allowance_us(registry->store),
-                                   on_answer);
+        if (r == 0)
+                r = store_range(registry->store, &check->request, &range,
+                                registry->call_timeout_us + store_allowance_us(registry->store),
+                                on_answer);
         if (r < 0) {
                 timer_set_in(registry->loop, &history->retry, CHECK_RETRY_US);
                 return;
