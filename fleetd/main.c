@@ -139,9 +139,8 @@ int main(int argc, char **argv) {
         Arguments arguments = { 0 };
         Diag diag = { 0 };
 
-        if (argc > 1 && (streq(argv[1], "init") || streq(argv[1], "backup") ||
-                         streq(argv[1], "join") || streq(argv[1], "restore") ||
-                         streq(argv[1], "follow") || streq(argv[1], "replace-authorities")))
+        if (argc > 1 && STREQ_ANY(argv[1], "init", "backup", "join", "restore", "follow",
+                                  "replace-authorities"))
                 return run_setup(argv);
         if (argc > 1 && streq(argv[1], "secrets-key"))
                 return secrets_key_main(argc - 1, argv + 1);

@@ -160,7 +160,7 @@ static int check_tls(const Config *config, Diag *diag) {
                                 "%s is set, but etcd_servers is not: name servers, with https://",
                                 key);
         for (size_t i = 0; key && i < config->etcd_servers.n_items; i++)
-                if (strncmp(config->etcd_servers.items[i], "http:", strlen("http:")) == 0)
+                if (begins_with(config->etcd_servers.items[i], "http:"))
                         return diag_set(
                                 diag, -EINVAL,
                                 "%s is set, but etcd_servers has \"%s\", which would be reached without TLS: write https://",

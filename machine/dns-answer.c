@@ -5,10 +5,10 @@
 #include "machine/dns-answer.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 
 #include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 bool answer_key_is_valid(const char *key) {
         const size_t n = strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789-");
@@ -106,14 +106,12 @@ void answer_done(Answer *answer) {
 
 int answer_each_file(const char *directory, void (*fn)(const char *key, void *userdata),
                      void *userdata) {
-        DIR *dir = opendir(directory);
-        const struct dirent *entry;
+        _cleanup_(directory_closep) DIR *dir = opendir(directory);
 
         if (!dir)
                 return -errno;
-        while ((entry = readdir(dir)))
+        for (const struct dirent *entry; (entry = readdir(dir));)
                 if (answer_key_is_valid(entry->d_name))
                         fn(entry->d_name, userdata);
-        (void)closedir(dir);
         return 0;
 }

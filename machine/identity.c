@@ -31,9 +31,8 @@ enum {
 static int read_below(const char *root, const char *path, char **ret_text) {
         char full[PATH_MAX];
 
-        if (snprintf(full, sizeof(full), "%s%s", root, path) >= (int)sizeof(full))
-                return -ENAMETOOLONG;
-        return file_read(full, ID_MAX_BYTES, ret_text, NULL);
+        return path_format(full, "%s%s", root, path)
+                       ?: file_read(full, ID_MAX_BYTES, ret_text, NULL);
 }
 
 static int read_machine(const char *root, char *ret_machine, Diag *diag) {

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "lib/base/system/datagram.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 
 /* Sends the waiting messages. Returns 0, -EAGAIN if the queue is full, or another negative
@@ -65,8 +66,7 @@ static void flush(Notify *notify) {
                 r = flush_to(notify, fd);
         if (r == -EAGAIN && loop_io_watch(notify->loop, &notify->room, fd, LOOP_WRITE) == 0)
                 return;
-        if (fd >= 0)
-                (void)close(fd);
+        fd_closep(&fd);
         drop(notify);
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 
 static const struct {
@@ -86,8 +87,7 @@ int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag) {
 }
 
 void runtime_done(Runtime *runtime) {
-        if (runtime->lock_fd >= 0)
-                (void)close(runtime->lock_fd);
+        fd_closep(&runtime->lock_fd);
         for (size_t i = 0; i < ELEMENTSOF(files); i++)
                 free(*path_of(runtime, i));
         *runtime = (Runtime){ .lock_fd = -1 };

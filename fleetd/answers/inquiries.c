@@ -12,8 +12,8 @@ enum { SCHEDULES_MAX = 128 };
 
 /* What is known about one machine. */
 typedef struct Inquiry {
+        HashNode node; /* its key is the ID of the machine */
         Answers *answers;
-        HashNode node;
         RegistryFollow record;   /* stopped once it is read */
         RegistryFollow schedule; /* of a lost machine */
         int64_t lease;           /* of its record, or 0 */
@@ -21,7 +21,6 @@ typedef struct Inquiry {
         StrList assigned;  /* names of units */
         bool has_schedule; /* `assigned` is complete */
         bool is_used;      /* scratch of inquiries_work() */
-        char machine[];
 } Inquiry;
 
 /* The eviction pause */
@@ -124,7 +123,7 @@ static void follow_schedule(Inquiry *inquiry) {
         static const RegistryFollowFns fns = { .on_reset = on_schedule_reset,
                                                .on_record = on_schedule_record,
                                                .on_synced = on_schedule_synced };
-        const RegistryFollowKey key = { { RECORD_SCHEDULE, inquiry->machine } };
+        const RegistryFollowKey key = { { RECORD_SCHEDULE, inquiry->node.key } };
         Answers *answers = inquiry->answers;
 
         if (!inquiry->schedule.registry && answers->inquiries.n_nodes <= SCHEDULES_MAX)
@@ -162,7 +161,8 @@ static void on_machine_synced(RegistryFollow *follow, int64_t revision) {
                 for (size_t i = 0; i < name->n_entries; i++) {
                         Entry *entry = &name->entries[i];
 
-                        if (entry->state != ENTRY_ASKED || !streq(entry->machine, inquiry->machine))
+                        if (entry->state != ENTRY_ASKED ||
+                            !streq(entry->machine, inquiry->node.key))
                                 continue;
                         entry->state = ENTRY_MISSING;
                         entry->presence = presence_of(inquiry, entry);
@@ -175,7 +175,7 @@ static int read_machine(Inquiry *inquiry) {
         static const RegistryFollowFns fns = { .on_reset = on_machine_reset,
                                                .on_record = on_machine_record,
                                                .on_synced = on_machine_synced };
-        const RegistryFollowKey key = { { RECORD_MACHINE, inquiry->machine },
+        const RegistryFollowKey key = { { RECORD_MACHINE, inquiry->node.key },
                                         .is_list_only = true };
 
         registry_follow_stop(&inquiry->record);
@@ -187,15 +187,10 @@ static Inquiry *inquiry_get(Answers *answers, const char *machine) {
         Inquiry *inquiry = foreach_item(hash_map_get(&answers->inquiries, machine),
                                         offsetof(Inquiry, node));
 
-        if (inquiry)
-                return inquiry;
-        inquiry = calloc(1, sizeof(*inquiry) + strlen(machine) + 1);
         if (!inquiry)
-                return NULL;
-        inquiry->answers = answers;
-        memcpy(inquiry->machine, machine, strlen(machine) + 1);
-        if (hash_map_put(&answers->inquiries, &inquiry->node, inquiry->machine) < 0)
-                free(TAKE(inquiry));
+                inquiry = hash_map_put_new(&answers->inquiries, machine, sizeof(*inquiry));
+        if (inquiry)
+                inquiry->answers = answers;
         return inquiry;
 }
 

@@ -3,7 +3,6 @@
 #include "fleetd/answers/saved.h"
 
 #include <limits.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,15 +19,10 @@ typedef struct Packing {
         int result;
 } Packing;
 
-static void make_path(const char *directory, const char *key, const char *end,
-                      char ret_path[static PATH_MAX]) {
-        (void)snprintf(ret_path, PATH_MAX, "%s/%s%s", directory, key, end);
-}
-
 int saved_set(const char *directory, const char *key, const char *lines) {
         char path[PATH_MAX];
 
-        make_path(directory, key, suffix, path);
+        (void)path_format(path, "%s/%s%s", directory, key, suffix);
         if (!lines)
                 return unlink(path) == 0;
         if (file_has_text(path, lines))
@@ -42,7 +36,7 @@ static void pack_one(const char *key, void *userdata) {
         char path[PATH_MAX];
         int r;
 
-        make_path(packing->directory, key, suffix, path);
+        (void)path_format(path, "%s/%s%s", packing->directory, key, suffix);
         r = file_read(path, ANSWER_FILE_MAX_BYTES, &lines, NULL);
         r = r ?: buf_printf(&packing->text, "=%s\n%s", key, lines);
         if (r == -ENOMEM)
@@ -83,8 +77,8 @@ static void unpack_one(const char *key, const char *lines, size_t n_bytes, void 
         char path[PATH_MAX], saved_path[PATH_MAX];
         int r;
 
-        make_path(packing->directory, key, "", path);
-        make_path(packing->directory, key, suffix, saved_path);
+        (void)path_format(path, "%s/%s", packing->directory, key);
+        (void)path_format(saved_path, "%s/%s%s", packing->directory, key, suffix);
         (void)mkdir(packing->directory, 0755);
         r = file_write(path, lines, n_bytes, 0644) ?: file_write(saved_path, lines, n_bytes, 0600);
         if (r < 0)

@@ -35,13 +35,11 @@ typedef struct ScheduleDisk {
 /* In the child */
 
 static int disk_read(AgentDisk *base, Buf *out) {
-        const int fd = open(state_path(STATE_SCHEDULE).text, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-        const int r = fd < 0 ? -errno : buf_append_fd(out, fd);
+        _cleanup_(fd_closep) int fd = open(state_path(STATE_SCHEDULE).text,
+                                           O_RDONLY | O_CLOEXEC | O_NOCTTY);
 
         (void)base;
-        if (fd >= 0)
-                (void)close(fd);
-        return r;
+        return fd < 0 ? -errno : buf_append_fd(out, fd);
 }
 
 static int disk_write(AgentDisk *base, const char *bytes, size_t n_bytes) {

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
+#include "lib/base/system/file.h"
 #include "lib/host/systemd/systemd.h"
 
 enum {
@@ -157,8 +158,7 @@ void daemon_start_address(Daemon *daemon) {
                 LOG_WARNING,
                 "Cannot watch this machine's addresses; a change may take a minute to be noticed: %s",
                 strerror(errno));
-        if (fd >= 0)
-                (void)close(fd);
+        fd_closep(&fd);
 }
 
 void daemon_stop_address(Daemon *daemon) {

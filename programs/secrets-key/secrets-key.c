@@ -90,7 +90,7 @@ int secrets_key_main(int argc, char **argv) {
         char path[PATH_MAX];
         Diag diag = { 0 };
 
-        if (streq(last, "--help") || streq(last, "-h") || streq(last, "help")) {
+        if (STREQ_ANY(last, "--help", "-h", "help")) {
                 (void)fputs(help, stdout);
                 return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
         }

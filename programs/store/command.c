@@ -406,10 +406,6 @@ static int run(const StoreSubcommand *subcommand, int argc, char **argv) {
         return EXIT_FAILURE;
 }
 
-static bool asks_for_help(const char *word) {
-        return streq(word, "--help") || streq(word, "-h");
-}
-
 int store_command_main(int argc, char **argv) {
         const char *name = argc > 1 ? argv[1] : "";
         const StoreSubcommand *subcommand = NULL;
@@ -419,11 +415,11 @@ int store_command_main(int argc, char **argv) {
                 if (streq(name, subcommands[i].name))
                         subcommand = &subcommands[i];
 
-        if (subcommand && argc == 3 && asks_for_help(argv[2]))
+        if (subcommand && argc == 3 && STREQ_ANY(argv[2], "--help", "-h"))
                 print_subcommand(stdout, subcommand);
         else if (subcommand)
                 code = run(subcommand, argc - 1, argv + 1);
-        else if (asks_for_help(name) || streq(name, "help"))
+        else if (STREQ_ANY(name, "--help", "-h", "help"))
                 print_help(stdout);
         else if (*name) {
                 (void)fprintf(stderr,

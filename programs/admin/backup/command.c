@@ -16,6 +16,7 @@
 
 #include "lib/backup/pages.h"
 #include "lib/base/retry.h"
+#include "lib/base/system/file.h"
 #include "lib/model/entity/access.h"
 #include "machine/config.h"
 #include "programs/admin/backup/copies.h"
@@ -49,8 +50,7 @@ typedef struct Run {
 
 static void run_done(Run *run) {
         cluster_record_done(&run->cluster);
-        if (run->lock_fd >= 0)
-                (void)close(run->lock_fd);
+        fd_closep(&run->lock_fd);
 }
 
 static int find_newest(Run *run, Diag *diag) {

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/pki/local.h"
@@ -28,9 +29,9 @@ static int serve_list(PkiMessage *reply, Diag *diag) {
 static int serve_piece(const char *name, const char *offset, PkiMessage *reply, Diag *diag) {
         _cleanup_(freep) uint8_t *bytes = malloc(PIECE_BYTES);
         _cleanup_(freep) char *text = malloc(2 * PIECE_BYTES + 1);
+        _cleanup_(fd_closep) int fd = -1;
         char path[PATH_MAX];
         ssize_t n;
-        int fd, error;
 
         if (!backup_name_is_valid(name) || !offset || strlen(offset) > 18 ||
             offset[strspn(offset, "0123456789")])
@@ -39,11 +40,8 @@ static int serve_piece(const char *name, const char *offset, PkiMessage *reply, 
                 return -ENOMEM;
         fd = open(backup_folder_path(name, path), O_RDONLY | O_CLOEXEC);
         n = fd < 0 ? -1 : pread(fd, bytes, PIECE_BYTES, (off_t)strtoll(offset, NULL, 10));
-        error = errno;
-        if (fd >= 0)
-                (void)close(fd);
         if (n < 0)
-                return diag_set(diag, -EAGAIN, "cannot read %s: %s", path, strerror(error));
+                return diag_set(diag, -EAGAIN, "cannot read %s: %s", path, strerror(errno));
 
         keyring_hex_encode(bytes, (size_t)n, text);
         reply->bytes.max_bytes = PKI_BACKUP_REPLY_MAX_BYTES - 1;

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/system/file.h"
 #include "programs/admin/pki/machine.h"
 
 #define NAME_FORMAT "%Y%m%dT%H%M%SZ.backup"
@@ -60,14 +61,12 @@ static bool is_partial(const char *name) {
 
 static int list(bool (*is_wanted)(const char *name), StrList *names, Diag *diag) {
         char path[PATH_MAX];
-        DIR *folder = opendir(backup_folder_path("", path));
+        _cleanup_(directory_closep) DIR *folder = opendir(backup_folder_path("", path));
         int r = folder || errno == ENOENT ? 0 : -errno;
 
         for (const struct dirent *item; folder && r == 0 && (item = readdir(folder));)
                 if (is_wanted(item->d_name))
                         r = strlist_add(names, item->d_name);
-        if (folder)
-                (void)closedir(folder);
         if (r < 0)
                 return diag_set(diag, r, "cannot read %s: %s", path, strerror(-r));
         strlist_sort(names);

@@ -57,8 +57,7 @@ void setup_close(Setup *setup) {
         identity_done(&setup->identity);
         config_done(&setup->config);
         edit_done(&setup->edit);
-        if (setup->lock_fd >= 0)
-                (void)close(setup->lock_fd);
+        fd_closep(&setup->lock_fd);
         *setup = (Setup){ .options = setup->options, .lock_fd = -1 };
 }
 

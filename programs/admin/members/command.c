@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
+#include "lib/base/system/file.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
@@ -83,9 +84,10 @@ static void keep(Keeper *keeper, int fd) {
 
 int command_members(int argc, char **argv, Diag *diag) {
         _cleanup_(identity_done) Identity identity = { 0 };
-        Keeper keeper = { 0 };
+        _cleanup_(fd_closep) int fd = -1;
+        Keeper keeper = { .machine = identity.machine };
         char directory[PATH_MAX];
-        int r, fd;
+        int r;
 
         if (argc == 2 && streq(argv[1], "--crl"))
                 return revoked_install(true, diag);
@@ -96,14 +98,10 @@ int command_members(int argc, char **argv, Diag *diag) {
                 return r;
         (void)state_directory(NULL, directory);
         fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-        if (fd < 0 || inotify_add_watch(fd, directory, IN_MOVED_TO) < 0) {
-                r = diag_set(diag, -errno, "cannot watch %s: %s", directory, strerror(errno));
-        } else {
-                keeper.machine = identity.machine;
-                keep(&keeper, fd);
-        }
-        if (fd >= 0)
-                (void)close(fd);
+        if (fd < 0 || inotify_add_watch(fd, directory, IN_MOVED_TO) < 0)
+                return diag_set(diag, -errno, "cannot watch %s: %s", directory, strerror(errno));
+
+        keep(&keeper, fd);
         cluster_record_done(&keeper.cluster);
-        return r;
+        return 0;
 }

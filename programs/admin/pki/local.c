@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/retry.h"
+#include "lib/base/system/file.h"
 
 enum { CALL_US = 60 * US_PER_S, RETRY_MS = 250, ATTEMPTS_MAX = 16 };
 
@@ -88,7 +89,8 @@ int local_call(const char *method, const char *path, const char *json, uint64_t 
                Buf *body, Diag *diag) {
         _cleanup_(buf_done) Buf reply = buf_make(LOCAL_BODY_MAX_BYTES);
         struct sockaddr_un address = { .sun_family = AF_UNIX };
-        int r, fd;
+        _cleanup_(fd_closep) int fd = -1;
+        int r;
 
         if (must_stay_stopped())
                 return diag_set(diag, -ECONNREFUSED, "fleet.service is stopped on this machine");
@@ -97,7 +99,6 @@ int local_call(const char *method, const char *path, const char *json, uint64_t 
                 return diag_set(diag, -errno, "cannot make a socket: %s", strerror(errno));
         find_socket(&address);
         r = converse(fd, &address, method, path, json ? json : "", timeout_us, &reply);
-        (void)close(fd);
         if (r == -EAGAIN)
                 r = -ETIMEDOUT;
         if (r < 0)

@@ -233,7 +233,7 @@ int command_replace(int argc, char **argv, Diag *diag) {
         Stage stage;
         int r;
 
-        if (argc == 2 && (streq(argv[1], "--help") || streq(argv[1], "-h")))
+        if (argc == 2 && STREQ_ANY(argv[1], "--help", "-h"))
                 return fputs(usage, stdout) < 0 ? -EIO : 0;
         for (int i = 1; i < argc; i++) {
                 is_finish |= streq(argv[i], "--finish");

@@ -100,8 +100,7 @@ int command_check(int argc, char **argv, Diag *diag) {
                 (void)state_renew(identity.machine, argv[1], diag);
                 state_survey(&survey, identity.machine, &config, NULL);
         }
-        if (lock_fd >= 0)
-                (void)close(lock_fd);
+        fd_closep(&lock_fd);
         survey.facts.has_none = false; /* fleet.conf names them */
         if (state_judge(&survey.facts).verdict == VERDICT_SOUND && is_secrets_key_foreign())
                 survey.facts.damaged |= STATE_FILES(STATE_SECRETS_KEY);
