@@ -69,26 +69,24 @@ int service_check_environment(Diag *diag) {
         return 0;
 }
 
-static int enable(Setup *setup, const char *unit, Diag *diag) {
+/* Enables or starts the unit, unless `systemctl QUESTION` succeeds, and reports that as `done`. */
+static int ensure(Setup *setup, const char *unit, const char *question, const char *verb,
+                  const char *done, Diag *diag) {
         int r;
 
-        if (systemctl("--quiet", "is-enabled", unit, NULL))
+        if (systemctl("--quiet", question, unit, NULL))
                 return 0;
-        r = service_do("enable", unit, diag);
+
+        r = service_do(verb, unit, diag);
         if (r == 0)
-                setup_report(setup, "enabled %s", unit);
+                setup_report(setup, "%s %s", done, unit);
         return r;
 }
 
 int service_enable(Setup *setup, const char *unit, Diag *diag) {
-        int r = enable(setup, unit, diag);
+        const int r = ensure(setup, unit, "is-enabled", "enable", "enabled", diag);
 
-        if (r < 0 || service_is_active(unit))
-                return r;
-        r = service_do("start", unit, diag);
-        if (r == 0)
-                setup_report(setup, "started %s", unit);
-        return r;
+        return r ?: ensure(setup, unit, "is-active", "start", "started", diag);
 }
 
 int service_stop_authority(Diag *diag) {
@@ -107,7 +105,7 @@ int service_note_restart(Diag *diag) {
 int service_restart_fleet(Setup *setup, Diag *diag) {
         const char *listen = setup->config.api_listen;
         const bool was_active = service_is_active(fleet);
-        int r = enable(setup, fleet, diag);
+        int r = ensure(setup, fleet, "is-enabled", "enable", "enabled", diag);
 
         if (r == 0 &&
             (!was_active || access(restart_path, F_OK) == 0 || !service_is_active("fleet.socket") ||

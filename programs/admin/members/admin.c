@@ -177,8 +177,7 @@ int admin_decode_members(const GrpcMessage *message, AdminMembers *ret_members) 
         if (list->n_members > CLUSTER_MEMBERS_MAX)
                 return -EBADMSG;
 
-        *ret_members = (AdminMembers){ .cluster_id = list->header ? list->header->cluster_id : 0,
-                                       .n_items = list->n_members };
+        *ret_members = (AdminMembers){ .n_items = list->n_members };
         for (size_t i = 0; i < list->n_members; i++) {
                 const Etcd__Member *from = list->members[i];
                 AdminMember *to = &ret_members->items[i];
@@ -207,11 +206,8 @@ int admin_decode_status(const GrpcMessage *message, AdminStatus *ret_status) {
 
         *ret_status = (AdminStatus){ .id = status->header ? status->header->member_id : 0,
                                      .leader = status->leader,
-                                     .index = status->raft_index,
-                                     .applied_index = status->raft_applied_index,
                                      .size_bytes = (uint64_t)status->db_size,
-                                     .used_bytes = (uint64_t)status->db_size_in_use,
-                                     .is_learner = status->is_learner };
+                                     .used_bytes = (uint64_t)status->db_size_in_use };
         (void)snprintf(ret_status->version, sizeof(ret_status->version), "%s", status->version);
         for (size_t i = 0; i < status->n_errors; i++)
                 ret_status->is_full |= strstr(status->errors[i], "NOSPACE") != NULL;

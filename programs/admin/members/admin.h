@@ -25,7 +25,6 @@ typedef struct AdminMember {
 
 /* All of them. */
 typedef struct AdminMembers {
-        uint64_t cluster_id;
         size_t n_items;
         AdminMember items[CLUSTER_MEMBERS_MAX];
 } AdminMembers;
@@ -33,11 +32,9 @@ typedef struct AdminMembers {
 /* What a member says of itself. */
 typedef struct AdminStatus {
         uint64_t id;
-        uint64_t leader; /* 0 = it has none */
-        uint64_t index, applied_index;
+        uint64_t leader;                 /* 0 = it has none */
         uint64_t size_bytes, used_bytes; /* of its file */
         char version[32];
-        bool is_learner;
         bool is_full; /* some member has raised the alarm NOSPACE */
 } AdminStatus;
 
