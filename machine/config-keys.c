@@ -490,20 +490,6 @@ const ConfigKey config_keys[] = {
 const size_t config_n_keys = ELEMENTSOF(config_keys);
 static_assert(ELEMENTSOF(config_keys) <= CONFIG_KEYS_MAX, "a reader has room for each key");
 
-bool config_key_at(size_t i, ConfigKeyInfo *ret_key) {
-        if (i >= config_n_keys)
-                return false;
-
-        *ret_key = (ConfigKeyInfo){
-                .name = config_keys[i].name,
-                .initial = config_keys[i].initial,
-                .help = config_keys[i].help,
-                .unused = config_keys[i].unused,
-                .needs_restart = config_keys[i].needs_restart,
-        };
-        return true;
-}
-
 static void print_comment(FILE *file, const char *text) {
         while (*text) {
                 size_t n = strcspn(text, "\n");

@@ -106,18 +106,6 @@ void config_done(Config *config);
 /* Log the warnings. */
 void config_log_warnings(const Config *config);
 
-/* A key of the configuration, for documentation. All strings are static. */
-typedef struct ConfigKeyInfo {
-        const char *name;
-        const char *initial; /* the default, as written in a file; may be empty */
-        const char *help;    /* what it does, in one or more lines; NULL for a key without effect */
-        const char *unused;  /* why it has no effect, or NULL */
-        bool needs_restart;  /* a change takes effect only after a restart of the daemon */
-} ConfigKeyInfo;
-
-/* Get the i-th key, in the order in which they are shown. Returns false after the last. */
-bool config_key_at(size_t i, ConfigKeyInfo *ret_key);
-
 /* Write the list of keys with their defaults for --help. */
 void config_print_help(FILE *file);
 

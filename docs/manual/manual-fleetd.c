@@ -2,34 +2,30 @@
 
 #include "docs/manual/manual.h"
 #include "docs/manual/roff.h"
-#include "machine/config.h"
+#include "machine/config-keys.h"
 #include "programs/store/command.h"
 
 void manual_config_keys(FILE *out) {
-        ConfigKeyInfo key;
-
-        for (size_t i = 0; config_key_at(i, &key); i++) {
+        for (const ConfigKey *key = config_keys; key < config_keys + config_n_keys; key++) {
                 char tag[256], text[1024];
 
-                if (!key.help)
+                if (!key->help)
                         continue;
-                (void)snprintf(tag, sizeof(tag), "%s=%s", key.name, key.initial);
-                (void)snprintf(text, sizeof(text), "%s%s", key.help,
-                               key.needs_restart ? "\nA change needs a restart." : "");
+                (void)snprintf(tag, sizeof(tag), "%s=%s", key->name, key->initial);
+                (void)snprintf(text, sizeof(text), "%s%s", key->help,
+                               key->needs_restart ? "\nA change needs a restart." : "");
                 roff_item(out, tag, text);
         }
 }
 
 void manual_unused_keys(FILE *out) {
-        ConfigKeyInfo key;
-
-        for (size_t i = 0; config_key_at(i, &key); i++) {
+        for (const ConfigKey *key = config_keys; key < config_keys + config_n_keys; key++) {
                 char text[256];
 
-                if (!key.unused)
+                if (!key->unused)
                         continue;
-                (void)snprintf(text, sizeof(text), "%s.\n", key.unused);
-                roff_item(out, key.name, text);
+                (void)snprintf(text, sizeof(text), "%s.\n", key->unused);
+                roff_item(out, key->name, text);
         }
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "machine/config-keys.h"
 #include "tests/unit/fault.h"
 
 static char path[] = "/tmp/fleet-config-XXXXXX";
@@ -597,7 +598,6 @@ START_TEST(test_sample_is_the_defaults) {
         _cleanup_(config_done) Config config = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
         size_t n_keys = 0;
-        ConfigKeyInfo info;
         Diag diag = { 0 };
 
         ck_assert_int_eq(load(&config, sample, &notices, NULL), 0);
@@ -617,8 +617,8 @@ START_TEST(test_sample_is_the_defaults) {
                                 "--help lacks%s", key);
                 }
         }
-        for (size_t i = 0; config_key_at(i, &info); i++)
-                n_keys -= info.help != NULL;
+        for (size_t i = 0; i < config_n_keys; i++)
+                n_keys -= config_keys[i].help != NULL;
         ck_assert_uint_eq(n_keys, 0);
         ck_assert_msg(load(&config, sample, &notices, &diag) == 0, "%s", diag.message);
         ck_assert_uint_eq(notices.n_items, 0);
