@@ -3,7 +3,7 @@
 /* Decodes each input as etcd's answers about members, their status and alarms. */
 
 #include "lib/base/macro.h"
-#include "programs/admin/members/rules.h"
+#include "programs/admin/members/private.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

@@ -53,12 +53,6 @@ static void on_found(const LookupResult *result, void *userdata) {
         loop_exit(exchange->loop, result->error < 0 ? -EAGAIN : 0);
 }
 
-static void on_lost(GrpcChannel *channel, const char *reason, void *userdata) {
-        (void)channel;
-        (void)reason;
-        (void)userdata;
-}
-
 static int exchange_connect(Exchange *exchange) {
         const StatePath ca = state_path(STATE_MACHINES_CA),
                         certificate = state_path(STATE_MACHINE_CERTIFICATE),
@@ -86,7 +80,7 @@ static int exchange_connect(Exchange *exchange) {
         return grpc_channel_connect(
                 &exchange->channel, exchange->loop,
                 &(GrpcTarget){ target->host, target->port, target->addresses, &tls, DEFRAGMENT_US },
-                CONNECT_US, on_lost, NULL);
+                CONNECT_US, NULL, NULL);
 }
 
 static void on_message(GrpcCall *call, GrpcMessage *message) {

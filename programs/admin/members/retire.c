@@ -10,7 +10,6 @@
 #include "lib/model/record/operation.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
-#include "programs/admin/members/rules.h"
 #include "programs/admin/pki/machine.h"
 
 enum { FIRST_ASK_US = 3 * US_PER_S, ASK_INTERVAL_US = 30 * US_PER_S, ASK_US = 3 * US_PER_S };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "programs/admin/members/rules.h"
+#include "programs/admin/members/private.h"
 
 #include "lib/base/macro.h"
 

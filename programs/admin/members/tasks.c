@@ -7,7 +7,6 @@
 #include "lib/model/machine-name.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/private.h"
-#include "programs/admin/members/rules.h"
 
 enum {
         /* Longer than any task takes. Each member times it by its own clock. */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "lib/base/macro.h"
-#include "programs/admin/members/rules.h"
+#include "programs/admin/members/private.h"
 #include "tests/unit/fault.h"
 
 #define MIB (UINT64_C(1) << 20)
