@@ -106,8 +106,10 @@ int listen_inherited(HttpServer *server, const char *link);
 int listen_at(HttpServer *server, const char *address);
 
 /* With keep_schedule, make the disk and add it to the agent's options; else remove its file. Returns 0
- * or -ENOMEM. Free it, and end its task. */
+ * or -ENOMEM. */
 int daemon_make_disk(Daemon *daemon, AgentOptions *options);
+
+/* Free that disk, and end its task. */
 void daemon_free_disk(Daemon *daemon);
 
 /* Tell the agent what the configuration says about booting from that disk. */

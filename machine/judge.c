@@ -120,9 +120,9 @@ static const struct Explanation {
 };
 
 const char *state_explain(StateJudgement judgement, char ret_why[static STATE_WHY_BYTES]) {
-        const struct Explanation *found =
-                &explanations[judgement.verdict < VERDICT_SOUND ? judgement.verdict
-                                                                : VERDICT_SOUND];
+        const StateVerdict verdict = judgement.verdict < VERDICT_SOUND ? judgement.verdict
+                                                                       : VERDICT_SOUND;
+        const struct Explanation *found = &explanations[verdict];
         const char *cause = found->cause ?: "";
 
         (void)snprintf(ret_why, STATE_WHY_BYTES, "%.160s%s",

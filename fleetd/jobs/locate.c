@@ -63,8 +63,8 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
         log_line(
                 LOG_NOTICE,
                 "The store has moved, and is replicated now. Restarting to use it; units keep running");
-        daemon->backend.is_cluster_current =
-                false; /* or the new record on disk might be overwritten */
+        /* Otherwise the new record on disk might be overwritten. */
+        daemon->backend.is_cluster_current = false;
         daemon_stop_search(daemon);
         if (daemon->leave.stage == LEAVE_NOT)
                 daemon_close(daemon, EXIT_SUCCESS);
