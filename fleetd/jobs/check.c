@@ -8,7 +8,6 @@
 #include <glob.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "agent/member/lease-file.h"
 #include "fleetd/daemon-private.h"

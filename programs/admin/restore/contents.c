@@ -3,7 +3,6 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 #include "programs/admin/backup/folder.h"
-#include "programs/admin/pki/authority.h"
 #include "programs/admin/restore/private.h"
 
 enum { QUEUED_MAX = 1000 }; /* records of a backup that are in memory at once */
