@@ -15,7 +15,7 @@ MUTATIONS = [
      "if (!*text) {",
      "tests/unit/fleetd/test-config", "an empty FLEET_ETCD_SERVERS overrides the file"),
     ("tls-checks-first-server", "machine/config.c",
-     "strncmp(config->etcd_servers.items[i], \"http:\"",
-     "strncmp(config->etcd_servers.items[0], \"http:\"",
+     "begins_with(config->etcd_servers.items[i], \"http:\"",
+     "begins_with(config->etcd_servers.items[0], \"http:\"",
      "tests/unit/fleetd/test-config", "with TLS files no server is reached without TLS"),
 ]
