@@ -32,7 +32,9 @@ static int compare_options(const void *a, const void *b) {
 static int compare_lines(const void *a, const void *b) {
         const DifferentLine *left = a, *right = b;
 
-        return compare_names(left->option, right->option) ?: (left->is_new - right->is_new) ?: strcmp(left->option->value, right->option->value);
+        if (compare_names(left->option, right->option) == 0 && left->is_new != right->is_new)
+                return left->is_new - right->is_new;
+        return compare_options(&left->option, &right->option);
 }
 
 /* The array ends in NULL. */

@@ -172,8 +172,8 @@ static int write_checked(const char *folder, const Unit *unit, const UnitFile *f
 static int write_attached(Export *export, const AttachedFile *file, const char *folder,
                           Diag *diag) {
         _cleanup_(buf_done) Buf content = { 0 };
-        _cleanup_(freep) char *name = xstrndup(file->name, file->n_name_bytes),
-                              *path = place_of(name);
+        _cleanup_(freep) char *name = xstrndup(file->name, file->n_name_bytes);
+        _cleanup_(freep) char *path = place_of(name);
         Diag why = { 0 };
         int r = attached_fetch(export->client, file->hash, &content, &why);
 

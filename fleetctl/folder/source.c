@@ -233,7 +233,8 @@ static int attached_name(UnitFile *file, const char *path, Diag *diag) {
 
 /* --- unit files and drop-ins --- */
 
-/* The caller closes the descriptor, even after an error. A link to /dev/null, by which people blank a file out, gives an empty one. */
+/* The caller closes the descriptor, even after an error. A link to /dev/null, by which people blank a
+ * file out, gives an empty one. */
 static int open_file(const char *path, int *ret_fd, Diag *diag) {
         const dev_t null_device = makedev(1, 3);
         struct stat status;

@@ -212,10 +212,10 @@ static void request_predecessors(Step *step, const Changes *changes, bool is_ret
                                                                    : unit_desired(old->current);
                 const JobState goal = is_return ? before : JOB_STATE_INACTIVE;
                 /* A period, however short, marks the request as that of a swap: change_is_swapped_out(). */
+                const bool is_marked = !is_return && before == JOB_STATE_LAUNCHED;
                 const Unit unit = { .name = old->name,
                                     .desired_state = job_state_to_string(goal),
-                                    .healthy_ms = !is_return && before == JOB_STATE_LAUNCHED ? 1
-                                                                                             : 0,
+                                    .healthy_ms = is_marked ? 1 : 0,
                                     .replaces = old->replaces };
 
                 /* A job comes back without another run. */
