@@ -11,6 +11,7 @@
 #include "fleetctl/folder/faults.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/data.h"
@@ -33,7 +34,7 @@ struct Node {
         Node *anchor;       /* of a network or volume: the user that the others should join */
         bool is_pinned;     /* of a root: the group has a MachineID */
         bool needs_machine; /* not if it is only stored, or if instances stand for it */
-        char name[];
+        const char *name;   /* the key of `link` */
 };
 
 typedef struct Graph {
@@ -66,27 +67,13 @@ static Node *find_or_add(Graph *graph, const char *name) {
 
         if (node)
                 return node;
-        node = xcalloc(1, sizeof(*node) + strlen(name) + 1);
-        memcpy(node->name, name, strlen(name) + 1);
-        must(hash_map_put(&graph->nodes, &node->link, node->name));
+        node = must_have(hash_map_put_new(&graph->nodes, name, sizeof(*node)));
+        node->name = node->link.key;
         return node;
 }
 
-/* The name of an instance or template with another instance in it, in `room`. */
-static const char *with_instance(const char *name, const char *instance, QuadletName *room) {
-        UnitNameParts parts;
-
-        if (unit_name_split(name, &parts) < 0 || !parts.instance)
-                return name;
-        (void)snprintf(room->text, sizeof(room->text), "%.*s@%s.%s", (int)parts.prefix_bytes,
-                       parts.prefix, instance, parts.suffix);
-        return room->text;
-}
-
 static Node *find_template(const Graph *graph, const char *name) {
-        QuadletName room;
-
-        return unit_name_is_instance(name) ? find(graph, with_instance(name, "", &room)) : NULL;
+        return unit_name_is_instance(name) ? find(graph, service_name(name).text) : NULL;
 }
 
 /* The unit that systemd knows by this name, or NULL. */
@@ -108,11 +95,10 @@ static Node *find_meant(const Graph *graph, const char *name) {
 static void add_plain_volumes(Node *node) {
         const char *section = quadlet_section(quadlet_kind(node->name));
 
-        FOREACH_IN_ARRAY (const UnitOption, option, node->file->options, node->file->n_options) {
+        FOREACH_OPTION (option, node->file, section, "Volume") {
                 const int n = (int)strcspn(option->value, ":/%$");
 
-                if (streq(option->section, section) && streq(option->name, "Volume") &&
-                    option->value[n] == ':' && *option->value != '.' &&
+                if (option->value[n] == ':' && *option->value != '.' &&
                     !strstr(option->value, ".volume:"))
                         xstrlist_addf(&node->named, "/%.*s.volume", n, option->value);
         }
@@ -257,10 +243,12 @@ static bool have_same_instance(const char *a, const char *b) {
  * own. */
 static const char *name_for(const Node *unit, const Node *other, bool by_instance,
                             QuadletName *room) {
-        return unit_name_is_template(other->name) ||
-                               (by_instance && have_same_instance(unit->name, other->name))
-                       ? with_instance(other->name, "%i", room)
-                       : other->name;
+        if (!unit_name_is_template(other->name) &&
+            !(by_instance && have_same_instance(unit->name, other->name)))
+                return other->name;
+        (void)snprintf(room->text, sizeof(room->text), "%.*s@%%i%s", (int)strcspn(other->name, "@"),
+                       other->name, strrchr(other->name, '.'));
+        return room->text;
 }
 
 /* MachineOf cannot be combined with Global or MachineID. */
@@ -427,16 +415,15 @@ static Node *find_maker(const Graph *graph, QuadletKind kind, const char *name) 
 /* `value` begins with the name of a network, volume or container. The agent only knows file names. */
 static void check_podman_name(Graph *graph, Node *unit, const char *key, QuadletKind kind,
                               const char *value) {
-        static const char modes[] =
-                " bridge default fleet host none ns pasta podman private slirp4netns ";
         const int n = (int)strcspn(value, ":, \"");
-        QuadletName name, word;
+        QuadletName name;
         Node *maker;
 
         (void)snprintf(name.text, sizeof(name.text), "%.*s", n, value);
-        (void)snprintf(word.text, sizeof(word.text), " %.*s ", n, value);
         if (n == 0 || strpbrk(name.text, "%$/\\") || quadlet_kind(name.text) != QUADLET_NONE ||
-            (kind == QUADLET_NETWORK && strstr(modes, word.text)))
+            (kind == QUADLET_NETWORK &&
+             STREQ_ANY(name.text, "bridge", "default", "fleet", "host", "none", "ns", "pasta",
+                       "podman", "private", "slirp4netns")))
                 return;
 
         maker = find_maker(graph, kind, name.text);
@@ -468,20 +455,18 @@ static void check_podman_name(Graph *graph, Node *unit, const char *key, Quadlet
 static void check_podman_names(Graph *graph, Node *unit) {
         const char *section = quadlet_section(quadlet_kind(unit->name));
 
-        for (size_t i = 0; unit->path && i < unit->file->n_options; i++) {
-                const UnitOption *option = &unit->file->options[i];
+        if (!unit->path)
+                return;
+        FOREACH_OPTION (option, unit->file, section, NULL) {
                 const char *key = option->name, *value = option->value + (*option->value == '"'),
                            *at;
 
-                if (!streq(option->section, section))
-                        continue;
                 if (streq(key, "Volume"))
                         check_podman_name(graph, unit, key, QUADLET_VOLUME, value);
                 else if (streq(key, "Mount") &&
                          (at = strstr(value, "source=") ?: strstr(value, "src=")))
                         check_podman_name(graph, unit, key, QUADLET_VOLUME, strchr(at, '=') + 1);
-                else if ((streq(key, "Network") || streq(key, "UserNS") ||
-                          streq(key, "PodmanArgs")) &&
+                else if (STREQ_ANY(key, "Network", "UserNS", "PodmanArgs") &&
                          (at = strstr(value, "container:")) && (at == value || at[-1] != '.'))
                         check_podman_name(graph, unit, key, QUADLET_CONTAINER, strchr(at, ':') + 1);
                 else if (streq(key, "Network"))
@@ -536,10 +521,9 @@ static void choose_anchors(Graph *graph, Node *unit) {
 
 /* Replicas join a network to reach others, not one another. */
 static bool are_meant_apart(Node *a, Node *b, QuadletKind shared) {
-        QuadletName room_a, room_b;
 
         return are_pinned(a, b) || conflict(a, b) ||
-               (streq(with_instance(a->name, "", &room_a), with_instance(b->name, "", &room_b)) &&
+               (streq(service_name(a->name).text, service_name(b->name).text) &&
                 (shared == QUADLET_NETWORK || a->requirements->spread.n_items > 0));
 }
 

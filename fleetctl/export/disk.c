@@ -22,10 +22,6 @@ static int cannot_write(const char *name, int error, Diag *diag) {
         return diag_set(diag, error, "cannot write %.300s: %s", name, strerror(-error));
 }
 
-static int join(const char *folder, const char *name, char ret_path[PATH_MAX]) {
-        return snprintf(ret_path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX ? 0 : -ENAMETOOLONG;
-}
-
 /* Whether one could not be made shows when the file is opened. */
 static void make_parents(char *path) {
         for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -39,7 +35,7 @@ int disk_create(const char *folder, const char *name, const Buf *content, DiskMo
                 Diag *diag) {
         const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
         char path[PATH_MAX];
-        int fd, r = join(folder, name, path);
+        int fd, r = path_format(path, "%s/%s", folder, name);
 
         if (r < 0)
                 return cannot_write(name, r, diag);
@@ -58,7 +54,7 @@ int disk_create(const char *folder, const char *name, const Buf *content, DiskMo
 
 int disk_link(const char *folder, const char *name, const char *target, Diag *diag) {
         char path[PATH_MAX];
-        int r = join(folder, name, path);
+        int r = path_format(path, "%s/%s", folder, name);
 
         if (r == 0 && symlink(target, path) < 0)
                 r = -errno;
@@ -69,7 +65,8 @@ static int move(const char *from, const char *to, const char *name) {
         char old_path[PATH_MAX], new_path[PATH_MAX];
         struct stat status;
 
-        if (join(from, name, old_path) < 0 || join(to, name, new_path) < 0)
+        if (path_format(old_path, "%s/%s", from, name) < 0 ||
+            path_format(new_path, "%s/%s", to, name) < 0)
                 return -ENAMETOOLONG;
         if (renameat2(AT_FDCWD, old_path, AT_FDCWD, new_path, RENAME_NOREPLACE) == 0)
                 return 0;
@@ -90,7 +87,7 @@ int disk_move_all(const char *from, const char *to, Diag *diag) {
         if (n_entries < 0)
                 return cannot_write(to, -errno, diag);
         for (int i = 0; i < n_entries; i++) {
-                if (!streq(entries[i]->d_name, ".") && !streq(entries[i]->d_name, ".."))
+                if (!STREQ_ANY(entries[i]->d_name, ".", ".."))
                         xstrlist_add(&names, entries[i]->d_name);
                 free(entries[i]);
         }

@@ -23,16 +23,6 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 
-static void closep(int *fd) {
-        if (*fd >= 0)
-                (void)close(*fd);
-}
-
-static void closedirp(DIR **folder) {
-        if (*folder)
-                (void)closedir(*folder);
-}
-
 char *source_join(const char *folder, const char *name) {
         return streq(folder, ".") ? xstrdup(name) : xformat("%s/%s", folder, name);
 }
@@ -60,9 +50,7 @@ typedef struct Naming {
 static int join_beside(const char *path, const char *value, char ret_source[PATH_MAX]) {
         int n_folder = *value == '/' ? 0 : (int)(basename(path) - path);
 
-        return snprintf(ret_source, PATH_MAX, "%.*s%s", n_folder, path, value) < PATH_MAX
-                       ? 0
-                       : -ENAMETOOLONG;
+        return path_format(ret_source, "%.*s%s", n_folder, path, value);
 }
 
 /* For podman, "beside a linked file" means beside the link. Beside its target comes second. */
@@ -112,8 +100,7 @@ static int add_file(Naming *naming, const char *source, const char *name) {
 }
 
 static int is_content(const struct dirent *entry) {
-        return !streq(entry->d_name, ".") && !streq(entry->d_name, "..") &&
-               !streq(entry->d_name, ".git");
+        return !STREQ_ANY(entry->d_name, ".", "..", ".git");
 }
 
 /* Not by the locale: the order is part of the unit's hash. */
@@ -275,7 +262,7 @@ static int refuse_stray_text(const char *path, const Buf *text, unsigned line, D
 static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(closep) int fd = -1;
+        _cleanup_(fd_closep) int fd = -1;
         int r = open_file(path, &fd, diag);
 
         if (r != 0)
@@ -324,7 +311,7 @@ int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag) {
 }
 
 int source_list(const char *path, StrList *ret_names, Diag *diag) {
-        _cleanup_(closedirp) DIR *folder = opendir(path);
+        _cleanup_(directory_closep) DIR *folder = opendir(path);
         struct dirent *entry;
         bool is_empty = true;
 

@@ -7,6 +7,7 @@
 #include "fleetctl/folder/tree.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -73,7 +74,7 @@ static EntryKind folder_kind(const char *name) {
 
         if (!dot || !is_owner(name, (size_t)(dot - name)))
                 return ENTRY_FOLDER;
-        if (streq(dot, ".wants") || streq(dot, ".requires") || streq(dot, ".upholds"))
+        if (STREQ_ANY(dot, ".wants", ".requires", ".upholds"))
                 return ENTRY_LINKS;
         return streq(dot, ".d") ? ENTRY_DROP_INS : ENTRY_FOLDER;
 }
@@ -338,13 +339,12 @@ static void drop_namesakes(Tree *tree, StrList *faults) {
 /* Replaces the path of a link by that of its target. Returns false if it is no link. */
 static bool follow_link(char path[PATH_MAX]) {
         char target[PATH_MAX];
-        const ssize_t n_target = readlink(path, target, sizeof(target));
         size_t n_folder;
 
-        if (n_target <= 0)
+        if (!file_read_link(AT_FDCWD, path, target))
                 return false;
         n_folder = *target == '/' ? 0 : (size_t)(basename(path) - path);
-        return snprintf(path + n_folder, PATH_MAX - n_folder, "%.*s", (int)n_target, target) <
+        return snprintf(path + n_folder, PATH_MAX - n_folder, "%s", target) <
                (int)(PATH_MAX - n_folder);
 }
 

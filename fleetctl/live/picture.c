@@ -22,7 +22,6 @@ typedef struct Entry {
                 MachineName name;     /* of a machine, for when its host name does not suffice */
                 bool is_shared; /* of a host name, which is `machine`; `why` is its first machine */
         };
-        char key[];
 } Entry;
 
 static void key_make(char ret_key[static KEY_BYTES], PicturePart part, const char *unit,
@@ -73,9 +72,7 @@ static void picture_set(Picture *picture, PicturePart part, Event *event, bool e
                 return;
 
         key_make(key, part, event->unit, event->machine);
-        entry = xcalloc(1, sizeof(*entry) + strlen(key) + 1);
-        memcpy(entry->key, key, strlen(key) + 1);
-        must(hash_map_put(&picture->parts[part], &entry->node, entry->key));
+        entry = must_have(hash_map_put_new(&picture->parts[part], key, sizeof(*entry)));
         entry->event = *event;
         *event = (Event){ 0 };
 }

@@ -99,7 +99,7 @@ void remnants_done(Remnants *remnants) {
 
 static bool runs_on(const UnitState *state, const char *machine) {
         return state->name && streq_optional(state->machine_id, machine) && state->active &&
-               !streq(state->active, "inactive") && !streq(state->active, "failed");
+               !STREQ_ANY(state->active, "inactive", "failed");
 }
 
 /* `unit` is NULL if it was destroyed. */

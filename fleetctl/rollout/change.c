@@ -84,17 +84,14 @@ int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_
 
 /* A unit that timers, sockets or paths start. */
 typedef struct Activated {
-        HashNode node;         /* by `name` */
-        char *name;            /* owned */
+        HashNode node;         /* by its name */
         const Unit *activator; /* a socket or path that is launched, or NULL */
         bool has_timer;
 } Activated;
 
 static void activations_done(HashMap *activations) {
-        FOREACH_IN_MAP_SAFE (Activated, activated, activations, node) {
-                free(activated->name);
+        FOREACH_IN_MAP_SAFE (Activated, activated, activations, node)
                 free(activated);
-        }
         hash_map_done(activations);
 }
 
@@ -115,11 +112,8 @@ static void activations_add(HashMap *activations, const char *name, const UnitFi
                 return;
 
         activated = activations_get(activations, other);
-        if (!activated) {
-                activated = xcalloc(1, sizeof(*activated));
-                activated->name = TAKE(other);
-                must(hash_map_put(activations, &activated->node, activated->name));
-        }
+        if (!activated)
+                activated = must_have(hash_map_put_new(activations, other, sizeof(*activated)));
 
         if (streq(strrchr(name, '.'), ".timer"))
                 activated->has_timer = true;

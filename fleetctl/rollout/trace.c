@@ -71,17 +71,12 @@ static bool next_pair(const char **list, char **ret_key, char **ret_value) {
 
 /* --- spans --- */
 
-static void open_member(JsonOut *json, const char *key, char bracket) {
-        json_out_key(json, key);
-        json_out_open(json, bracket);
-}
-
 static void write_attribute(JsonOut *json, const char *key, const char *value) {
         if (!value)
                 return;
         json_out_open(json, '{');
         json_out_string(json, "key", key);
-        open_member(json, "value", '{');
+        json_out_open_member(json, "value", '{');
         json_out_any_string(json, "stringValue", value);
         json_out_close(json, '}');
         json_out_close(json, '}');
@@ -101,7 +96,7 @@ static void write_span(Trace *trace, Span span) {
         if (!*span.id)
                 make_id(span.id, sizeof(span.id) - 1);
         json_out_open(json, '{');
-        open_member(json, "attributes", '[');
+        json_out_open_member(json, "attributes", '[');
         if (span.event) {
                 write_attribute(json, "fleet.unit", span.event->unit);
                 write_attribute(json, "fleet.change", trace->is_revert ? "revert" : NULL);
@@ -117,7 +112,7 @@ static void write_span(Trace *trace, Span span) {
         json_out_string(json, "spanId", span.id);
         write_time(json, "startTimeUnixNano", span.begin_ms);
         if (span.error) {
-                open_member(json, "status", '{');
+                json_out_open_member(json, "status", '{');
                 json_out_number(json, "code", STATUS_ERROR);
                 json_out_string(json, "message", span.error);
                 json_out_close(json, '}');
@@ -251,8 +246,8 @@ static void write_resource(JsonOut *json) {
         const char *list = variable("OTEL_RESOURCE_ATTRIBUTES");
         bool is_named = variable("OTEL_SERVICE_NAME");
 
-        open_member(json, "resource", '{');
-        open_member(json, "attributes", '[');
+        json_out_open_member(json, "resource", '{');
+        json_out_open_member(json, "attributes", '[');
         write_attribute(json, "service.name", variable("OTEL_SERVICE_NAME"));
         for (char *key, *value; next_pair(&list, &key, &value); free(key), free(value)) {
                 if (!is_named || !streq(key, "service.name"))
@@ -269,14 +264,14 @@ static int write_trace(Trace *trace, const TraceStart *start, const Rollout *rol
         JsonOut *json = &trace->json;
 
         json_out_open(json, '{');
-        open_member(json, "resourceSpans", '[');
+        json_out_open_member(json, "resourceSpans", '[');
         json_out_open(json, '{');
         write_resource(json);
         json_out_members(
                 json,
                 "\"scopeSpans\":[{\"scope\":{\"name\":\"fleetctl\",\"version\":\"" FLEET_VERSION
                 "\"}");
-        open_member(json, "spans", '[');
+        json_out_open_member(json, "spans", '[');
         if (page->n_events > 0)
                 write_units(trace, start, rollout, page);
         write_span(trace, trace->root);

@@ -14,6 +14,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 static volatile sig_atomic_t must_end, must_suspend;
 static Terminal *open_terminal;
@@ -32,15 +33,14 @@ bool terminal_is_there(void) {
 
 /* The client reports retries on stderr, which would scroll the screen. */
 static void terminal_mute(Terminal *terminal) {
-        int fd = isatty(STDERR_FILENO) ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
+        _cleanup_(fd_closep)
+                const int fd = isatty(STDERR_FILENO) ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
         int saved_fd = fd < 0 ? -1 : fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 
         if (saved_fd >= 0) {
                 terminal->stderr_fd = saved_fd;
                 (void)dup2(fd, STDERR_FILENO);
         }
-        if (fd >= 0)
-                (void)close(fd);
 }
 
 int terminal_take(Terminal *terminal) {

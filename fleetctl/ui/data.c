@@ -18,13 +18,8 @@ static void put_text(JsonOut *json, const char *key, const char *text) {
         json_out_string(json, key, safe.data);
 }
 
-static void open_member(JsonOut *json, const char *key, char bracket) {
-        json_out_key(json, key);
-        json_out_open(json, bracket);
-}
-
 static void put_counts(JsonOut *json, const size_t counts[static _GROUP_MAX]) {
-        open_member(json, "counts", '{');
+        json_out_open_member(json, "counts", '{');
         for (HealthGroup health = 0; health < _GROUP_MAX; health++)
                 json_out_number(json, health_group_to_string(health), counts[health]);
         json_out_close(json, '}');
@@ -38,7 +33,7 @@ static void put_verdict(JsonOut *json, const Verdict *verdict) {
 
 /* What is unknown is left out. */
 static void put_use(JsonOut *json, const Use *use) {
-        open_member(json, "use", '{');
+        json_out_open_member(json, "use", '{');
         if (use->has_cpu)
                 json_out_number(json, "cpuPermille", use->cpu_permille);
         if (use->memory_mib > 0)
@@ -84,7 +79,7 @@ static void put_group(JsonOut *json, const void *overview, size_t i) {
         put_text(json, "name", group->name);
         json_out_number(json, "outdated", group->n_outdated);
         json_out_number(json, "restarts", group->n_restarts);
-        open_member(json, "units", '[');
+        json_out_open_member(json, "units", '[');
         for (size_t k = 0; k < group->n_units; k++) {
                 const size_t position = (size_t)(group->units[k] - all->units);
 
@@ -150,7 +145,7 @@ static void put_version(JsonOut *json, const void *versions, size_t i) {
 
 static void put_objects(JsonOut *json, const char *key, const void *items, size_t n_items,
                         void (*put)(JsonOut *json, const void *items, size_t i)) {
-        open_member(json, key, '[');
+        json_out_open_member(json, key, '[');
         for (size_t i = 0; i < n_items; i++) {
                 json_out_open(json, '{');
                 put(json, items, i);
@@ -197,7 +192,7 @@ int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const 
         JsonOut json = json_out_begin(out);
 
         json_out_open(&json, '{');
-        open_member(&json, "events", '[');
+        json_out_open_member(&json, "events", '[');
         for (size_t i = page->n_events; i-- > 0;) {
                 const Event *event = &page->events[i];
 

@@ -20,12 +20,8 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/ssh/child.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/unit-name.h"
-
-static void closep(int *fd) {
-        if (*fd >= 0)
-                (void)close(*fd);
-}
 
 /* Reads to the end. Output that exceeds the buffer's limit is read and dropped. */
 static int read_output(int fd, Buf *text) {
@@ -45,7 +41,7 @@ static int read_output(int fd, Buf *text) {
 
 /* Runs a program with empty input. Returns its code as in ChildWait, or a negative errno. */
 static int run(char *const *argv, char *const *environment, Buf *ret_text, Diag *diag) {
-        _cleanup_(closep) int reader = -1, nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+        _cleanup_(fd_closep) int reader = -1, nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
         ChildSpec spec = { .argv = argv, .environment = environment, .stdin_fd = nothing };
         ChildWait wait = { 0 };
         int pipe_fds[2], r;

@@ -120,14 +120,12 @@ static void check_install_name(const char *name, const UnitOption *option, const
 
 /* Checks the names for which systemd refuses to enable a unit. */
 static void check_install(const char *name, const UnitOption *option, StrList *ret_findings) {
-        static const char *const keys[] = { "Alias", "WantedBy", "RequiredBy", "UpheldBy" };
         static const char space[] = " \t\n\"'";
-        bool has_names = false;
 
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                has_names |= streq(option->section, "Install") && streq(option->name, keys[i]);
+        if (!STREQ_ANY(option->name, "Alias", "WantedBy", "RequiredBy", "UpheldBy"))
+                return;
 
-        for (const char *word = option->value + strspn(option->value, space); has_names && *word;
+        for (const char *word = option->value + strspn(option->value, space); *word;
              word += strspn(word, space)) {
                 char other[UNIT_NAME_MAX_BYTES + 2]; /* an overlong name stays invalid */
                 size_t n_bytes = strcspn(word, space);
@@ -146,8 +144,8 @@ void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_fi
                 check_key(name, keys.items[i], ret_findings);
         for (size_t i = 0; i < file->n_options; i++)
                 check_section(name, file->options[i].section, ret_findings);
-        for (size_t i = 0; i < file->n_options; i++)
-                check_install(name, &file->options[i], ret_findings);
+        FOREACH_OPTION (option, file, "Install", NULL)
+                check_install(name, option, ret_findings);
         if (file->ignored_line > 0)
                 add(ret_findings, "line %u has no effect: it is not NAME=VALUE in a section",
                     file->ignored_line);
@@ -222,12 +220,10 @@ static void check_paths(const char *name, const UnitFile *file, const char *key,
         const char *section = quadlet_section(quadlet_kind(name));
         _cleanup_(strlist_done) StrList paths = { 0 };
 
-        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
+        FOREACH_OPTION (option, file, section, key) {
                 _cleanup_(freep) char *value = NULL;
                 const char *path;
 
-                if (!streq(option->section, section) || !streq(option->name, key))
-                        continue;
                 if (!*option->value)
                         strlist_done(&paths);
                 must(specifier_expand(option->value, NULL, &value));
@@ -300,13 +296,12 @@ static void check_labels(const char *name, const UnitFile *file, StrList *ret_wa
 /* Only root can enter the folder of attached files. The prefixes + and ! run a command as root. */
 static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
         const char *user = unit_file_get_last(file, "Service", "User");
-        const char *dynamic = unit_file_get_last(file, "Service", "DynamicUser");
 
-        if (user && *user ? streq(user, "root") || streq(user, "0")
-                          : boolean_parse(dynamic ?: "") <= 0)
+        if (user && *user ? STREQ_ANY(user, "root", "0")
+                          : !unit_file_is_true(file, "Service", "DynamicUser"))
                 return;
-        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
-                if (!streq(option->section, "Service") || !begins_with(option->name, "Exec") ||
+        FOREACH_OPTION (option, file, "Service", NULL) {
+                if (!begins_with(option->name, "Exec") ||
                     strspn(option->value, "-@:+!") > strspn(option->value, "-@:") ||
                     !strstr(option->value, "/run/fleet/files/"))
                         continue;
@@ -389,7 +384,7 @@ static void check_value(const UnitOption *option, StrList *ret_findings) {
         const UnitFile file = { .options = alone, .n_options = 1 };
         const char *fault;
 
-        if (!streq(option->section, fleet_section) || strchr(option->value, '%'))
+        if (strchr(option->value, '%'))
                 return;
 
         must(requirements_new(&requirements, &file, NULL));
@@ -416,6 +411,6 @@ void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
                 add(ret_findings, "%s", finding.message);
 
         unit_check_spelling(name, file, ret_findings);
-        for (size_t i = 0; i < file->n_options; i++)
-                check_value(&file->options[i], ret_findings);
+        FOREACH_OPTION (option, file, fleet_section, NULL)
+                check_value(option, ret_findings);
 }

@@ -149,8 +149,7 @@ static StateVerdict judge_health(const UnitState *state, Expectation expectation
         const char *word = is_up || (state->active && *state->active) ? state->active : "pending";
         Verdict verdict;
 
-        if (is_up &&
-            (streq_optional(state->sub, "running") || streq_optional(state->sub, "listening")))
+        if (is_up && STREQ_ANY(state->sub, "running", "listening"))
                 word = state->sub;
         verdict = verdict_of_health(health, word);
         return (StateVerdict){ kinds[health.health], verdict.health, verdict.word, verdict.why };

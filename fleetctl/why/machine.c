@@ -14,8 +14,8 @@ static const Event *last_change(const HistoryPage *history) {
                 const Event *event = &history->events[i];
 
                 if (event->kind == EVENT_LEAVING || event->kind == EVENT_GONE ||
-                    (event->kind == EVENT_MEMBER && !streq_optional(event->change, "renamed") &&
-                     !streq_optional(event->change, "changed")))
+                    (event->kind == EVENT_MEMBER &&
+                     !STREQ_ANY(event->change, "renamed", "changed")))
                         return event;
         }
         return NULL;

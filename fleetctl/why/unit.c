@@ -335,8 +335,7 @@ static void add_return(Story *story, uint64_t after_ms) {
         for (size_t i = history->n_events; i-- > 0 && history->events[i].at_ms > after_ms;) {
                 const Event *event = &history->events[i];
 
-                if (event->kind == EVENT_MEMBER && (streq_optional(event->change, "rebooted") ||
-                                                    streq_optional(event->change, "joined"))) {
+                if (event->kind == EVENT_MEMBER && STREQ_ANY(event->change, "rebooted", "joined")) {
                         lines_add(&story->lines, "Machine", "%s",
                                   lines_event(&story->lines, event));
                         return;
