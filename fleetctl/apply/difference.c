@@ -10,6 +10,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/specifier.h"
 
@@ -87,8 +88,7 @@ static void append_directive(const UnitOption *option, Buf *out) {
 }
 
 void difference_print(const Difference *difference, const char *indent, Buf *out) {
-        for (size_t i = 0; i < difference->n_lines; i++) {
-                const DifferentLine *line = &difference->lines[i];
+        FOREACH_IN_ARRAY (const DifferentLine, line, difference->lines, difference->n_lines) {
                 _cleanup_(freep) char *value = NULL;
 
                 must(specifier_expand(line->option->value, NULL, &value));

@@ -20,6 +20,7 @@
 #include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/units/check.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 void intent_done(Intent *intent) {
@@ -59,9 +60,7 @@ static void warn(const Changes *changes) {
         _cleanup_(strlist_done) StrList findings = { 0 };
         const char *path = "";
 
-        for (size_t i = 0; i < changes->n_items; i++) {
-                const Change *change = &changes->items[i];
-
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (change->kind < CHANGE_CONTENT || !change->file || streq(change->path, path))
                         continue;
                 path = change->path;

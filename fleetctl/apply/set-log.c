@@ -6,6 +6,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/sets.h"
+#include "lib/base/collections/foreach.h"
 
 void set_log_done(SetLog *log) {
         set_record_done(&log->record);
@@ -51,8 +52,7 @@ static void add_unfinished(SetRecord *record, const SetRecord *unfinished, const
                 xstrlist_add_once(&record->created, unfinished->created.items[i]);
         for (size_t i = 0; i < unfinished->pruned.n_items; i++)
                 xstrlist_add_once(&record->pruned, unfinished->pruned.items[i]);
-        for (size_t i = 0; i < unfinished->n_changed; i++) {
-                const SetChange *earlier = &unfinished->changed[i];
+        FOREACH_IN_ARRAY (const SetChange, earlier, unfinished->changed, unfinished->n_changed) {
                 const Change *change = changes_get(changes, earlier->unit);
 
                 if (change && change->kind != CHANGE_CONTENT)

@@ -208,7 +208,7 @@ static int write_with_files(Export *export, const Unit *unit, const UnitFile *wa
                 r = write_checked(subfolder, unit, file, n_instances, wanted, diag);
         if (r == EXPORT_E_NO_FORM)
                 disk_remove(subfolder);
-        export->has_files = export->has_files || r == 0;
+        export->has_files |= r == 0;
         return r;
 }
 
@@ -261,13 +261,13 @@ int export_unit(Export *export, const Unit *unit, size_t n_instances, const char
         }
 
         r = write_checked(folder, unit, wanted, n_instances, wanted, diag);
-        if (r == 0 && subfolder)
+        if (r != 0)
+                return r;
+        if (subfolder)
                 xstrlist_addf(
                         &export->notes,
                         "%s has the hashes of its attached files instead of the files, so only this cluster can run it: %s",
                         unit->name, why_hashes.message);
-        if (r != 0)
-                return r;
         *ret_subfolder = xstrdup(folder);
         return 0;
 }

@@ -17,6 +17,7 @@
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/service.h"
@@ -376,8 +377,7 @@ void tree_check_files(Tree *tree, StrList *faults) {
 
         /* To systemd, a link from one unit to another is a second name of that unit. Here it would be a
          * second unit. */
-        for (size_t i = 0; i < tree->n_files; i++) {
-                TreeFile *file = &tree->files[i];
+        FOREACH_IN_ARRAY (TreeFile, file, tree->files, tree->n_files) {
                 const TreeFile *target = find_target(tree, file);
 
                 if (!target || target == tree_find_template(tree, file->name))

@@ -7,6 +7,7 @@
 #include "fleetctl/live/feed.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/date.h"
@@ -53,8 +54,7 @@ static int feed_take_mark(Feed *feed, const Event *mark) {
         feed->is_store_full = mark->is_store_full;
         if (feed->complete == 0)
                 feed->anchor = mark->revision;
-        if (feed->complete < mark->revision)
-                feed->complete = mark->revision;
+        feed->complete = MAX(feed->complete, mark->revision);
         return 0;
 }
 

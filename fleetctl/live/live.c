@@ -29,7 +29,7 @@ enum {
         PERMILLE = 1000,
 };
 
-void meter_done(Meter *meter) {
+static void meter_done(Meter *meter) {
         usages_done(&meter->latest);
         usages_done(&meter->before);
         meter->measured_ms = 0;

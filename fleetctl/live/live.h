@@ -31,9 +31,6 @@ typedef struct Meter {
         Diag trouble; /* why the last one failed, or empty */
 } Meter;
 
-/* Drop the measurements. */
-void meter_done(Meter *meter);
-
 /* The time between two measurements of a cluster of this size. */
 uint64_t meter_interval_ms(size_t n_machines, size_t n_units);
 

@@ -38,10 +38,8 @@ static bool is_change(const Event *event, const char *word) {
 }
 
 static void add_hash(Words *words, const char *lead, const Event *event) {
-        char hash[8];
-
-        (void)snprintf(hash, sizeof(hash), "%s", event->hash ?: "");
-        add(words, lead, hash);
+        if (event->hash && *event->hash)
+                xbuf_printf(&words->text, "%s%.*s", lead, UNIT_HASH_SHORT, event->hash);
 }
 
 static const char *request_words(const Event *event) {
@@ -82,12 +80,12 @@ static void describe_placement(const Event *event, Words *words) {
 }
 
 static void describe_repeats(const Event *event, const Verdict *verdict, Words *words) {
-        char count[32], last[NEWS_TIME_BYTES], cause[UNIT_FACTS_TEXT_BYTES];
+        char last[NEWS_TIME_BYTES], cause[UNIT_FACTS_TEXT_BYTES];
         UnitFacts facts = event->facts;
 
         facts.n_restarts = 0;
-        (void)snprintf(count, sizeof(count), "failed %u times", (unsigned)event->count);
-        begin(words, GROUP_FAILING, count);
+        words->health = GROUP_FAILING;
+        xbuf_printf(&words->text, "failed %u times", (unsigned)event->count);
         add_machine(words, " on ", event->machine, event->hostname);
         add(words, ", last at ", news_time(facts.ended_s * UINT64_C(1000) ?: event->last_ms, last));
         add(words, ": ", *unit_facts_describe(&facts, cause) ? cause : verdict->why);
@@ -168,10 +166,7 @@ static void describe_gap(const Event *event, Words *words) {
         char last[NEWS_TIME_BYTES];
 
         begin(words, GROUP_UNSETTLED, "-- GAP: events are missing from here");
-        if (event->last_ms > 0)
-                add(words, " until ", news_time(event->last_ms, last));
-        else
-                add(words, " ", "until now");
+        add(words, " until ", event->last_ms > 0 ? news_time(event->last_ms, last) : "now");
         add(words, ": ", event->why);
 }
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/health.h"
 
 enum { MS_PER_S = 1000 };
@@ -30,13 +31,10 @@ static int list_up(Maintenance *maintenance, const char *machine, Expectation ex
         _cleanup_(page_done) Page page = { 0 };
         const int r = list_states(maintenance, machine, &page);
 
-        for (size_t i = 0; r == 0 && i < page.n_states; i++) {
-                const UnitState *state = &page.states[i];
-
-                if (state->name && streq_optional(state->machine_id, machine) &&
+        FOREACH_IN_ARRAY (const UnitState, state, page.states, page.n_states)
+                if (r == 0 && state->name && streq_optional(state->machine_id, machine) &&
                     is_up(state, expectation))
                         xstrlist_add(names, state->name);
-        }
         return r;
 }
 

@@ -8,6 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
+#include "lib/base/collections/foreach.h"
 
 enum {
         ANSWER_FACTOR = 10, /* times --request-timeout: enough for a restart, or an election */
@@ -23,9 +24,8 @@ void maintenance_done(Maintenance *maintenance) {
 static int choose_by_pattern(Maintenance *maintenance, const char *pattern) {
         size_t n_found = 0;
 
-        for (size_t i = 0; i < maintenance->machines.n_machines; i++) {
-                const Machine *machine = &maintenance->machines.machines[i];
-
+        FOREACH_IN_ARRAY (const Machine, machine, maintenance->machines.machines,
+                          maintenance->machines.n_machines) {
                 if (fnmatch(pattern, machine_hostname(machine) ?: "", FNM_CASEFOLD) != 0)
                         continue;
                 n_found++;

@@ -89,20 +89,19 @@ static void sum_up(const ProgressRecord *progress, MoveTally *moves) {
 static int add_remnants(Maintenance *maintenance, const char *machine, Deadline deadline,
                         MoveTally *moves) {
         _cleanup_(remnants_done) Remnants left = { 0 };
-        const MachineName known = maintenance_name(maintenance, machine);
-        const char *name = known.text;
+        const MachineName name = maintenance_name(maintenance, machine);
         int r = healthy_await_remnants(maintenance, machine, deadline, &left);
 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < left.surplus.n_items; i++)
                 text_print_line(stdout, "Unit %s stays on %s until its successor runs",
-                                left.surplus.items[i], name);
+                                left.surplus.items[i], name.text);
         for (size_t i = 0; i < left.unwanted.n_items; i++)
                 text_print_line(
                         stdout,
                         "Unit %s still runs on %s, which has not stopped it; see: fleetctl doctor",
-                        left.unwanted.items[i], name);
+                        left.unwanted.items[i], name.text);
         moves->n_troubled += left.surplus.n_items + left.unwanted.n_items;
         if (left.stopping.n_items > 0)
                 return diag_set(

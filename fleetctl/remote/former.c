@@ -3,6 +3,7 @@
 #include "fleetctl/remote/place.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/history.h"
@@ -68,7 +69,6 @@ static const char *hostname_of(const Search *search, const char *machine) {
 }
 
 static int add_former(const Search *search, const char *machine, const Stay *stay) {
-        const char *hostname = hostname_of(search, machine);
         Former *former;
 
         if (stay->to_ms < search->since_ms)
@@ -80,8 +80,8 @@ static int add_former(const Search *search, const char *machine, const Stay *sta
                         FAN_PARALLEL_MAX);
         former = XARRAY_APPEND(search->formers->items, search->formers->n_items);
         *former = (Former){ xstrdup(search->events->unit), xstrdup(machine),
-                            stay->from_ms > search->since_ms ? stay->from_ms : search->since_ms,
-                            stay->to_ms, xstrdup_optional(hostname) };
+                            MAX(stay->from_ms, search->since_ms), stay->to_ms,
+                            xstrdup_optional(hostname_of(search, machine)) };
         return 0;
 }
 

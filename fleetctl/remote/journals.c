@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/remote/fan.h"
@@ -36,7 +37,7 @@ static MergeLine *queue_first(const MergeQueue *queue) {
         return node ? container_of(node, MergeLine, node) : NULL;
 }
 
-void merge_queue_done(MergeQueue *queue) {
+static void merge_queue_done(MergeQueue *queue) {
         for (ListNode *node; (node = list_pop(&queue->lines));)
                 free(container_of(node, MergeLine, node));
         queue->n_bytes = 0;
@@ -51,7 +52,8 @@ void merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, u
         queue->n_bytes += line_bytes(text);
 }
 
-void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from) {
+/* Moves all lines of `from` to the end of `to`, the last one first. */
+static void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from) {
         while (!list_is_empty(&from->lines)) {
                 ListNode *node = from->lines.head.prev;
 
@@ -126,16 +128,11 @@ static void journals_done(Journals *journals) {
 
 /* --- sources */
 
-static void widen(int *width, size_t n_bytes) {
-        if ((int)n_bytes > *width)
-                *width = (int)n_bytes;
-}
-
 static int add_unit(Journals *journals, const char *unit, const Place *place, const Former *former,
                     Diag *diag) {
         Source *source = journals->sources;
 
-        widen(&journals->unit_width, strlen(unit));
+        journals->unit_width = MAX(journals->unit_width, (int)strlen(unit));
         for (; source < journals->sources + journals->fan.n_jobs; source++)
                 if (!former && streq(source->machine, place->id) &&
                     source->units.n_items < LOGS_UNITS_MAX) {
@@ -151,7 +148,7 @@ static int add_unit(Journals *journals, const char *unit, const Place *place, co
         journals->fan.n_jobs++;
         *source = (Source){ .machine = xstrdup(place->id), .label = xbuf_make(), .former = former };
         place_append_label(place, &source->label);
-        widen(&journals->label_width, source->label.n_bytes);
+        journals->label_width = MAX(journals->label_width, (int)source->label.n_bytes);
         xstrlist_add(&source->units, unit);
         return 0;
 }

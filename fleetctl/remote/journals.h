@@ -64,14 +64,8 @@ typedef struct MergeQueue {
         bool is_open;   /* more may come; set by the owner */
 } MergeQueue;
 
-/* Free the lines. */
-void merge_queue_done(MergeQueue *queue);
-
 /* Append a copy of `text`. */
 void merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us);
-
-/* Move all lines of `from` to the end of `to`, the last one first. */
-void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from);
 
 /* Take the earliest line, if no earlier one can still arrive or if any is due. Otherwise returns NULL.
  * The caller frees it. */

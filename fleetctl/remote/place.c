@@ -77,12 +77,10 @@ static Place place_of(const Places *places, const Machine *machine) {
                 return place;
 
         place.address = machine->primary_ip;
-        for (size_t i = 0; i < places->machines.n_machines; i++) {
-                const Machine *other = &places->machines.machines[i];
-
+        FOREACH_IN_ARRAY (const Machine, other, places->machines.machines,
+                          places->machines.n_machines)
                 place.n_others += other != machine &&
                                   streq_optional(other->primary_ip, place.address);
-        }
         return place;
 }
 

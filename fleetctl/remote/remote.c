@@ -94,7 +94,7 @@ static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is
                 if (r == 0 && own.kind == LOGS_STATUS && unit->options &&
                     quadlet_checks_health(unit->options))
                         print_health(cli, &places->items[i], own);
-                code = code ? code : r;
+                code = code ?: r;
         }
         if (unit->why)
                 text_print_line(stdout, "fleet: %s", unit->why);
@@ -115,7 +115,7 @@ static int run_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved
                         return EXIT_FAILED;
                 else
                         r = run_unit(cli, logs, &units[i], i == 0, &places);
-                code = code ? code : r;
+                code = code ?: r;
                 /* Higher codes mean a signal, or no connection. */
                 if (r != 0 && (!resolved->is_match[i] || r > SCHAR_MAX))
                         break;
@@ -140,7 +140,7 @@ static int merge_units(Cli *cli, const LogsRequest *logs, const Resolved *resolv
                         code = fail_not_there(cli, logs, &units[i]);
         }
         r = journals_print(cli, logs, units, resolved->names.n_items, &places);
-        return code ? code : r;
+        return code ?: r;
 }
 
 static bool is_merged(const LogsRequest *logs, size_t n_units) {
@@ -170,7 +170,7 @@ static int print_formers(Cli *cli, const LogsRequest *logs, const Places *places
                         print_heading(&place, i == 0);
                 (void)fflush(stdout);
                 r = way_read(cli, &place, &own);
-                code = code ? code : r;
+                code = code ?: r;
         }
         return code;
 }
@@ -337,7 +337,7 @@ int remote_run_all(Cli *cli, const LogsRequest *logs) {
                                                        : run_units(cli, logs, &resolved);
         for (size_t i = 0; i < resolved.unmatched.n_items; i++) {
                 r = cli_fail("No unit matches %s", resolved.unmatched.items[i]);
-                code = code ? code : r;
+                code = code ?: r;
         }
         return code;
 }

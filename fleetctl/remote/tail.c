@@ -3,6 +3,7 @@
 #include "fleetctl/remote/tail.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/selection.h"
@@ -69,8 +70,7 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
         r = r ?: entry_format_append_alone(entry_format_find("short"), &entry, &text);
         if (r == 0)
                 xstrlist_add(&tail->all, text.data ?: "");
-        if (entry.wall_us > tail->newest_us)
-                tail->newest_us = entry.wall_us;
+        tail->newest_us = MAX(tail->newest_us, entry.wall_us);
         if (r < 0 || entry.is_of_supervisor)
                 return r;
         tail->own_us[tail->own.n_items % SEARCHED_LINES] = entry.wall_us;

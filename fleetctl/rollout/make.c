@@ -6,6 +6,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/rollout.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
@@ -213,15 +214,12 @@ static void find_group(const Rollout *rollout, const Step *step) {
 static bool must_be_staged(const Rollout *rollout, const Step *step) {
         if (step->change->unfinished_job)
                 return true;
-        for (size_t i = 0; i < step->n_dependencies; i++) {
-                const Dependency *dependency = &step->dependencies[i];
-
+        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
                 if (dependency->is_awaited || step_is_gate(step, rollout->policy) ||
                     step_is_gate(dependency->step, rollout->policy) ||
                     (dependency->must_succeed && (dependency->step->is_staged ||
                                                   dependency->step->change->predecessors.n_items)))
                         return true;
-        }
         return false;
 }
 

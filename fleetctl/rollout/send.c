@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
@@ -155,9 +156,9 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
                 r = check_concurrent(run, requests, diag);
         while (r == 0 && *ret_n_sent < requests->n_items) {
                 const Request *next = requests->items + *ret_n_sent;
-                size_t n = requests->n_items - *ret_n_sent;
+                const size_t n = count_distinct(
+                        next, MIN(requests->n_items - *ret_n_sent, PLAN_MAX_UNITS));
 
-                n = count_distinct(next, n < PLAN_MAX_UNITS ? n : PLAN_MAX_UNITS);
                 r = send_together(run, next, n, ret_n_sent, diag);
         }
         return r;

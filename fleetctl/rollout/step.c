@@ -9,6 +9,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 void step_done(Step *step) {
@@ -59,12 +60,9 @@ static bool is_swap(const Step *step) {
 static bool has_several_commands(const UnitFile *file) {
         size_t n = 0;
 
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
+        FOREACH_OPTION (option, file, NULL, NULL)
                 if (begins_with(option->name, "ExecStart"))
                         n += strstr(option->value, " ; ") ? 2 : 1;
-        }
         return n > 1;
 }
 

@@ -13,6 +13,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 
 enum {
         FIGURE_BYTES = 32,
@@ -534,18 +535,15 @@ static void frame_measure(Frame *frame) {
         size_t n_name = strlen(panes[PANE_NEWS].name);
         size_t n_host = strlen(panes[PANE_UNITS].second), n_address = n_host;
 
-        for (size_t i = 0; i < frame->units.n_items; i++) {
-                const Row *row = &frame->units.items[i];
-
+        FOREACH_IN_ARRAY (const Row, row, frame->units.items, frame->units.n_items) {
                 n_name = MAX(n_name, row->is_group ? GAP_COLUMNS + strlen(row->group->label)
                                                    : indent_of(row) + strlen(row->unit->name));
                 n_host = MAX(n_host, strlen(row->unit->machine_name ?: ""));
         }
         for (size_t i = 0; i < overview->n_news; i++)
                 n_name = MAX(n_name, strlen(overview->news[i]->subject));
-        for (size_t i = 0; i < overview->n_machines; i++) {
-                const OverviewMachine *machine = &overview->machines[i];
-
+        FOREACH_IN_ARRAY (const OverviewMachine, machine, overview->machines,
+                          overview->n_machines) {
                 n_name = MAX(n_name, strlen(machine->name));
                 n_host = MAX(n_host, strlen(machine->name));
                 n_address = MAX(n_address, strlen(machine->address ?: ""));

@@ -16,24 +16,25 @@ enum {
         HELP_INDENT = 18,
 };
 
-static const char help[] =
-        "Keys\n"
-        "Up Down k j       select a row; also PgUp b, PgDn Space, Home g, End G\n"
-        "Right Left + -    open or close a group, such as \"worker 17/18\" (17 are up)\n"
-        "Enter             why the unit or machine is as it is; opens or closes a group\n"
-        "l                 the unit's journal; again to read on\n"
-        "r                 restart the unit; a global unit, on that row's machine\n"
-        "d  u              drain or undrain the machine, or the unit's machine\n"
-        "/                 filter by unit, machine or state; Esc shows all again\n"
-        "Tab               one table after the other: machines, units, events\n"
-        "q                 leave a page, or quit\n"
-        "\n"
-        "r, d and u ask first, and need the role operate.\n"
-        "\n"
-        "MEM               memory in use; for a machine, also how much it has\n"
-        "CPU               a unit's share of one CPU, a machine's of all its CPUs\n"
-        "RST, RESTARTS     automatic restarts since the unit was last started\n"
-        "X ? | .           a machine's failing, unsettled, active and inactive units";
+static const char *const help[] = {
+        "Keys",
+        "Up Down k j       select a row; also PgUp b, PgDn Space, Home g, End G",
+        "Right Left + -    open or close a group, such as \"worker 17/18\" (17 are up)",
+        "Enter             why the unit or machine is as it is; opens or closes a group",
+        "l                 the unit's journal; again to read on",
+        "r                 restart the unit; a global unit, on that row's machine",
+        "d  u              drain or undrain the machine, or the unit's machine",
+        "/                 filter by unit, machine or state; Esc shows all again",
+        "Tab               one table after the other: machines, units, events",
+        "q                 leave a page, or quit",
+        "",
+        "r, d and u ask first, and need the role operate.",
+        "",
+        "MEM               memory in use; for a machine, also how much it has",
+        "CPU               a unit's share of one CPU, a machine's of all its CPUs",
+        "RST, RESTARTS     automatic restarts since the unit was last started",
+        "X ? | .           a machine's failing, unsettled, active and inactive units",
+};
 
 void view_done(View *view) {
         strlist_done(&view->toggled);
@@ -76,10 +77,8 @@ void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line) {
 static void view_help(View *view) {
         _cleanup_(strlist_done) StrList lines = { 0 };
 
-        for (const char *line = help, *end; *line; line = end + (*end != '\0')) {
-                end = strchrnul(line, '\n');
-                xstrlist_add_bytes(&lines, line, (size_t)(end - line));
-        }
+        for (size_t i = 0; i < ELEMENTSOF(help); i++)
+                xstrlist_add(&lines, help[i]);
         view_read(view, &lines, HELP_INDENT, 0);
 }
 

@@ -104,6 +104,29 @@ static void put_news(JsonOut *json, const void *all, size_t i) {
         put_text(json, "text", news->text);
 }
 
+/* The row of the timeline; a gap concerns all rows. */
+static const char *timeline_row(const Event *event, const News *news) {
+        switch (event->kind) {
+        case EVENT_GAP:
+                return "gap";
+        case EVENT_REQUESTED:
+        case EVENT_DESTROYED:
+        case EVENT_DRAINED:
+        case EVENT_UNDRAINED:
+        case EVENT_REBOOTING:
+                return "requests";
+        case EVENT_BACKUP:
+                return "failures";
+        default:
+                break;
+        }
+        if (!event->unit)
+                return "machines";
+        if (news->health == GROUP_FAILING)
+                return "failures";
+        return event->kind == EVENT_PLACED && event->from ? "moves" : "states";
+}
+
 static void put_event(JsonOut *json, const Event *event, const char *match) {
         _cleanup_(news_done) News news = { 0 };
 
@@ -274,26 +297,4 @@ void timeline_narrow(const Picture *picture, const char *match, StrList *units, 
         }
         if (part && *part)
                 xstrlist_addf(units, "*%.*s*", (int)strlen(match), part);
-}
-
-const char *timeline_row(const Event *event, const News *news) {
-        switch (event->kind) {
-        case EVENT_GAP:
-                return "gap";
-        case EVENT_REQUESTED:
-        case EVENT_DESTROYED:
-        case EVENT_DRAINED:
-        case EVENT_UNDRAINED:
-        case EVENT_REBOOTING:
-                return "requests";
-        case EVENT_BACKUP:
-                return "failures";
-        default:
-                break;
-        }
-        if (!event->unit)
-                return "machines";
-        if (news->health == GROUP_FAILING)
-                return "failures";
-        return event->kind == EVENT_PLACED && event->from ? "moves" : "states";
 }

@@ -29,7 +29,7 @@ int data_append_why(Buf *out, const Why *why);
 /* Append a unit's description and its latest contents. */
 int data_append_unit(Buf *out, const UnitVersions *versions);
 
-/* --- Which events of the history the page's timeline shows, and in which of its rows. */
+/* --- Which events of the history the page's timeline shows. */
 
 enum { TIMELINE_EVENTS_MAX = 2000 }; /* read at a time; the page can ask for earlier ones */
 
@@ -37,6 +37,3 @@ enum { TIMELINE_EVENTS_MAX = 2000 }; /* read at a time; the page can ask for ear
  * part of the names of only one of the two, add what selects them to that list, so that the limit is
  * not spent on other events. */
 void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines);
-
-/* "failures", "requests", "moves", "machines", "states", or "gap" for what concerns all rows. Static. */
-const char *timeline_row(const Event *event, const News *news);

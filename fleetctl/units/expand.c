@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
@@ -91,7 +92,7 @@ static bool range_read_numbers(const char *text, const char *close, Range *range
         const char *next = take_dots(take_number(text, &range->first, &first_width));
 
         next = next ? take_number(next, &range->last, &last_width) : NULL;
-        range->width = first_width > last_width ? first_width : last_width;
+        range->width = MAX(first_width, last_width);
         return next && take_step(next, close, &range->step);
 }
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "fleetctl/units/args.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/job-state.h"
 
 enum { NAMES_MAX = 10 }; /* instances listed before the question; the commands name all of them */
@@ -46,8 +47,7 @@ bool offer_instances(const Plan *plan) {
 static void print_command(const Plan *plan, const char *desired, const char *command) {
         size_t n = 0;
 
-        for (size_t i = 0; i < plan->n_instances; i++) {
-                const PlanInstance *instance = &plan->instances[i];
+        FOREACH_IN_ARRAY (const PlanInstance, instance, plan->instances, plan->n_instances) {
                 _cleanup_(freep) char *path = NULL;
 
                 if (!streq(desired_of(instance), desired))

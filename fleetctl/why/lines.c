@@ -7,6 +7,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/news.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/model/readiness.h"
 
@@ -41,31 +42,24 @@ static bool event_is_failure(const Event *event) {
 
 /* --- text */
 
-__attribute__((format(printf, 2, 0))) static const char *keep(Lines *lines, const char *format,
-                                                              va_list arguments) {
-        _cleanup_(freep) char *text = xvformat(format, arguments);
-
-        xstrlist_add(&lines->scratch, text);
-        return lines->scratch.items[lines->scratch.n_items - 1];
-}
-
 const char *lines_format(Lines *lines, const char *format, ...) {
         va_list arguments;
-        const char *text;
+        char *text;
 
         va_start(arguments, format);
-        text = keep(lines, format, arguments);
+        text = xvformat(format, arguments);
         va_end(arguments);
+        *XARRAY_APPEND(lines->scratch.items, lines->scratch.n_items) = text;
         return text;
 }
 
 void lines_add(Lines *lines, const char *label, const char *format, ...) {
         _cleanup_(buf_done) Buf line = xbuf_make();
+        _cleanup_(freep) char *text = NULL;
         va_list arguments;
-        const char *text;
 
         va_start(arguments, format);
-        text = keep(lines, format, arguments);
+        text = xvformat(format, arguments);
         va_end(arguments);
 
         if (label && streq_optional(label, lines->label))
@@ -194,8 +188,7 @@ const UnitState *lines_add_worst(Lines *lines, const Page *states, Expectation e
         size_t n_found = 0;
 
         for (HealthGroup group = GROUP_FAILING; group < GROUP_ACTIVE; group++)
-                for (size_t i = 0; i < states->n_states; i++) {
-                        const UnitState *state = &states->states[i];
+                FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
                         const StateVerdict verdict = lines_judge(lines, state, expectation);
 
                         if (verdict.health != group || !state->name || !state->machine_id ||

@@ -5,6 +5,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/why/evidence.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/once.h"
@@ -134,12 +135,9 @@ static void add_several(Story *story) {
                                                  : ": ",
                   lines_count(lines, &evidence->states, story->expectation));
         story->state = lines_add_worst(lines, &evidence->states, story->expectation);
-        for (size_t i = 0; i < evidence->instances.n_units; i++) {
-                const Unit *unit = &evidence->instances.units[i];
-
+        FOREACH_IN_ARRAY (const Unit, unit, evidence->instances.units, evidence->instances.n_units)
                 if (!unit->machine_id && unit->why && n_unplaced++ < WHY_ITEMS_MAX)
                         lines_add(lines, "Unplaced", "%s: %s", unit->name, unit->why);
-        }
         if (n_unplaced > WHY_ITEMS_MAX)
                 lines_add(lines, "Unplaced", "and %zu more", n_unplaced - WHY_ITEMS_MAX);
 }
@@ -196,15 +194,14 @@ static void add_present(Story *story) {
 }
 
 static void add_waits(Story *story) {
-        const char *why = story->standing == STANDING_REPORTED ? story->state->why : NULL;
+        const char *why = story->state->why;
         const char *activator = story->evidence->activator;
 
         if (why && (story->verdict.kind == STATE_WAITING || why != story->verdict.why) &&
             !story->state->is_differing)
                 lines_add(&story->lines, "Waits", "%s",
                           begins_with(why, "waits ") ? why + strlen("waits ") : why);
-        else if (activator && story->standing == STANDING_REPORTED &&
-                 story->verdict.kind == STATE_IDLE)
+        else if (activator && story->verdict.kind == STATE_IDLE)
                 lines_add(&story->lines, "Waits", "for %s to start it", activator);
 }
 
@@ -228,13 +225,11 @@ static const char *describe_run(Lines *lines, const UnitFacts *facts) {
 static void add_runs(Story *story) {
         const Evidence *evidence = story->evidence;
         const UnitState *other = state_on(&evidence->activated_states, story->machine);
-        const UnitFacts *facts = story->standing == STANDING_REPORTED ? &story->state->facts : NULL;
+        const UnitFacts *facts = &story->state->facts;
         const UnitFacts *run = NULL; /* the last that has ended */
         Lines *lines = &story->lines;
         char span[SPAN_TEXT_BYTES];
 
-        if (!facts)
-                return;
         if (evidence->activated)
                 lines_add(lines, "Starts", "%s%s", evidence->activated,
                           !other ? ""
@@ -491,8 +486,10 @@ void why_describe_unit(const Evidence *evidence, Why *ret_why) {
         story.state = state_on(&evidence->states, story.machine);
         story.standing = standing_of(&story);
         add_present(&story);
-        add_waits(&story);
-        add_runs(&story);
+        if (story.standing == STANDING_REPORTED) {
+                add_waits(&story);
+                add_runs(&story);
+        }
         add_requests(&story);
         add_content(&story);
         add_update(&story);

@@ -17,6 +17,7 @@
 #include "fleetctl/print/label.h"
 #include "fleetctl/why/evidence.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -73,9 +74,8 @@ static void read_history(Client *client, const HistoryQuery *query, Evidence *ev
                 all->warning = TAKE(page.warning);
         if (page.n_events == 0)
                 return;
-        must(ARRAY_RESERVE(all->events, all->n_events + page.n_events));
-        memcpy(all->events + all->n_events, page.events, page.n_events * sizeof(Event));
-        all->n_events += page.n_events;
+        for (size_t i = 0; i < page.n_events; i++)
+                *XARRAY_APPEND(all->events, all->n_events) = page.events[i];
         page.n_events = 0;
         qsort(all->events, all->n_events, sizeof(Event), compare_events);
 }
@@ -186,12 +186,10 @@ static int read_machines(Client *client, Evidence *evidence, Diag *diag) {
 
         want_machine(&ids, own);
         want_machine(&ids, last ? last->machine : NULL);
-        for (size_t i = 0; i < evidence->states.n_states; i++) {
-                const UnitState *state = &evidence->states.states[i];
-
+        FOREACH_IN_ARRAY (const UnitState, state, evidence->states.states,
+                          evidence->states.n_states)
                 if (state->why || state->fell || !streq_optional(state->active, "active"))
                         want_machine(&ids, state->machine_id);
-        }
         if (ids.n_items > 0)
                 r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ .machines = &ids },
                                 &evidence->machines, diag);
