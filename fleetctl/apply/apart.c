@@ -521,7 +521,6 @@ static void choose_anchors(Graph *graph, Node *unit) {
 
 /* Replicas join a network to reach others, not one another. */
 static bool are_meant_apart(Node *a, Node *b, QuadletKind shared) {
-
         return are_pinned(a, b) || conflict(a, b) ||
                (streq(service_name(a->name).text, service_name(b->name).text) &&
                 (shared == QUADLET_NETWORK || a->requirements->spread.n_items > 0));
