@@ -44,7 +44,6 @@ enum { READ_ATTEMPTS_MAX = 2 };
 
 /* A unary call, waiting or sent. */
 typedef struct EtcdCall {
-        EtcdRequestKind kind; /* first: see etcd_cancel() */
         const EtcdMethod *method;
         EtcdStore *etcd;       /* borrowed */
         StoreRequest *request; /* borrowed */
@@ -236,7 +235,6 @@ static EtcdCall *call_new(EtcdStore *etcd, StoreRequest *request, const EtcdMeth
         if (!call)
                 return NULL;
 
-        call->kind = ETCD_REQUEST_CALL;
         call->method = method;
         call->etcd = etcd;
         call->request = request;

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/etcd/private.h"
 
 static void finish_canceled(LoopDeferred *deferred) {
@@ -42,21 +43,24 @@ void etcd_finish_later(StoreRequest *request, int status) {
         loop_defer(request->store->loop, &request->completion);
 }
 
+/* Its kind is that of a request for the status. */
+static bool is_survey(const StoreRequest *request) {
+        FOREACH_IN_LIST (StoreRequest, survey, &etcd_of(request->store)->surveys, node)
+                if (survey == request)
+                        return true;
+        return false;
+}
+
 static void etcd_cancel(StoreRequest *request) {
         if (!request->backend)
                 return; /* already about to finish */
 
-        switch (*(const EtcdRequestKind *)request->backend) {
-        case ETCD_REQUEST_CALL:
-                etcd_calls_cancel(request);
-                return;
-        case ETCD_REQUEST_KEEP_ALIVE:
+        if (request->kind == STORE_KIND_LEASE_KEEP_ALIVE)
                 etcd_leases_cancel(request);
-                return;
-        case ETCD_REQUEST_SURVEY:
+        else if (is_survey(request))
                 etcd_survey_cancel(request);
-                return;
-        }
+        else
+                etcd_calls_cancel(request);
 }
 
 static void etcd_on_closing(LoopDeferred *deferred) {

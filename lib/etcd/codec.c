@@ -499,10 +499,9 @@ int etcd_decode_authenticate(const GrpcMessage *message, char **ret_token) {
 
 /* Members. */
 
-/* Extracts the address from a URL, if other machines can reach it. */
+/* Extracts the host from a URL. Is it an address that other machines can reach? */
 static bool take_address(const char *url, char ret_address[static ADDRESS_BYTES]) {
         const char *host = strstr(url, "://");
-        char address[ADDRESS_BYTES];
         size_t n_host;
 
         if (!host)
@@ -510,14 +509,8 @@ static bool take_address(const char *url, char ret_address[static ADDRESS_BYTES]
         host += strlen("://");
         host += *host == '[';
         n_host = strcspn(host, host[-1] == '[' ? "]" : ":/");
-        if (n_host >= sizeof(address))
-                return false;
-
-        (void)snprintf(address, sizeof(address), "%.*s", (int)n_host, host);
-        if (!address_is_reachable(address))
-                return false;
-        memcpy(ret_address, address, sizeof(address));
-        return true;
+        (void)snprintf(ret_address, ADDRESS_BYTES, "%.*s", (int)n_host, host);
+        return n_host < ADDRESS_BYTES && address_is_reachable(ret_address);
 }
 
 static bool find_address(const Etcd__Member *member, char ret_address[static ADDRESS_BYTES]) {
@@ -535,13 +528,11 @@ int etcd_decode_members(const GrpcMessage *message, char ret_address[static ADDR
         const Etcd__MemberListResponse *response = decode(&etcd__member_list_response__descriptor,
                                                           message, &arena);
 
-        *ret_address = '\0';
-        if (!response)
-                return -EBADMSG;
-        for (size_t i = 0; i < response->n_members; i++)
+        for (size_t i = 0; response && i < response->n_members; i++)
                 if (find_address(response->members[i], ret_address))
-                        break;
-        return 0;
+                        return 0;
+        *ret_address = '\0';
+        return response ? 0 : -EBADMSG;
 }
 
 bool etcd_decode_is_learner(const GrpcMessage *message) {

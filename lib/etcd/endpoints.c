@@ -12,14 +12,12 @@
 #include "lib/base/backoff.h"
 #include "lib/base/macro.h"
 
-static int port_parse(const char *text, size_t n_bytes, uint16_t *ret_port) {
+static bool port_parse(const char *text, size_t n_bytes, uint16_t *ret_port) {
         unsigned long port = strtoul(text, NULL, 10);
 
-        if (n_bytes > 5 || strspn(text, "0123456789") != n_bytes || port == 0 || port > UINT16_MAX)
-                return -EINVAL;
-
         *ret_port = (uint16_t)port;
-        return 0;
+        return n_bytes <= 5 && strspn(text, "0123456789") == n_bytes && port > 0 &&
+               port <= UINT16_MAX;
 }
 
 /* Finds the colon before the port in HOST:PORT. Returns NULL if there is no usable host. */
@@ -58,8 +56,8 @@ static int endpoint_parse(EtcdEndpoint *endpoint, const char *url, Diag *diag) {
         if (n_authority > 0 && authority[n_authority - 1] == '/')
                 n_authority--;
         colon = authority_split(authority, n_authority, &host, &n_host);
-        if (!colon || port_parse(colon + 1, n_authority - (size_t)(colon + 1 - authority),
-                                 &endpoint->port) < 0)
+        if (!colon ||
+            !port_parse(colon + 1, n_authority - (size_t)(colon + 1 - authority), &endpoint->port))
                 return diag_set(diag, -EINVAL, "etcd endpoint \"%s\" is not like %sHOST:PORT", url,
                                 endpoint->is_tls ? tls : plain);
 

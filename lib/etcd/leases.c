@@ -27,7 +27,6 @@
 
 /* A keep-alive, waiting or sent. */
 typedef struct EtcdKeepAlive {
-        EtcdRequestKind kind;  /* first: see etcd_cancel() */
         ListNode node;         /* in EtcdLeases.waiting or .sent */
         EtcdStore *etcd;       /* borrowed */
         StoreRequest *request; /* borrowed; NULL once cancelled or timed out */
@@ -263,23 +262,15 @@ static const GrpcCallVtable leases_vtable = {
         .ended = leases_on_ended,
 };
 
-static int leases_open_stream(EtcdStore *etcd) {
-        GrpcCall *stream = &etcd->leases.stream;
-
-        if (grpc_call_is_running(stream))
-                return 0;
-
-        grpc_call_init(stream, &leases_vtable, "/etcdserverpb.Lease/LeaseKeepAlive", false);
-        return grpc_call_start(etcd->link.channel, stream, 0);
-}
-
 void etcd_leases_on_ready(EtcdStore *etcd) {
         EtcdLeases *leases = &etcd->leases;
         bool may_send = etcd_link_is_ready(etcd) ||
                         (etcd_link_is_logging_in(etcd) && !etcd->login.holds_renewals);
         ListNode *node;
 
-        if (list_is_empty(&leases->waiting) || !may_send || leases_open_stream(etcd) < 0)
+        if (list_is_empty(&leases->waiting) || !may_send ||
+            etcd_link_open_stream(etcd, &leases->stream, &leases_vtable,
+                                  "/etcdserverpb.Lease/LeaseKeepAlive") < 0)
                 return;
 
         while (leases->n_sent < ETCD_WAITING_MAX && (node = list_first(&leases->waiting))) {
@@ -312,7 +303,6 @@ int etcd_leases_keep_alive(Store *store, StoreRequest *request, int64_t lease,
         request->deadline.fn = leases_on_deadline;
         timer_set_in(store->loop, &request->deadline, timeout_us);
 
-        entry->kind = ETCD_REQUEST_KEEP_ALIVE;
         entry->etcd = etcd;
         entry->request = request;
         entry->lease = lease;

@@ -162,8 +162,8 @@ static void link_on_teardown(LoopDeferred *deferred) {
 void etcd_link_suspect(EtcdStore *etcd, const char *reason) {
         EtcdLink *link = &etcd->link;
 
-        if (link->state != ETCD_LINK_RESOLVING && link->state != ETCD_LINK_PROVING &&
-            link->state != ETCD_LINK_LOGGING_IN && link->state != ETCD_LINK_READY)
+        if (link->state == ETCD_LINK_OFF || link->state == ETCD_LINK_SUSPECT ||
+            link->state == ETCD_LINK_BACKOFF)
                 return;
 
         link->state = ETCD_LINK_SUSPECT;
@@ -242,6 +242,15 @@ static void link_on_members_ended(GrpcCall *call, const GrpcStatus *status) {
 }
 
 static const GrpcCallVtable members_vtable = { .ended = link_on_members_ended };
+
+int etcd_link_open_stream(EtcdStore *etcd, GrpcCall *stream, const GrpcCallVtable *vtable,
+                          const char *path) {
+        if (grpc_call_is_running(stream))
+                return 0;
+
+        grpc_call_init(stream, vtable, path, false);
+        return grpc_call_start(etcd->link.channel, stream, 0);
+}
 
 /* Sends a request without fields, which the member answers by itself. */
 static int link_ask(EtcdLink *link, const GrpcCallVtable *vtable, const char *path,
@@ -461,29 +470,21 @@ static bool link_serves(const EtcdAccess *access, const EtcdAccess *next, size_t
 }
 
 void etcd_link_change(EtcdStore *etcd) {
-        EtcdLink *link = &etcd->link;
         EtcdEndpoints *next = &etcd->next.endpoints;
+        const EtcdLinkState state = etcd->link.state;
 
-        switch (link->state) {
-        case ETCD_LINK_RESOLVING:
-        case ETCD_LINK_PROVING:
-        case ETCD_LINK_LOGGING_IN:
-        case ETCD_LINK_READY:
+        if (state == ETCD_LINK_SUSPECT)
+                return; /* the teardown applies it */
+        if (state != ETCD_LINK_OFF && state != ETCD_LINK_BACKOFF) {
                 if (!link_serves(&etcd->access, &etcd->next, &next->current)) {
                         etcd_link_suspect(etcd, "its configuration has changed");
                         return;
                 }
                 next->items[next->current].served =
                         etcd_endpoints_current(&etcd->access.endpoints)->served;
-                (void)link_take_access(etcd);
-                return;
-        case ETCD_LINK_SUSPECT:
-                return; /* the teardown applies it */
-        case ETCD_LINK_BACKOFF:
-                (void)link_take_access(etcd);
-                link_retry_in(etcd, 0);
-                return;
-        case ETCD_LINK_OFF:
-                (void)link_take_access(etcd);
         }
+
+        (void)link_take_access(etcd);
+        if (state == ETCD_LINK_BACKOFF)
+                link_retry_in(etcd, 0);
 }

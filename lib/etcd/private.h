@@ -206,6 +206,9 @@ uint64_t etcd_link_slack_us(const EtcdStore *etcd);
 /* Requests have been late since `since_us`: does the member get another `try_us`? */
 bool etcd_link_tolerates_delay(const EtcdStore *etcd, uint64_t since_us, uint64_t try_us,
                                bool is_renewal);
+/* Start a streaming call, unless it is running. */
+int etcd_link_open_stream(EtcdStore *etcd, GrpcCall *stream, const GrpcCallVtable *vtable,
+                          const char *path);
 void etcd_link_on_sent(EtcdStore *etcd); /* a request has been handed to the channel */
 void etcd_link_note_denial(EtcdStore *etcd, const char *message); /* etcd denied a request */
 void etcd_link_on_admitted(EtcdStore *etcd); /* it has a token, or needs none */
@@ -273,10 +276,3 @@ void etcd_watches_on_ready(EtcdStore *etcd);
 void etcd_watches_on_denied(EtcdStore *etcd);
 void etcd_watches_restart(EtcdStore *etcd);
 void etcd_watches_close(EtcdStore *etcd);
-
-/* The first member of whatever request->backend points to: the kind of object. */
-typedef enum EtcdRequestKind {
-        ETCD_REQUEST_CALL,
-        ETCD_REQUEST_KEEP_ALIVE,
-        ETCD_REQUEST_SURVEY,
-} EtcdRequestKind;

@@ -26,7 +26,6 @@ typedef struct Probe {
 } Probe;
 
 struct EtcdSurvey {
-        EtcdRequestKind kind;  /* first: see etcd_cancel() */
         EtcdStore *etcd;       /* borrowed */
         StoreRequest *request; /* borrowed */
         uint64_t deadline_us;
@@ -205,7 +204,6 @@ int etcd_survey_start(Store *store, StoreRequest *request, uint64_t timeout_us) 
 
         if (!survey)
                 return -ENOMEM;
-        survey->kind = ETCD_REQUEST_SURVEY;
         survey->etcd = etcd;
         survey->request = request;
         survey->deadline_us = loop_now_us(store->loop) + timeout_us;

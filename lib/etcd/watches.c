@@ -156,14 +156,10 @@ static void watch_end_with(EtcdWatch *w, int kind, int64_t revision) {
 }
 
 static void watch_report(EtcdWatch *w, const StoreEvent *events, size_t n_events) {
-        StoreWatchReport report = {
-                .kind = STORE_WATCH_EVENTS,
-                .events = events,
-                .n_events = n_events,
-        };
-
         if (n_events > 0)
-                store_watch_report(w->watch, &report);
+                store_watch_report(w->watch, &(StoreWatchReport){ .kind = STORE_WATCH_EVENTS,
+                                                                  .events = events,
+                                                                  .n_events = n_events });
 }
 
 /* The decoded events of all fragments. */
@@ -269,16 +265,6 @@ static void watches_rearm(EtcdWatches *watches) {
                 timer_clear(&watches->created);
 }
 
-/* etcd has confirmed or refused a watch. */
-static void watches_on_created(EtcdWatches *watches, EtcdWatch *w, bool is_refused) {
-        w->state = WATCH_ON;
-        watches_rearm(watches);
-        if (!w->watch)
-                watches_remove(watches, w);
-        else if (!is_refused)
-                w->refused_us = 0;
-}
-
 /* A watch was refused. Could its token be the reason, so that a fresh one is worth a try? After the
  * first refusal, only if the token has been replaced or has aged, and for no longer than the
  * confirmation of a watch may take. */
@@ -336,15 +322,17 @@ static int watches_take(EtcdWatches *watches, GrpcMessage **message) {
         if (!w)
                 return 0;
 
-        if (reply.created) {
-                bool is_ghost = !w->watch;
-
-                watches_on_created(watches, w, reply.canceled);
-                if (is_ghost)
-                        return 0;
+        if (reply.created) { /* confirmed or refused */
+                w->state = WATCH_ON;
+                watches_rearm(watches);
+                if (!reply.canceled)
+                        w->refused_us = 0;
         }
-        if (!w->watch)
-                return 0; /* a ghost: an event that came before the confirmation */
+        if (!w->watch) { /* a ghost, which only waits for its confirmation */
+                if (reply.created)
+                        watches_remove(watches, w);
+                return 0;
+        }
         if (reply.canceled) {
                 watches_on_canceled(watches->etcd, w, &reply);
                 return 0;
@@ -461,20 +449,10 @@ static EtcdWatches *watches_of(const StoreWatch *watch) {
 
 /* Sending. */
 
-static int watches_open_stream(EtcdWatches *watches) {
-        GrpcCall *stream = &watches->stream;
-
-        if (grpc_call_is_running(stream))
-                return 0;
-
-        grpc_call_init(stream, &watches_vtable, "/etcdserverpb.Watch/Watch", false);
-        return grpc_call_start(watches->etcd->link.channel, stream, 0);
-}
-
 static int watch_send(EtcdWatches *watches, EtcdWatch *w) {
-        int r;
+        int r = etcd_link_open_stream(watches->etcd, &watches->stream, &watches_vtable,
+                                      "/etcdserverpb.Watch/Watch");
 
-        r = watches_open_stream(watches);
         if (r == 0)
                 r = etcd_encode_watch_create(
                         &watches->stream, w->id, (StoreBytes){ w->bytes, w->n_key },
