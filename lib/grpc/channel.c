@@ -51,14 +51,10 @@ enum {
 
 /* What the peer sent: nghttp2's callbacks, which only record it. */
 
-static GrpcCall *call_of_stream(nghttp2_session *session, int32_t stream_id) {
-        return nghttp2_session_get_stream_user_data(session, stream_id);
-}
-
 static int channel_on_header(nghttp2_session *session, const nghttp2_frame *frame,
                              const uint8_t *name, size_t n_name, const uint8_t *value,
                              size_t n_value, uint8_t flags, void *userdata) {
-        GrpcCall *call = call_of_stream(session, frame->hd.stream_id);
+        GrpcCall *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
 
         (void)flags;
         (void)userdata;
@@ -78,7 +74,7 @@ static int channel_on_header(nghttp2_session *session, const nghttp2_frame *fram
 
 static int channel_on_data(nghttp2_session *session, uint8_t flags, int32_t stream_id,
                            const uint8_t *bytes, size_t n_bytes, void *userdata) {
-        GrpcCall *call = call_of_stream(session, stream_id);
+        GrpcCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
         int r;
 
         (void)flags;
@@ -147,8 +143,8 @@ static void channel_owe_ping(GrpcChannel *channel, const uint8_t *ping) {
 }
 
 static int channel_on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *userdata) {
+        GrpcCall *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
         GrpcChannel *channel = userdata;
-        GrpcCall *call;
 
         if (frame->hd.type == NGHTTP2_GOAWAY)
                 channel_on_go_away(channel, &frame->goaway);
@@ -156,19 +152,15 @@ static int channel_on_frame(nghttp2_session *session, const nghttp2_frame *frame
                 channel_owe_ping(channel, frame->ping.opaque_data);
 
         /* The server may end a streaming call while our half is open. */
-        if ((frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
-            frame->hd.flags & NGHTTP2_FLAG_END_STREAM) {
-                call = call_of_stream(session, frame->hd.stream_id);
-                if (call)
-                        call_note_stream_end(call, NGHTTP2_NO_ERROR);
-        }
+        if (call && grpc_frame_ends_stream(frame))
+                call_note_stream_end(call, NGHTTP2_NO_ERROR);
         return 0;
 }
 
 static int channel_on_stream_close(nghttp2_session *session, int32_t stream_id, uint32_t error_code,
                                    void *userdata) {
         GrpcChannel *channel = userdata;
-        GrpcCall *call = call_of_stream(session, stream_id);
+        GrpcCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
 
         if (!call)
                 return 0;
@@ -267,27 +259,18 @@ static bool channel_has_room(GrpcChannel *channel) {
                                          channel->session, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
 }
 
-static int channel_open_waiting(GrpcChannel *channel) {
-        ListNode *node;
-
-        while (!channel->is_going_away && (node = list_first(&channel->waiting)) &&
-               channel_has_room(channel)) {
-                int r = grpc_call_submit(container_of(node, GrpcCall, node));
-
-                if (r < 0)
-                        return r;
-        }
-        return 0;
-}
-
 static void channel_on_ping_answer(LoopTimer *timer) {
         /* The flush at the end of the turn sends the answer. */
         (void)channel_answer_ping(container_of(timer, GrpcChannel, ping_answer));
 }
 
 static int channel_flush(GrpcChannel *channel) {
-        int r = channel_open_waiting(channel);
+        ListNode *node;
+        int r = 0;
 
+        while (r == 0 && !channel->is_going_away && (node = list_first(&channel->waiting)) &&
+               channel_has_room(channel))
+                r = grpc_call_submit(container_of(node, GrpcCall, node));
         if (r == 0)
                 r = grpc_session_send(channel->session, channel->stream, OUTPUT_QUEUE_BYTES);
         if (r > 0 && timer_is_set(&channel->ping_answer) &&
@@ -417,10 +400,10 @@ static void *session_realloc(void *former, size_t n_bytes, void *userdata) {
 
 /* Makes the HTTP/2 session once the stream is connected. */
 static int channel_begin_session(GrpcChannel *channel) {
-        nghttp2_mem allocator = { .malloc = session_malloc,
-                                  .free = session_free,
-                                  .calloc = session_calloc,
-                                  .realloc = session_realloc };
+        nghttp2_mem memory = { .malloc = session_malloc,
+                               .free = session_free,
+                               .calloc = session_calloc,
+                               .realloc = session_realloc };
         const nghttp2_settings_entry settings[] = {
                 { NGHTTP2_SETTINGS_ENABLE_PUSH, 0 },
                 { NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES },
@@ -437,8 +420,7 @@ static int channel_begin_session(GrpcChannel *channel) {
         nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, channel_on_stream_close);
         nghttp2_option_set_no_closed_streams(option, 1);
         nghttp2_option_set_no_auto_ping_ack(option, 1);
-        if (nghttp2_session_client_new3(&channel->session, callbacks, channel, option, &allocator) <
-            0)
+        if (nghttp2_session_client_new3(&channel->session, callbacks, channel, option, &memory) < 0)
                 return -ENOMEM;
         return grpc_session_set_up(channel->session, settings, ELEMENTSOF(settings),
                                    CONNECTION_WINDOW_BYTES);
@@ -534,20 +516,6 @@ static GrpcChannel *channel_new(Loop *loop, const char *authority, GrpcChannelLo
         return channel->authority ? channel : grpc_channel_free(channel);
 }
 
-static int channel_dial(GrpcChannel *channel, const GrpcTarget *target, uint64_t timeout_us) {
-        StreamTls tls;
-
-        if (!target->tls)
-                return stream_connect_tcp(&channel->stream, channel->loop, &target->addresses,
-                                          timeout_us, channel_on_event, channel);
-
-        channel->is_tls = true;
-        tls = *target->tls;
-        tls.protocol = "h2";
-        return stream_connect_tls(&channel->stream, channel->loop, target->host, &target->addresses,
-                                  &tls, timeout_us, channel_on_event, channel);
-}
-
 int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget *target,
                          uint64_t timeout_us, GrpcChannelLostFn lost, void *userdata) {
         _cleanup_(grpc_channel_freep) GrpcChannel *channel = channel_new(
@@ -559,7 +527,17 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 
         if (target->silence_us > 0)
                 channel->silence_us = target->silence_us;
-        r = channel_dial(channel, target, timeout_us);
+        if (target->tls) {
+                StreamTls tls = *target->tls;
+
+                tls.protocol = "h2";
+                channel->is_tls = true;
+                r = stream_connect_tls(&channel->stream, loop, target->host, &target->addresses,
+                                       &tls, timeout_us, channel_on_event, channel);
+        } else {
+                r = stream_connect_tcp(&channel->stream, loop, &target->addresses, timeout_us,
+                                       channel_on_event, channel);
+        }
         if (r == 0)
                 *ret_channel = TAKE(channel);
         return r;

@@ -17,16 +17,13 @@
 
 #include "lib/base/macro.h"
 
-static uint32_t header_length(const uint8_t *header) {
-        return (uint32_t)header[1] << 24 | (uint32_t)header[2] << 16 | (uint32_t)header[3] << 8 |
-               header[4];
-}
-
 /* Starts the message whose header is complete. */
 static int reader_begin_message(GrpcFrameReader *reader) {
-        size_t n_bytes = header_length(reader->header);
+        size_t n_bytes = 0;
         GrpcMessage *message;
 
+        for (size_t i = 1; i < GRPC_FRAME_HEADER_BYTES; i++)
+                n_bytes = n_bytes << 8 | reader->header[i];
         if (reader->header[0] != 0)
                 return -EPROTO;
         if (n_bytes > (reader->n_max_bytes ? reader->n_max_bytes : GRPC_MESSAGE_MAX_BYTES))

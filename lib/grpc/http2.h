@@ -16,6 +16,12 @@ static inline bool grpc_bytes_are(const uint8_t *bytes, size_t n_bytes, const ch
         return n_bytes == strlen(wanted) && memcmp(bytes, wanted, n_bytes) == 0;
 }
 
+/* Is it the last frame of its side of a stream? In other types of frame, the flag means something else. */
+static inline bool grpc_frame_ends_stream(const nghttp2_frame *frame) {
+        return (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
+               frame->hd.flags & NGHTTP2_FLAG_END_STREAM;
+}
+
 /* Submit a new session's settings, and the window of its connection. Returns 0 or -ENOMEM. */
 static inline int grpc_session_set_up(nghttp2_session *session,
                                       const nghttp2_settings_entry *settings, size_t n_settings,

@@ -211,16 +211,9 @@ static bool is_grpc_type(nghttp2_vec value) {
                (value.len == n || value.base[n] == '+' || value.base[n] == ';');
 }
 
-static void call_note_timeout(GrpcServerCall *call, nghttp2_vec value) {
+void grpc_server_call_on_header(GrpcServerCall *call, nghttp2_vec name, nghttp2_vec value) {
         uint64_t timeout_us;
 
-        if (grpc_timeout_parse(value.base, value.len, &timeout_us) < 0)
-                call->has_bad_timeout = true;
-        else
-                call->deadline_us = loop_now_us(call->connection->server->loop) + timeout_us;
-}
-
-void grpc_server_call_on_header(GrpcServerCall *call, nghttp2_vec name, nghttp2_vec value) {
         call->n_header_bytes += name.len + value.len + HEADER_OVERHEAD_BYTES;
 
         if (vec_is(name, ":path"))
@@ -231,8 +224,13 @@ void grpc_server_call_on_header(GrpcServerCall *call, nghttp2_vec name, nghttp2_
                 call->is_grpc = is_grpc_type(value);
         else if (vec_is(name, "grpc-encoding"))
                 call->is_encoded = !vec_is(value, "identity");
-        else if (vec_is(name, "grpc-timeout"))
-                call_note_timeout(call, value);
+        else if (vec_is(name, "grpc-timeout")) {
+                if (grpc_timeout_parse(value.base, value.len, &timeout_us) < 0)
+                        call->has_bad_timeout = true;
+                else
+                        call->deadline_us = loop_now_us(call->connection->server->loop) +
+                                            timeout_us;
+        }
 }
 
 /* Refuses a request before the service sees it, or ends it for a broken rule. */
@@ -357,20 +355,6 @@ static void call_report_finished(GrpcServerCall *call, void *service) {
         call->method->finished(call, service);
 }
 
-static void call_report_drained(GrpcServerCall *call, void *service) {
-        bool is_drained = call->is_drained && call->is_held && call->code < 0;
-
-        call->is_drained = false;
-        if (is_drained)
-                call->method->drained(call, service);
-}
-
-static void call_report_gone(GrpcServerCall *call, void *service) {
-        call->is_held = call->is_gone = false;
-        if (call->method->gone)
-                call->method->gone(call, call->why_gone, service);
-}
-
 /* If the method takes one message, has the client sent exactly one? Anything else is the client's
  * mistake (doc/statuscodes.md of grpc/grpc). */
 static bool call_has_its_one(const GrpcServerCall *call) {
@@ -391,10 +375,16 @@ void grpc_server_call_report(GrpcServerCall *call) {
         call_report_messages(call, service);
         if (connection->reporting == call)
                 call_report_finished(call, service);
-        if (connection->reporting == call)
-                call_report_drained(call, service);
-        if (connection->reporting == call && call->is_gone)
-                call_report_gone(call, service);
+        if (connection->reporting == call && call->is_drained) {
+                call->is_drained = false;
+                if (call->is_held && call->code < 0)
+                        call->method->drained(call, service);
+        }
+        if (connection->reporting == call && call->is_gone) {
+                call->is_held = call->is_gone = false;
+                if (call->method->gone)
+                        call->method->gone(call, call->why_gone, service);
+        }
         if (connection->reporting == call && !call->is_held && !call->is_open)
                 call_free(call);
         connection->reporting = NULL;

@@ -52,10 +52,6 @@ enum {
 
 /* What the client sent: nghttp2's callbacks, which only record it. */
 
-static GrpcServerCall *call_of_stream(nghttp2_session *session, int32_t stream_id) {
-        return nghttp2_session_get_stream_user_data(session, stream_id);
-}
-
 static int connection_on_begin(nghttp2_session *session, const nghttp2_frame *frame,
                                void *userdata) {
         GrpcConnection *connection = userdata;
@@ -75,7 +71,7 @@ static int connection_on_begin(nghttp2_session *session, const nghttp2_frame *fr
 static int connection_on_header(nghttp2_session *session, const nghttp2_frame *frame,
                                 const uint8_t *name, size_t n_name, const uint8_t *value,
                                 size_t n_value, uint8_t flags, void *userdata) {
-        GrpcServerCall *call = call_of_stream(session, frame->hd.stream_id);
+        GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
 
         (void)flags;
         (void)userdata;
@@ -88,7 +84,7 @@ static int connection_on_header(nghttp2_session *session, const nghttp2_frame *f
 
 static int connection_on_data(nghttp2_session *session, uint8_t flags, int32_t stream_id,
                               const uint8_t *bytes, size_t n_bytes, void *userdata) {
-        GrpcServerCall *call = call_of_stream(session, stream_id);
+        GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
 
         (void)flags;
         (void)userdata;
@@ -116,49 +112,31 @@ static void connection_count_reset(GrpcConnection *connection) {
 static int connection_on_frame(nghttp2_session *session, const nghttp2_frame *frame,
                                void *userdata) {
         GrpcConnection *connection = userdata;
-        GrpcServerCall *call = call_of_stream(session, frame->hd.stream_id);
+        GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
 
-        switch (frame->hd.type) {
-        case NGHTTP2_SETTINGS:
+        if (frame->hd.type == NGHTTP2_SETTINGS)
                 connection->is_greeted = true;
-                return 0;
-        case NGHTTP2_RST_STREAM:
+        if (frame->hd.type == NGHTTP2_RST_STREAM)
                 connection_count_reset(connection);
-                return 0;
-        case NGHTTP2_HEADERS:
-                if (call && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
-                        grpc_server_call_on_headers_end(call);
-                break;
-        case NGHTTP2_DATA:
-                break;
-        default:
-                return 0;
-        }
-
-        if (call && frame->hd.flags & NGHTTP2_FLAG_END_STREAM)
+        if (call && frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
+                grpc_server_call_on_headers_end(call);
+        if (call && grpc_frame_ends_stream(frame))
                 grpc_server_call_on_finished(call);
         return 0;
 }
 
-/* If we have answered a call to which the client is still sending, tell it to stop (RFC 9113,
- * 8.1). */
-static int connection_stop_sender(nghttp2_session *session, const nghttp2_frame *frame) {
-        const GrpcServerCall *call = call_of_stream(session, frame->hd.stream_id);
-
-        if (!call || call->is_finished || !(frame->hd.flags & NGHTTP2_FLAG_END_STREAM))
-                return 0;
-        return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
-                                         NGHTTP2_NO_ERROR) == NGHTTP2_ERR_NOMEM
-                       ? NGHTTP2_ERR_CALLBACK_FAILURE
-                       : 0;
-}
-
 static int connection_on_sent(nghttp2_session *session, const nghttp2_frame *frame,
                               void *userdata) {
+        const GrpcServerCall *call = nghttp2_session_get_stream_user_data(session,
+                                                                          frame->hd.stream_id);
         GrpcConnection *connection = userdata;
 
-        if (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA)
-                return connection_stop_sender(session, frame);
+        /* If we have answered a call to which the client is still sending, tell it to stop (RFC 9113,
+ * 8.1). */
+        if (grpc_frame_ends_stream(frame) && call && !call->is_finished &&
+            nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+                                      NGHTTP2_NO_ERROR) == NGHTTP2_ERR_NOMEM)
+                return NGHTTP2_ERR_CALLBACK_FAILURE;
         if (frame->hd.type == NGHTTP2_RST_STREAM &&
             frame->rst_stream.error_code != NGHTTP2_NO_ERROR) {
                 connection_count_reset(connection);
@@ -170,7 +148,7 @@ static int connection_on_sent(nghttp2_session *session, const nghttp2_frame *fra
 
 static int connection_on_stream_close(nghttp2_session *session, int32_t stream_id,
                                       uint32_t error_code, void *userdata) {
-        GrpcServerCall *call = call_of_stream(session, stream_id);
+        GrpcServerCall *call = nghttp2_session_get_stream_user_data(session, stream_id);
 
         (void)error_code;
         (void)userdata;
@@ -419,14 +397,6 @@ static void connection_on_readable(GrpcConnection *connection) {
         connection_report(connection);
 }
 
-/* The stream can take more. This may come after the server's hook of this turn: then only the
- * deferred call keeps the loop from waiting with output left to send. */
-static void connection_continue(GrpcConnection *connection) {
-        grpc_connection_mark(connection);
-        if (connection->session && nghttp2_session_want_write(connection->session))
-                loop_defer(connection->server->loop, &connection->pending);
-}
-
 static void connection_on_event(Stream *stream, StreamEvent event, void *userdata) {
         GrpcConnection *connection = userdata;
 
@@ -444,10 +414,15 @@ static void connection_on_event(Stream *stream, StreamEvent event, void *userdat
                 connection_on_readable(connection);
                 return;
         case STREAM_WRITABLE:
-                if (connection_is_over(connection))
+                if (connection_is_over(connection)) {
                         connection_give_up(connection, NOTHING);
-                else
-                        connection_continue(connection);
+                        return;
+                }
+                /* This may come after the server's hook of this turn: then only the deferred call
+ * keeps the loop from waiting with output left to send. */
+                grpc_connection_mark(connection);
+                if (connection->session && nghttp2_session_want_write(connection->session))
+                        loop_defer(connection->server->loop, &connection->pending);
                 return;
         case STREAM_CLOSED:
                 /* Clients may leave at any time; only a failure before HTTP/2 is worth reporting. */
