@@ -52,14 +52,6 @@ static void sqlite_call_move(SqliteCall *call, List *to, int state) {
         call->state = state;
 }
 
-/* Does the queue start with reads to be repeated because the writes beside them failed? Then the
- * batch takes only those. */
-static bool sqlite_reads_again(const Builtin *builtin) {
-        const ListNode *node = list_first(&builtin->queue);
-
-        return node && container_of(node, SqliteCall, node)->was_tried;
-}
-
 static void batch_take_calls(SqliteBatch *batch, bool reads_again) {
         size_t n_calls = 0, n_bytes = 0;
 
@@ -78,9 +70,11 @@ static void batch_take_calls(SqliteBatch *batch, bool reads_again) {
 
 static void batch_take(SqliteBatch *batch) {
         Builtin *builtin = batch->builtin;
+        const ListNode *first = list_first(&builtin->queue);
 
         batch->revision = builtin->engine->revision(builtin->file);
-        if (sqlite_reads_again(builtin)) {
+        /* Reads that are repeated, because the writes beside them failed, get a batch of their own. */
+        if (first && container_of(first, SqliteCall, node)->was_tried) {
                 batch_take_calls(batch, true);
                 return;
         }
@@ -198,54 +192,28 @@ static void batch_settle_leases(SqliteBatch *batch, bool is_made) {
 
 /* ---- carrying out calls */
 
-static void sqlite_report_status(Builtin *builtin, StoreStatus *status) {
-        *status = (StoreStatus){
-                .version = "",
-                .troubles = builtin->trouble,
-                .has_leader = true,
-                .is_full = builtin->is_full,
-        };
-        builtin->engine->size(builtin->file, &status->size_bytes, &status->used_bytes);
-}
-
-static int batch_command(SqliteBatch *batch, SqliteCall *call) {
-        Builtin *builtin = batch->builtin;
-
-        store_answer_done(&call->answer);
-        return builtin->engine->command(builtin->file, call->command, &call->answer, &batch->diag);
-}
-
-static int batch_revoke(SqliteBatch *batch, const SqliteCall *call) {
+/* Revokes, renews or looks up a lease. */
+static int batch_use_lease(SqliteBatch *batch, SqliteCall *call) {
         SqliteLease *lease = batch_find_lease(batch, call->id);
-
-        return lease ? batch_end_lease(batch, lease) : STORE_E_NO_LEASE;
-}
-
-/* An expired lease cannot be renewed, even if it has not been ended yet. */
-static int batch_keep_alive(SqliteBatch *batch, SqliteCall *call) {
         Builtin *builtin = batch->builtin;
-        SqliteLease *lease = batch_find_lease(batch, call->id);
-
-        if (!lease || store_leases_is_over(&builtin->leases, &lease->lease))
-                return STORE_E_NO_LEASE;
-
-        store_leases_renew(&builtin->leases, &lease->lease);
-        call->reply.lease = lease_info(builtin, &lease->lease);
-        return 0;
-}
-
-static int batch_query(SqliteBatch *batch, SqliteCall *call) {
-        Builtin *builtin = batch->builtin;
-        const SqliteLease *lease = batch_find_lease(batch, call->id);
 
         if (!lease)
                 return STORE_E_NO_LEASE;
+        if (call->kind == CALL_REVOKE)
+                return batch_end_lease(batch, lease);
+        if (call->kind == CALL_KEEP_ALIVE) {
+                /* An expired lease cannot be renewed, even if it has not been ended yet. */
+                if (store_leases_is_over(&builtin->leases, &lease->lease))
+                        return STORE_E_NO_LEASE;
+                store_leases_renew(&builtin->leases, &lease->lease);
+        }
 
         call->reply.lease = lease_info(builtin, &lease->lease);
+        if (call->kind != CALL_QUERY || !call->number)
+                return 0;
         sqlite_rows_done(&call->reply.keys);
-        return call->number ? builtin->engine->lease_keys(builtin->file, call->id,
-                                                          &call->reply.keys, &batch->diag)
-                            : 0;
+        return builtin->engine->lease_keys(builtin->file, call->id, &call->reply.keys,
+                                           &batch->diag);
 }
 
 static int compare_leases(const void *a, const void *b) {
@@ -296,23 +264,29 @@ static int batch_compact(SqliteBatch *batch, SqliteCall *call) {
 }
 
 static int batch_dispatch(SqliteBatch *batch, SqliteCall *call) {
+        Builtin *builtin = batch->builtin;
+
         switch (call->kind) {
         case CALL_COMMAND:
-                return batch_command(batch, call);
+                store_answer_done(&call->answer);
+                return builtin->engine->command(builtin->file, call->command, &call->answer,
+                                                &batch->diag);
         case CALL_GRANT:
                 return batch_grant(batch, call);
         case CALL_KEEP_ALIVE:
-                return batch_keep_alive(batch, call);
         case CALL_REVOKE:
-                return batch_revoke(batch, call);
         case CALL_QUERY:
-                return batch_query(batch, call);
+                return batch_use_lease(batch, call);
         case CALL_LEASES:
                 return batch_list_leases(batch, call);
         case CALL_COMPACT:
                 return batch_compact(batch, call);
         case CALL_STATUS:
-                sqlite_report_status(batch->builtin, &call->store);
+                call->store = (StoreStatus){ .version = "",
+                                             .troubles = builtin->trouble,
+                                             .has_leader = true,
+                                             .is_full = builtin->is_full };
+                builtin_size(builtin, &call->store.size_bytes, &call->store.used_bytes);
                 return 0;
         }
         return STORE_E_INVALID;

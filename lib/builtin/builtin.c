@@ -213,16 +213,6 @@ static void builtin_open(Builtin *builtin) {
         builtin_wake(builtin);
 }
 
-/* Saves the remaining time of every lease, and closes the file. */
-static void builtin_shut(Builtin *builtin) {
-        if (builtin->file) {
-                /* If this fails, the leases get their full TTL. */
-                (void)sqlite_keep_leases(builtin, true, NULL);
-                builtin->engine->close(builtin->file);
-        }
-        sqlite_drop_leases(builtin);
-}
-
 /* ---- checking a file that no process uses */
 
 int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool *ret_has,
@@ -315,7 +305,12 @@ Builtin *builtin_free(Builtin *builtin) {
                 return NULL;
 
         assert(list_is_empty(&builtin->clients));
-        builtin_shut(builtin);
+        if (builtin->file) {
+                /* If this fails, the leases get their full TTL. */
+                (void)sqlite_keep_leases(builtin, true, NULL);
+                builtin->engine->close(builtin->file);
+        }
+        sqlite_drop_leases(builtin);
         store_leases_done(&builtin->leases);
         loop_defer_cancel(&builtin->batch);
         timer_clear(&builtin->retry);

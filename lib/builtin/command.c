@@ -2,8 +2,10 @@
 
 #include "lib/builtin/command.h"
 
+#include <assert.h>
 #include <errno.h>
 
+#include "lib/base/collections/array.h"
 #include "lib/builtin/rules.h"
 
 /* ---- validity */
@@ -243,7 +245,42 @@ int store_command_copy(StoreCommand **ret_copy, const StoreCommand *command, siz
         return 0;
 }
 
-/* ---- answers */
+/* ---- rows and answers. A row's key and value share one allocation, which starts with the key. */
+
+int sqlite_rows_add(SqliteRows *rows, const StoreKv *kv) {
+        size_t n_bytes = kv->key.n_bytes + kv->value.n_bytes;
+        StoreKv copy = *kv;
+        char *bytes;
+
+        if (ARRAY_RESERVE(rows->kvs, rows->n_kvs + 1) < 0)
+                return -ENOMEM;
+        bytes = malloc(n_bytes + 1);
+        if (!bytes)
+                return -ENOMEM;
+
+        copy.key = store_bytes_copy(bytes, kv->key);
+        copy.value = store_bytes_copy(bytes + kv->key.n_bytes, kv->value);
+        rows->kvs[rows->n_kvs++] = copy;
+        rows->n_bytes += n_bytes;
+        return 0;
+}
+
+void sqlite_rows_drop_last(SqliteRows *rows) {
+        StoreKv *last;
+
+        assert(rows->n_kvs > 0);
+
+        last = &rows->kvs[--rows->n_kvs];
+        rows->n_bytes -= last->key.n_bytes + last->value.n_bytes;
+        free((void *)last->key.data);
+}
+
+void sqlite_rows_done(SqliteRows *rows) {
+        while (rows->n_kvs > 0)
+                sqlite_rows_drop_last(rows);
+        free(rows->kvs);
+        *rows = (SqliteRows){ 0 };
+}
 
 void store_answer_done(StoreAnswer *answer) {
         sqlite_rows_done(&answer->rows);

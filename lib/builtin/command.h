@@ -23,7 +23,6 @@ enum {
         STORE_E_LEASE_GIVEN,    /* a put has a lease although it keeps the old one */
         STORE_E_LEASE_EXISTS,   /* a lease with this ID exists */
         STORE_E_LEASE_TOO_LONG, /* over STORE_LEASE_TTL_MAX_S */
-        _STORE_COMMAND_E_MAX,
 };
 
 /* The kinds of command. */

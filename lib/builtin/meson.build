@@ -1,11 +1,11 @@
 builtin = static_library('builtin', 'batch.c', 'builtin.c', 'call.c', 'client.c', 'command.c', 'lease.c', 'maintenance.c', 'rules.c',
-  'sqlite-rows.c', 'watch.c',
+  'watch.c',
   c_args: '-DFLEET_SQLITE_MODULE="@0@"'.format(module_dir / 'fleet-sqlite.so'),
   link_with: [base, loop, store],
   include_directories: root)
 
-sqlite_sources = files('rules.c', 'sqlite-check.c', 'sqlite-command.c', 'sqlite-engine.c', 'sqlite-open.c',
-  'sqlite-restore.c', 'sqlite-rows.c', 'sqlite-statement.c')
+sqlite_sources = files('command.c', 'rules.c', 'sqlite-check.c', 'sqlite-command.c', 'sqlite-engine.c', 'sqlite-open.c',
+  'sqlite-restore.c', 'sqlite-statement.c')
 
 # A module of its own, opened by builtin.c: a daemon on etcd has no libsqlite3 in memory.
 sqlite_module = shared_module('fleet-sqlite', sqlite_sources,

@@ -229,6 +229,7 @@ static const StoreCommand *txn_chosen(const StoreCommand *txn, const StoreAnswer
 /* Chooses the branches, including those of nested transactions. */
 static int commit_choose(SqliteCommit *commit, const StoreCommand *command, StoreAnswer *answer) {
         int r = 1;
+        size_t n;
 
         answer->kind = command->kind;
         if (command->kind != STORE_COMMAND_TXN)
@@ -240,14 +241,10 @@ static int commit_choose(SqliteCommit *commit, const StoreCommand *command, Stor
                 return r;
 
         answer->succeeded = r == 1;
-        answer->n_answers = answer->succeeded ? command->n_then : command->n_otherwise;
-        if (answer->n_answers == 0)
-                return 0;
-        answer->answers = calloc(answer->n_answers, sizeof(*answer->answers));
-        if (!answer->answers) {
-                answer->n_answers = 0;
+        n = answer->succeeded ? command->n_then : command->n_otherwise;
+        if (n > 0 && !(answer->answers = calloc(n, sizeof(*answer->answers))))
                 return -ENOMEM;
-        }
+        answer->n_answers = n;
 
         r = 0;
         for (size_t i = 0; r == 0 && i < answer->n_answers; i++)
@@ -326,19 +323,17 @@ static int commit_make(SqliteCommit *commit, const StoreCommand *command, StoreA
 
 /* Keeps the writes if `r` is 0; otherwise undoes them. */
 static int commit_end(SqliteCommit *commit, int r) {
-        if (commit->n_changes == 0)
+        int ended = 0;
+
+        if (commit->n_changes == 0 || r < 0)
                 return r;
 
-        if (r > 0) {
-                int back = sqlite_run(commit->file, STATEMENT_RETURN, commit->diag);
-
-                r = back < 0 ? back : r;
-        }
-        if (r >= 0) {
-                int released = sqlite_run(commit->file, STATEMENT_RELEASE, commit->diag);
-
-                r = released < 0 ? released : r;
-        }
+        if (r > 0)
+                ended = sqlite_run(commit->file, STATEMENT_RETURN, commit->diag);
+        if (ended >= 0)
+                ended = sqlite_run(commit->file, STATEMENT_RELEASE, commit->diag);
+        if (ended < 0)
+                return ended;
         if (r == 0)
                 commit->file->revision++;
         return r;

@@ -268,19 +268,6 @@ static int sqlite_make_file(const char *path, Diag *diag) {
         return sqlite_create(path, diag);
 }
 
-static int sqlite_make_directory(const SqliteFile *file, Diag *diag) {
-        _cleanup_(freep) char *copy = strdup(file->path);
-        const char *directory;
-
-        if (!copy)
-                return -ENOMEM;
-
-        directory = dirname(copy);
-        if (mkdir(directory, 0700) < 0 && errno != EEXIST)
-                return sqlite_system_error(errno, "make", directory, diag);
-        return 0;
-}
-
 /* Until the file is known to be sound, closing it must not checkpoint the log into it. */
 static int sqlite_connect(SqliteFile *file, Diag *diag) {
         sqlite_configure_once();
@@ -306,12 +293,9 @@ static int sqlite_examine(SqliteFile *file, Diag *diag) {
 }
 
 static void sqlite_disconnect(SqliteFile *file) {
-        for (size_t i = 0; i < _STATEMENT_MAX; i++) {
-                (void)sqlite3_finalize(file->statements[i]);
-                file->statements[i] = NULL;
-        }
-        (void)sqlite3_close(file->db);
-        file->db = NULL;
+        for (size_t i = 0; i < _STATEMENT_MAX; i++)
+                (void)sqlite3_finalize(TAKE(file->statements[i]));
+        (void)sqlite3_close(TAKE(file->db));
 }
 
 void sqlite_file_close(SqliteFile *file) {
@@ -354,10 +338,17 @@ int sqlite_attach(SqliteFile **ret_file, const char *path, Diag *diag) {
 
 int sqlite_file_hold(SqliteFile **ret_file, const char *path, bool waits, Diag *diag) {
         _cleanup_(sqlite_file_closep) SqliteFile *file = sqlite_file_new(path);
-        int r = file ? sqlite_make_directory(file, diag) : -ENOMEM;
+        _cleanup_(freep) char *copy = strdup(path);
+        const char *directory;
+        int r;
 
-        if (r == 0)
-                r = sqlite_lock(file, waits, diag);
+        if (!file || !copy)
+                return -ENOMEM;
+        directory = dirname(copy);
+        if (mkdir(directory, 0700) < 0 && errno != EEXIST)
+                return sqlite_system_error(errno, "make", directory, diag);
+
+        r = sqlite_lock(file, waits, diag);
         if (r == 0)
                 *ret_file = TAKE(file);
         return r;
