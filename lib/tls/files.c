@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/tls/private.h"
 
 enum { FILE_MAX_BYTES = 1024 * 1024 };
@@ -34,11 +35,6 @@ static void pem_file_done(PemFile *file) {
 
 DEFINE_CLEANUP(X509, X509_free)
 DEFINE_CLEANUP(EVP_PKEY, EVP_PKEY_free)
-
-static void close_fdp(int *fd) {
-        if (*fd >= 0)
-                (void)close(*fd);
-}
 
 static int refuse(Diag *diag, int error, const char *what, const char *path) {
         /* A service of systemd may run as root without the capability to override permissions. */
@@ -66,7 +62,7 @@ static int read_all(int fd, PemFile *file) {
 }
 
 static int pem_file_read(PemFile *ret_file, const char *what, const char *path, Diag *diag) {
-        _cleanup_(close_fdp) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+        _cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
         struct stat st;
         int error;
 

@@ -213,20 +213,6 @@ static int session_wire(TlsSession *session, const TlsIdentity *identity) {
                        : -ENOMEM;
 }
 
-static int session_use_certificate(TlsSession *session, const TlsIdentity *identity, Diag *diag) {
-        int r;
-
-        if (!identity->cert_path)
-                return 0;
-
-        r = tls_use_files(session->ssl, identity->cert_path, identity->key_path, diag);
-        if (r < 0)
-                return r;
-        session->subject.certificate = SSL_get_certificate(session->ssl);
-        X509_up_ref(session->subject.certificate);
-        return 0;
-}
-
 static int session_make(TlsSession *session, const TlsIdentity *identity, Diag *diag) {
         _cleanup_(SSL_CTX_freep) SSL_CTX *context = SSL_CTX_new_ex(
                 tls_library(), NULL, identity->name ? TLS_client_method() : TLS_server_method());
@@ -248,7 +234,15 @@ static int session_make(TlsSession *session, const TlsIdentity *identity, Diag *
                 return -ENOMEM;
 
         r = session_wire(session, identity);
-        return r < 0 ? r : session_use_certificate(session, identity, diag);
+        if (r < 0 || !identity->cert_path)
+                return r;
+
+        r = tls_use_files(session->ssl, identity->cert_path, identity->key_path, diag);
+        if (r < 0)
+                return r;
+        session->subject.certificate = SSL_get_certificate(session->ssl);
+        X509_up_ref(session->subject.certificate);
+        return 0;
 }
 
 static void engine_close(TlsSession *session) {
@@ -306,26 +300,12 @@ static int session_fail(TlsSession *session, Diag *diag) {
         return is_revoked ? -EKEYREVOKED : -EPROTO;
 }
 
-/* Drops what only the handshake needs. */
-static int session_settle(TlsSession *session) {
-        X509_STORE *empty = X509_STORE_new();
-
-        if (!empty)
-                return -ENOMEM;
-
-        SSL_CTX_set_cert_store(SSL_get_SSL_CTX(session->ssl), empty);
-        SSL_certs_clear(session->ssl);
-        sk_X509_CRL_pop_free(session->crls, X509_CRL_free);
-        session->crls = NULL;
-        session->subject.is_proven = true;
-        return 0;
-}
-
 static int engine_handshake(TlsSession *session, TlsInput *input, Diag *diag) {
         _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
         const unsigned char *protocol;
         unsigned n_protocol;
-        int done, r;
+        X509_STORE *empty;
+        int done;
 
         if (!former)
                 return -ENOMEM;
@@ -343,8 +323,16 @@ static int engine_handshake(TlsSession *session, TlsInput *input, Diag *diag) {
         if (n_protocol == 0 && !session->is_protocol_implied)
                 return diag_set(diag, -EPROTO,
                                 "it does not speak the same protocol over TLS (ALPN)");
-        r = session_settle(session);
-        return r < 0 ? r : 1;
+
+        /* Drop what only the handshake needs. */
+        empty = X509_STORE_new();
+        if (!empty)
+                return -ENOMEM;
+        SSL_CTX_set_cert_store(SSL_get_SSL_CTX(session->ssl), empty);
+        SSL_certs_clear(session->ssl);
+        sk_X509_CRL_pop_free(TAKE(session->crls), X509_CRL_free);
+        session->subject.is_proven = true;
+        return 1;
 }
 
 static ssize_t engine_read(TlsSession *session, TlsInput *input, void *buffer, size_t n_bytes,
