@@ -3,7 +3,7 @@
 /* Metadata: a sorted array of owned pairs.
  *
  * Machines have only a few keys, and the engine looks them up per unit and machine, so a sorted
- * array with binary search is faster than any structure of nodes. Sorted order makes merging,
+ * array with binary search is faster than any structure of nodes. Sorted order makes
  * comparing and printing single passes, and keys that are added in order (our own JSON has sorted
  * keys) go to the end.
  *
@@ -16,6 +16,7 @@
 #include <errno.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/collections/sorted.h"
 #include "lib/base/system/file.h"
 
@@ -80,26 +81,14 @@ const char *metadata_get(const Metadata *metadata, const char *key) {
 
 int metadata_merge(const Metadata *base, const Metadata *over, Metadata *ret_merged) {
         _cleanup_(metadata_done) Metadata merged = { 0 };
-        size_t i = 0, j = 0;
 
-        while (i < base->n_entries || j < over->n_entries) {
-                const MetadataEntry *entry;
-                int c, r = 0;
-
-                if (i == base->n_entries || j == over->n_entries)
-                        c = i == base->n_entries ? 1 : -1;
-                else
-                        c = strcmp(base->entries[i].key, over->entries[j].key);
-
-                entry = c < 0 ? &base->entries[i] : &over->entries[j];
-                i += c <= 0;
-                j += c >= 0;
-
-                if (c < 0 || *entry->value)
-                        r = metadata_set(&merged, entry->key, entry->value);
-                if (r < 0)
-                        return r;
-        }
+        FOREACH_IN_ARRAY (const MetadataEntry, entry, base->entries, base->n_entries)
+                if (!metadata_get(over, entry->key) &&
+                    metadata_set(&merged, entry->key, entry->value) < 0)
+                        return -ENOMEM;
+        FOREACH_IN_ARRAY (const MetadataEntry, entry, over->entries, over->n_entries)
+                if (*entry->value && metadata_set(&merged, entry->key, entry->value) < 0)
+                        return -ENOMEM;
 
         *ret_merged = merged;
         merged = (Metadata){ 0 };

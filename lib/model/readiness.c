@@ -103,7 +103,7 @@ Readiness readiness_of_copy(const UnitRecord *unit, bool is_job, bool is_global,
         if (health == HEALTH_FINISHED && is_current && is_global)
                 return READINESS_READY;
         if (health == HEALTH_FAILED && !state->waits &&
-            (streq(state->active, "failed") || streq(state->active, "inactive")))
+            STREQ_ANY(state->active, "failed", "inactive"))
                 return READINESS_FAILED;
         if (health_is_failing(health))
                 return READINESS_UNHEALTHY;

@@ -99,12 +99,10 @@ static bool is_of_supervisor(const json_t *root, const JournalEntry *entry) {
 
         /* The service's stdout is podman's, whose errors may quote an environment file. */
         if (entry->unit && quadlet_kind(entry->unit) != QUADLET_NONE &&
-            (streq_optional(transport, "stdout") || streq_optional(entry->program, "podman") ||
-             streq_optional(entry->program, "conmon")))
+            (streq_optional(transport, "stdout") || STREQ_ANY(entry->program, "podman", "conmon")))
                 return true;
-        return streq_optional(entry->program, "systemd") ||
-               streq_optional(entry->program, "fleet-await") ||
-               streq_optional(process, "fleet-await") || streq_optional(process, "(et-await)");
+        return STREQ_ANY(entry->program, "systemd", "fleet-await") ||
+               STREQ_ANY(process, "fleet-await", "(et-await)");
 }
 
 int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,

@@ -60,7 +60,7 @@ static int change_read(const json_t *object, MetadataChange *change, Diag *diag)
         const char *op = json_string_value(json_in_get(object, "op"));
         int r;
 
-        if (!op || (!streq(op, "add") && !streq(op, "remove") && !streq(op, "replace")))
+        if (!STREQ_ANY(op, "add", "remove", "replace"))
                 return diag_set(diag, -EBADMSG, "invalid op: expect add, remove, or replace");
 
         r = read_path(object, change, diag);

@@ -22,6 +22,7 @@
 #include <errno.h>
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
 #include "lib/model/json/in.h"
 #include "lib/model/json/out.h"

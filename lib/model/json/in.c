@@ -228,26 +228,3 @@ int json_in_get_metadata(const json_t *object, const char *key, Metadata *ret_me
                 return diag_set(diag, -EBADMSG, "\"%s\" must be an object of strings", key);
         return json_in_read_metadata(value, ret_metadata, diag);
 }
-
-int json_in_get_strings(const json_t *object, const char *key, StrList *ret_strings, Diag *diag) {
-        _cleanup_(strlist_done) StrList strings = { 0 };
-        json_t *array, *value;
-        size_t i;
-        int r;
-
-        r = json_in_get_array(object, key, &array, diag);
-        if (r < 0)
-                return r;
-
-        json_array_foreach (array, i, value) {
-                if (!json_is_string(value))
-                        return diag_set(diag, -EBADMSG, "\"%s\" must be an array of strings", key);
-                r = strlist_add(&strings, json_string_value(value));
-                if (r < 0)
-                        return r;
-        }
-
-        *ret_strings = strings;
-        strings = (StrList){ 0 };
-        return 0;
-}

@@ -14,7 +14,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/model/job-state.h"
 #include "lib/model/metadata.h"
@@ -67,6 +66,3 @@ int json_in_read_metadata(const json_t *object, Metadata *ret_metadata, Diag *di
 
 /* Get the member's metadata; empty if absent or null. */
 int json_in_get_metadata(const json_t *object, const char *key, Metadata *ret_metadata, Diag *diag);
-
-/* Get the member's array of strings; empty if absent or null. */
-int json_in_get_strings(const json_t *object, const char *key, StrList *ret_strings, Diag *diag);

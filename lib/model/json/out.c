@@ -171,13 +171,6 @@ void json_out_metadata(JsonOut *out, const char *key, const Metadata *metadata) 
         json_out_close(out, '}');
 }
 
-void json_out_strings(JsonOut *out, const char *key, const StrList *strings) {
-        json_out_open_member(out, key, '[');
-        for (size_t i = 0; i < strings->n_items; i++)
-                json_out_element(out, strings->items[i]);
-        json_out_close(out, ']');
-}
-
 static int append_piece(const char *bytes, size_t n_bytes, void *userdata) {
         append(userdata, bytes, n_bytes);
         return 0;

@@ -10,7 +10,6 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/collections/strlist.h"
 #include "lib/model/metadata.h"
 
 /* One JSON value under construction. */
@@ -65,9 +64,6 @@ void json_out_entries(JsonOut *out, const Metadata *metadata);
 
 /* Write metadata as a member with an object, unless it is empty. */
 void json_out_metadata(JsonOut *out, const char *key, const Metadata *metadata);
-
-/* Write a member with an array of strings. */
-void json_out_strings(JsonOut *out, const char *key, const StrList *strings);
 
 struct json_t;
 

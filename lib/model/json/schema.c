@@ -211,6 +211,16 @@ static void text_write(const Field *field, const char *text, JsonOut *out) {
                 json_out_any_string(out, field->key, text);
 }
 
+static void strings_write(const Field *field, const StrList *strings, JsonOut *out) {
+        if (strings->n_items == 0 && !(field->flags & FIELD_ALWAYS))
+                return;
+
+        json_out_open_member(out, field->key, '[');
+        for (size_t i = 0; i < strings->n_items; i++)
+                json_out_element(out, strings->items[i]);
+        json_out_close(out, ']');
+}
+
 static void array_write(const Field *field, const FieldLink *link, Items items, JsonOut *out) {
         if (items.n == 0 && !(field->flags & FIELD_ALWAYS))
                 return;
@@ -244,8 +254,7 @@ void field_write(const Field *field, const FieldLink *link, const void *value, J
                 text_write(field, job_state_to_string(*(const JobState *)member), out);
                 break;
         case FIELD_STRINGS:
-                if (((const StrList *)member)->n_items > 0 || field->flags & FIELD_ALWAYS)
-                        json_out_strings(out, field->key, member);
+                strings_write(field, member, out);
                 break;
         case FIELD_METADATA:
                 json_out_metadata(out, field->key, member);
@@ -313,6 +322,21 @@ static int hash_read(const Field *field, const json_t *object, char *member, Dia
 
         if (r == 0 && !*member && field->flags & FIELD_REQUIRED)
                 return diag_set(diag, -EBADMSG, "\"%s\" is missing or empty", field->key);
+        return r;
+}
+
+static int strings_read(const Field *field, const json_t *object, StrList *member, Diag *diag) {
+        json_t *array;
+        int r = json_in_get_array(object, field->key, &array, diag);
+
+        for (size_t i = 0; r == 0 && i < json_array_size(array); i++) {
+                const char *string = json_string_value(json_array_get(array, i));
+
+                if (!string)
+                        return diag_set(diag, -EBADMSG, "\"%s\" must be an array of strings",
+                                        field->key);
+                r = strlist_add(member, string);
+        }
         return r;
 }
 
@@ -385,7 +409,7 @@ int field_read(const Field *field, const FieldLink *link, const json_t *object, 
         case FIELD_STATE:
                 return json_in_require_state(object, field->key, member, diag);
         case FIELD_STRINGS:
-                return json_in_get_strings(object, field->key, member, diag);
+                return strings_read(field, object, member, diag);
         case FIELD_METADATA:
                 return json_in_get_metadata(object, field->key, member, diag);
         case FIELD_WORD:

@@ -3,6 +3,7 @@
 #include "lib/model/record/machine.h"
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/json/fields.h"
 
 static const Field refusal_fields[] = {
@@ -110,8 +111,7 @@ const char *refusals_get(const Refusals *refusals, const char *unit, uint64_t ge
 int refusals_copy(const Refusals *refusals, Refusals *ret_copy) {
         Refusals copy = { 0 };
 
-        for (size_t i = 0; i < refusals->n_entries; i++) {
-                const Refusal *from = &refusals->entries[i];
+        FOREACH_IN_ARRAY (const Refusal, from, refusals->entries, refusals->n_entries) {
                 int r = refusals_set(&copy, from->unit, from->generation, from->why);
 
                 if (r < 0) {

@@ -28,10 +28,9 @@ const char *operation_verb_to_string(OperationVerb verb) {
 }
 
 OperationVerb operation_verb_from_string(const char *string) {
-        for (OperationVerb verb = 0; verb < _OPERATION_VERB_MAX; verb++)
-                if (streq(verbs[verb], string))
-                        return verb;
-        return _OPERATION_VERB_INVALID;
+        const unsigned verb = field_word_find(verbs, _OPERATION_VERB_MAX, string);
+
+        return verb < _OPERATION_VERB_MAX ? (OperationVerb)verb : _OPERATION_VERB_INVALID;
 }
 
 static const Field operation_fields[] = {

@@ -27,13 +27,11 @@ static int check_machine(const char *key, const char *id, Diag *diag) {
 }
 
 static int check_machines(const char *key, const StrList *ids, Diag *diag) {
-        bool is_valid = ids->n_items <= SCHEDULE_AFTER_MAX;
-
-        for (size_t i = 0; is_valid && i < ids->n_items; i++)
-                is_valid = record_machine_id_is_valid(ids->items[i]);
-        return is_valid ? 0
-                        : diag_set(diag, -EBADMSG, "\"%s\" must hold at most %d machine IDs", key,
-                                   SCHEDULE_AFTER_MAX);
+        for (size_t i = 0; i < ids->n_items; i++)
+                if (i == SCHEDULE_AFTER_MAX || !record_machine_id_is_valid(ids->items[i]))
+                        return diag_set(diag, -EBADMSG, "\"%s\" must hold at most %d machine IDs",
+                                        key, SCHEDULE_AFTER_MAX);
+        return 0;
 }
 
 /* metadata/ has no fixed members: its one field stands for all of them. */
