@@ -16,6 +16,10 @@
 
 /* Watching */
 
+static void note_change(const Move *move) {
+        move->moves->has_changes = true;
+}
+
 static void copy_clear(MoveCopy *copy) {
         *copy = (MoveCopy){ .machine = copy->machine, .was_up = copy->was_up };
 }
@@ -51,7 +55,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                         state.why = state.waits = NULL;
                 copy_take(copy, &state);
         }
-        move->moves->has_changes = true;
+        note_change(move);
 }
 
 static void on_reset(RegistryFollow *follow) {
@@ -63,15 +67,15 @@ static void on_reset(RegistryFollow *follow) {
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
         (void)revision;
-        container_of(follow, Move, follow)->moves->has_changes = true;
+        note_change(container_of(follow, Move, follow));
 }
 
 static void on_move_deadline(LoopTimer *timer) {
-        container_of(timer, Move, deadline)->moves->has_changes = true;
+        note_change(container_of(timer, Move, deadline));
 }
 
 static void on_confirmation_overdue(LoopTimer *timer) {
-        container_of(timer, Move, confirmation)->moves->has_changes = true;
+        note_change(container_of(timer, Move, confirmation));
 }
 
 static void move_free(Move *move) {

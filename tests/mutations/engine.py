@@ -16,7 +16,7 @@ MUTATIONS = [
      "tests/sim/simulate", "a successor runs before its predecessor ends"),
     ("drain-misses-states", "engine/drain/moves.c",
      "move->moves->has_changes = true;",
-     "",
+     "(void)move;",
      "tests/sim/simulate", "every drain comes to its end"),
     ("rebalance-swaps-for-ever", "engine/schedule/group.c", "(is_there ? group->n_units : 0)", "0",
      "tests/sim/simulate", "rebalancing ends"),
