@@ -44,12 +44,12 @@ typedef struct LayoutBlock LayoutBlock;
 
 /* Units that must be on one machine. */
 struct LayoutBlock {
-        ClusterUnit *units[BLOCK_UNITS_MAX]; /* by name */
         size_t n_units;
         uint64_t memory_mib; /* of all of them */
         uint32_t *domain;    /* owned: ranks of the machines that suit all of them */
         size_t n_domain;
         ClusterMachine *machine; /* where it was put; NULL while it is lifted */
+        ClusterUnit *units[];    /* by name; has room for BLOCK_UNITS_MAX */
 };
 
 /* A machine for a block, and how many units must be lifted from it. */
@@ -244,9 +244,10 @@ static int layout_lift(Layout *layout, ClusterUnit *unit) {
         if (layout->n_blocks == BLOCKS_MAX)
                 return 0;
 
-        block = calloc(1, sizeof(*block));
+        block = malloc(sizeof(*block) + BLOCK_UNITS_MAX * sizeof(ClusterUnit *));
         if (!block)
                 return -ENOMEM;
+        *block = (LayoutBlock){ 0 };
         if (!block_gather(layout, block, unit))
                 return 0;
         if (block_find_domain(layout, block) < 0)

@@ -20,7 +20,6 @@
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
-#include "lib/base/text.h"
 #include "lib/unit/options/memory.h"
 
 enum {
@@ -61,16 +60,15 @@ static void text_done(Text *text) {
         buf_done(&text->buf);
 }
 
-__attribute__((format(printf, 2, 3))) static void append(Text *out, const char *format, ...) {
-        _cleanup_(freep) char *part = NULL;
-        va_list args;
-
-        va_start(args, format);
-        part = text_vformat(format, args);
-        va_end(args);
-        if (out->error == 0)
-                out->error = part ? buf_append_string(&out->buf, part) : -ENOMEM;
+static void note_error(Text *text, int r) {
+        text->error = text->error ?: r;
 }
+
+static void append(Text *out, const char *string) {
+        note_error(out, buf_append_string(&out->buf, string));
+}
+
+#define APPENDF(out, ...) note_error(out, buf_printf(&(out)->buf, __VA_ARGS__))
 
 /* Appends the text, cut to `n_max` bytes between UTF-8 characters. */
 static void append_cut(Text *out, const Text *text, size_t n_max) {
@@ -79,8 +77,8 @@ static void append_cut(Text *out, const Text *text, size_t n_max) {
 
         while (n > 0 && ((unsigned char)data[n] & 0xC0) == 0x80)
                 n--;
-        out->error = out->error ?: text->error;
-        append(out, "%.*s%s", (int)n, data, dots);
+        note_error(out, text->error ?: buf_append(&out->buf, data, n));
+        append(out, dots);
 }
 
 /* What goes before the name of a unit that this one follows. */
@@ -98,8 +96,8 @@ static void append_comparisons(Text *out, size_t start, const Requirements *requ
                           requirements->n_metadata)
                 if (streq(wanted->key, key) &&
                     (wanted->kind == COMPARISON_EQUAL) == are_alternatives)
-                        append(out, "%s%s%s%s", out->buf.n_bytes > start ? separator : "", key,
-                               comparison_sign(wanted), wanted->value);
+                        APPENDF(out, "%s%s%s%s", out->buf.n_bytes > start ? separator : "", key,
+                                comparison_sign(wanted), wanted->value);
 }
 
 /* What MachineMetadata wants of the key: "disk=ssd or disk=hdd", "cores>=4 and cores<=8". */
@@ -117,9 +115,9 @@ static void append_metadata_misfit(Text *out, const ClusterUnit *unit,
         append(out, "metadata ");
         append_wanted(out, unit->requirements, key);
         if (value)
-                append(out, " wanted, has %s=%s", key, value);
+                APPENDF(out, " wanted, has %s=%s", key, value);
         else
-                append(out, " wanted, has no %s", key);
+                APPENDF(out, " wanted, has no %s", key);
 }
 
 static void append_memory(Text *out, const ClusterMachine *machine, const Misfit *misfit) {
@@ -127,11 +125,11 @@ static void append_memory(Text *out, const ClusterMachine *machine, const Misfit
 
         (void)memory_format(misfit->wanted_mib, wanted);
         if (machine->memory_mib == 0)
-                append(out, "Memory=%s wanted, has no metadata memory in MiB", wanted);
+                APPENDF(out, "Memory=%s wanted, has no metadata memory in MiB", wanted);
         else
-                append(out, "Memory=%s wanted, has %s left of %s", wanted,
-                       memory_format(misfit->left_mib, left),
-                       memory_format(machine->memory_mib, all));
+                APPENDF(out, "Memory=%s wanted, has %s left of %s", wanted,
+                        memory_format(misfit->left_mib, left),
+                        memory_format(machine->memory_mib, all));
 }
 
 static void describe_misfit(Clause *clause, const Reason *reason, const ClusterMachine *machine) {
@@ -151,46 +149,45 @@ static void describe_misfit(Clause *clause, const Reason *reason, const ClusterM
                 append(out, "is unhealthy (fleetctl doctor)");
                 break;
         case MISFIT_LEVEL:
-                append(out, "its fleetd does not support %s: upgrade it",
-                       feature_name(fit_feature(unit)));
+                APPENDF(out, "its fleetd does not support %s: upgrade it",
+                        feature_name(fit_feature(unit)));
                 break;
         case MISFIT_PODMAN:
-                append(out, "%s",
-                       podman_need_format(&unit->file->podman,
-                                          metadata_get(&machine->merged, "podman"), podman));
+                append(out, podman_need_format(&unit->file->podman,
+                                               metadata_get(&machine->merged, "podman"), podman));
                 break;
         case MISFIT_MEMORY:
                 append_memory(out, machine, &misfit);
                 break;
         case MISFIT_REPLACES:
-                append(out, "would replace %s", misfit.other->name);
+                APPENDF(out, "would replace %s", misfit.other->name);
                 break;
         case MISFIT_METADATA:
                 append_metadata_misfit(out, unit, machine, misfit.key);
                 break;
         case MISFIT_REFUSED:
-                append(out, "%s", misfit.why);
+                append(out, misfit.why);
                 break;
         case MISFIT_PEER:
-                append(out, "%s%s is not there", peer_prefix(unit), misfit.other->name);
+                APPENDF(out, "%s%s is not there", peer_prefix(unit), misfit.other->name);
                 break;
         case MISFIT_CONFLICT:
                 if (fit_declares_conflict(unit, misfit.other))
-                        append(out, "conflicts with %s", misfit.other->name);
+                        APPENDF(out, "conflicts with %s", misfit.other->name);
                 else
-                        append(out, "%s conflicts with it", misfit.other->name);
+                        APPENDF(out, "%s conflicts with it", misfit.other->name);
                 break;
         case MISFIT_PORT:
                 (void)ports_clash(&unit->requirements->ports, &misfit.other->requirements->ports,
                                   port);
-                append(out, "port %s is taken by %s", port, misfit.other->name);
+                APPENDF(out, "port %s is taken by %s", port, misfit.other->name);
                 break;
         case MISFIT_REPLACED:
                 clause->has_names_last = true;
-                append(out, "replaced by %s", misfit.other->name);
+                APPENDF(out, "replaced by %s", misfit.other->name);
                 break;
         case MISFIT_MACHINE_ID:
-                append(out, "MachineID=%s", unit->requirements->machine_id);
+                APPENDF(out, "MachineID=%s", unit->requirements->machine_id);
                 break;
         case MISFIT_NONE:
         case MISFIT_ABSENT:
@@ -223,8 +220,8 @@ static void append_names(const Reason *reason, Clause *clauses, size_t first, Te
                 if (!streq(clauses[i].text.buf.data ?: "", clauses[first].text.buf.data ?: ""))
                         continue;
                 clauses[i].is_repeated = i > first;
-                append(out, "%s%s", i > first ? ", " : "",
-                       cluster_machine_name(reason->machines[i]).text);
+                APPENDF(out, "%s%s", i > first ? ", " : "",
+                        cluster_machine_name(reason->machines[i]).text);
         }
 }
 
@@ -250,7 +247,7 @@ static void append_listed(const Reason *reason, Text *out) {
         for (size_t i = 0; i < reason->n_machines; i++) {
                 clauses[i] = (Clause){ .text = text_make() };
                 describe_misfit(&clauses[i], reason, reason->machines[i]);
-                out->error = out->error ?: clauses[i].text.error;
+                note_error(out, clauses[i].text.error);
         }
         for (size_t i = 0; i < reason->n_machines; i++) {
                 if (!clauses[i].is_repeated)
@@ -264,8 +261,8 @@ static void append_rest(const Reason *reason, size_t n_rest, const Text *lacks, 
         if (n_rest == 0)
                 return;
 
-        append(out, "%sand %zu more%s", reason->n_machines > 0 ? "; " : "", n_rest,
-               lacks->buf.n_bytes > 0 ? ": " : "");
+        APPENDF(out, "%sand %zu more%s", reason->n_machines > 0 ? "; " : "", n_rest,
+                lacks->buf.n_bytes > 0 ? ": " : "");
         append_cut(out, lacks, REST_BYTES_MAX);
 }
 
@@ -274,7 +271,7 @@ static void write_named(Reason *reason, Text *out) {
         const char *machine_id = reason->unit->requirements->machine_id;
         size_t first, n;
 
-        append(&lacks, "MachineID=%s", machine_id);
+        APPENDF(&lacks, "MachineID=%s", machine_id);
         candidates_named(reason->candidates, machine_id, &first, &n);
         if (n == 0) {
                 append_cut(out, &lacks, LIST_BYTES_MAX);
@@ -310,9 +307,9 @@ static size_t n_listed_without(const Reason *reason, const char *key) {
 
 static void append_count(Text *out, size_t n, size_t n_rest, const char *what) {
         if (n > 0 && n == n_rest)
-                append(out, "%s", what);
+                append(out, what);
         else if (n > 0)
-                append(out, "%s%zu %s", out->buf.n_bytes > 0 ? ", " : "", n, what);
+                APPENDF(out, "%s%zu %s", out->buf.n_bytes > 0 ? ", " : "", n, what);
 }
 
 static bool is_refused_on(const ClusterUnit *unit, const ClusterMachine *machine) {
@@ -384,7 +381,7 @@ static void write_others(Reason *reason, Text *out) {
         CandidatesPool *pool;
         size_t n_rest;
 
-        out->error = out->error ?: candidates_pool(reason->candidates, reason->unit, &pool);
+        note_error(out, candidates_pool(reason->candidates, reason->unit, &pool));
         if (out->error != 0)
                 return;
 
@@ -394,7 +391,7 @@ static void write_others(Reason *reason, Text *out) {
                         append_wanted(&lacks, reason->unit->requirements, pool->missing[i].key);
                         append(out, "no machine has ");
                         append_cut(out, &lacks, LIST_BYTES_MAX);
-                        append(out, " (%zu machines)", cluster->n_present);
+                        APPENDF(out, " (%zu machines)", cluster->n_present);
                         return;
                 }
 
@@ -431,21 +428,21 @@ static void write_companion(Reason *reason, Text *out) {
                 if (peer != unit && peer->requirements &&
                     fit_keeps_off(reason->cluster, peer, unit) == MISFIT_PORT &&
                     ports_clash(&unit->requirements->ports, &peer->requirements->ports, port)) {
-                        append(out, "it must be on the machine of %s, which has port %s, too",
-                               peer->name, port);
+                        APPENDF(out, "it must be on the machine of %s, which has port %s, too",
+                                peer->name, port);
                         return;
                 }
                 if (is_followed_by(unit, peer))
                         continue;
                 if (!cluster_present_assignment(peer)) {
                         buf_clear(&lacks.buf);
-                        append(&lacks, "%s%s is on no machine", peer_prefix(unit), peer->name);
+                        APPENDF(&lacks, "%s%s is on no machine", peer_prefix(unit), peer->name);
                         append_cut(out, &lacks, LIST_BYTES_MAX);
                         return;
                 }
                 list_machines_of(reason, peer);
                 if (lacks.buf.n_bytes == 0 && !cluster_unit_is_global(peer))
-                        append(&lacks, "%s%s", peer_prefix(unit), peer->name);
+                        APPENDF(&lacks, "%s%s", peer_prefix(unit), peer->name);
         }
         if (reason->n_machines == 0) {
                 write_others(reason, out);
@@ -461,12 +458,12 @@ static void write_home(Reason *reason, DataAffinity home, Text *out) {
         if (home.owner == reason->unit)
                 append(out, "its data");
         else
-                append(out, "the data of %s", home.owner->name);
-        append(out, " is on machine %s", cluster_name_of(reason->cluster, home.machine).text);
+                APPENDF(out, "the data of %s", home.owner->name);
+        APPENDF(out, " is on machine %s", cluster_name_of(reason->cluster, home.machine).text);
         if (!machine || !machine->is_present) {
-                append(out,
-                       ", which is %s; to begin elsewhere without the data, destroy %s and start it again",
-                       machine && machine->is_leaving ? "leaving" : "not there", home.owner->name);
+                APPENDF(out,
+                        ", which is %s; to begin elsewhere without the data, destroy %s and start it again",
+                        machine && machine->is_leaving ? "leaving" : "not there", home.owner->name);
                 return;
         }
 
@@ -484,9 +481,9 @@ int reason_write(Candidates *candidates, const ClusterUnit *unit, const ClusterM
         assert(out->n_bytes == 0);
 
         if (lost && !home.machine)
-                append(&text,
-                       "its machine %s is %s, and no other fits: ", cluster_machine_name(lost).text,
-                       lost->is_leaving ? "leaving" : "not there");
+                APPENDF(&text, "its machine %s is %s, and no other fits: ",
+                        cluster_machine_name(lost).text,
+                        lost->is_leaving ? "leaving" : "not there");
         if (home.machine)
                 write_home(&reason, home, &text);
         else if (reason.cluster->n_present == 0 && list_is_empty(&reason.cluster->leaving_machines))
