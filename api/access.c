@@ -10,6 +10,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/config-text.h"
 
 struct AccessRule {
@@ -142,14 +143,11 @@ static const char *kind_to_string(HttpPeerKind kind) {
 int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]) {
         _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
 
-        for (size_t i = 0; i < access->n_rules; i++) {
-                const AccessRule *rule = &access->rules[i];
-
+        FOREACH_IN_ARRAY (const AccessRule, rule, access->rules, access->n_rules)
                 if (buf_printf(&text, "%s%s\"%s\" %s\n", kind_to_string(rule->kind),
                                rule->is_group ? "@" : "", rule->name,
                                role_to_string(rule->role)) < 0)
                         return -ENOMEM;
-        }
         unit_text_hash(text.data ? text.data : "", text.n_bytes, ret_hash);
         return 0;
 }
@@ -169,9 +167,7 @@ static Role apply_rules(const Access *access, const HttpPeer *peer, Role role) {
         if (peer->kind == HTTP_PEER_OWNER || (access->is_open && peer->kind != HTTP_PEER_CERT))
                 return ROLE_ADMIN;
 
-        for (size_t i = 0; i < access->n_rules; i++) {
-                const AccessRule *rule = &access->rules[i];
-
+        FOREACH_IN_ARRAY (const AccessRule, rule, access->rules, access->n_rules) {
                 if (!rule_matches(rule, peer))
                         continue;
                 if (rule->role == ROLE_NONE)

@@ -281,6 +281,11 @@ int api_call_write(ApiCall *call, ApiWriteStep then);
  * frees it; NULL = out of memory. */
 char *api_key_text(const RecordKey *key);
 
+/* The record that a read of one key has found, which may be damaged; or NULL. Borrowed. */
+static inline const Record *api_page_record(const RegistryPage *page) {
+        return page->n_records > 0 ? page->records : NULL;
+}
+
 /* Parse the unit file in the record that was read. `*file` stays as it is if the record is missing or
  * damaged, or is not a unit file. Returns 0 or -ENOMEM. */
 int api_page_parse(const RegistryPage *page, UnitFile **file);

@@ -45,11 +45,9 @@ static void reply_message(Api *api, HttpExchange *exchange, int status, const ch
         api_reply_bytes(api, exchange, status, json_type, &body);
 }
 
-static void reply_formatted(Api *api, HttpExchange *exchange, int status, const char *format,
-                            va_list arguments) __attribute__((format(printf, 4, 0)));
-
-static void reply_formatted(Api *api, HttpExchange *exchange, int status, const char *format,
-                            va_list arguments) {
+__attribute__((format(printf, 4, 0))) static void reply_formatted(Api *api, HttpExchange *exchange,
+                                                                  int status, const char *format,
+                                                                  va_list arguments) {
         char message[4096];
 
         (void)vsnprintf(message, sizeof(message), format, arguments);
@@ -338,7 +336,7 @@ int api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then) {
 }
 
 static int on_record(ApiCall *call, const RegistryPage *page) {
-        return call->get_then(call, page->n_records > 0 ? page->records : NULL);
+        return call->get_then(call, api_page_record(page));
 }
 
 int api_call_get(ApiCall *call, RecordKey key, ApiRecordStep then) {

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 
 enum {
@@ -62,9 +63,7 @@ static int on_machines(ApiCall *call, const RegistryPage *page) {
         LevelCheck *check = call->level_check;
         RegistryRange next = { .key.kind = RECORD_MACHINE, .limit = PAGE_MACHINES };
 
-        for (size_t i = 0; i < page->n_records; i++) {
-                const Record *record = &page->records[i];
-
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
                 if (!record->is_bad && record->machine.level < feature_level(check->need.feature))
                         note_older(check, record);
                 next.after = record->key.machine;

@@ -25,32 +25,22 @@ bool list_can_begin_a_name(const char *prefix) {
         return true;
 }
 
-/* If the token is invalid, answers 400, ends the call and returns false. */
-static bool read_token(ApiCall *call, PageToken *ret_token) {
-        _cleanup_(freep) char *text = http_exchange_parameter(call->exchange, "nextPageToken", 0);
-        _cleanup_(freep) char *second = http_exchange_parameter(call->exchange, "nextPageToken", 1);
-        Diag diag = { 0 };
-        int r;
-
-        if (second) {
-                api_call_error(call, 400, "too many values for page token");
-                return false;
-        }
-        if (!text || !*text)
-                return true;
-
-        r = page_token_decode(text, call->token_limit, ret_token, &diag);
-        if (r == -EINVAL)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (r < 0)
-                api_call_give_up(call, r);
-        return r == 0;
-}
-
 bool list_call_begin(ListCall *list) {
         const HttpExchange *exchange = list->call.exchange;
+        _cleanup_(freep) char *text = http_exchange_parameter(exchange, "nextPageToken", 0);
+        _cleanup_(freep) char *second = http_exchange_parameter(exchange, "nextPageToken", 1);
+        Diag diag = { 0 };
+        int r = 0;
 
-        if (!read_token(&list->call, &list->token))
+        if (second)
+                r = diag_set(&diag, -EINVAL, "too many values for page token");
+        else if (text && *text)
+                r = page_token_decode(text, list->call.token_limit, &list->token, &diag);
+        if (r == -EINVAL)
+                api_call_error(&list->call, 400, "%s", diag.message);
+        else if (r < 0)
+                api_call_give_up(&list->call, r);
+        if (r < 0)
                 return false;
 
         list->call.revision = list->token.revision;
@@ -116,21 +106,19 @@ static int on_skipped(ApiCall *call, const RegistryPage *page) {
         return read_page(list);
 }
 
-/* A token of fleet 1.0 counts pages: its page begins after the last key of those before. */
-static int read_skipped(ListCall *list) {
-        RegistryRange range = list_range(list, list->kind, NULL);
+int list_read(ListCall *list, RecordKind kind, ApiReadStep then) {
+        RegistryRange range;
 
+        list->kind = kind;
+        list->then = then;
+        if (list->token.page <= 1)
+                return read_page(list);
+
+        /* A token of fleet 1.0 counts pages: its page begins after the last key of those before. */
+        range = list_range(list, kind, NULL);
         range.limit = (int64_t)(list->token.page - 1) * list->call.token_limit;
         range.keys_only = true;
         return api_call_read(&list->call, &range, on_skipped);
-}
-
-int list_read(ListCall *list, RecordKind kind, ApiReadStep then) {
-        list->kind = kind;
-        list->then = then;
-        if (list->token.page > 1)
-                return read_skipped(list);
-        return read_page(list);
 }
 
 size_t list_cut(const ListCall *list, const RegistryPage *page) {

@@ -75,16 +75,6 @@ static int append_by_kind(Buf *out, const char *family, const char *help,
         return r;
 }
 
-static int append_durations(Buf *out, const StoreStats *stats) {
-        const char *help = "How long requests to the store took, in seconds.";
-        int r = 0;
-
-        for (size_t i = 0; i < _STORE_KIND_MAX && r == 0; i++)
-                r = metrics_append_histogram(out, "fleet_registry_operation_duration_second",
-                                             kinds[i], i == 0 ? help : NULL, &stats->durations[i]);
-        return r;
-}
-
 static int append_store(Buf *out, const Api *api) {
         StoreStats stats = store_stats(registry_store(api->registry));
         StoreSpace space = store_space(registry_store(api->registry));
@@ -111,18 +101,20 @@ static int append_store(Buf *out, const Api *api) {
         if (r == 0)
                 r = append_by_kind(out, "fleet_registry_operation_failed_count_total",
                                    "Requests to the store that failed.", stats.n_failed);
-        if (r == 0)
-                r = append_durations(out, &stats);
+        for (size_t i = 0; i < _STORE_KIND_MAX && r == 0; i++)
+                r = metrics_append_histogram(
+                        out, "fleet_registry_operation_duration_second", kinds[i],
+                        i == 0 ? "How long requests to the store took, in seconds." : NULL,
+                        &stats.durations[i]);
         if (r == 0)
                 r = metrics_append(out, samples, ELEMENTSOF(samples));
         return r;
 }
 
 static void reply_metrics(Api *api, HttpExchange *exchange) {
-        Buf body = buf_make(METRICS_MAX_BYTES);
-        int r;
+        _cleanup_(buf_done) Buf body = buf_make(METRICS_MAX_BYTES);
+        int r = append_requests(&body, api);
 
-        r = append_requests(&body, api);
         if (r == 0)
                 r = append_store(&body, api);
         if (r == 0 && api->options.metrics)
@@ -132,7 +124,6 @@ static void reply_metrics(Api *api, HttpExchange *exchange) {
                                 &body);
         else
                 api_reply_failure(api, exchange, r);
-        buf_done(&body);
 }
 
 void api_metrics(Api *api, HttpExchange *exchange) {

@@ -73,7 +73,7 @@ char *api_path_clean(const char *path) {
 }
 
 static void redirect(Api *api, HttpExchange *exchange, const char *path) {
-        Buf location = buf_make(64 * 1024);
+        _cleanup_(buf_done) Buf location = buf_make(64 * 1024);
         const char *query = http_exchange_query(exchange);
         int r;
 
@@ -87,7 +87,6 @@ static void redirect(Api *api, HttpExchange *exchange, const char *path) {
                 api_reply_bytes(api, exchange, 301, NULL, NULL);
         else
                 api_reply_failure(api, exchange, r);
-        buf_done(&location);
 }
 
 /* The row of this path and method, or else another one of the path, or NULL. */

@@ -11,12 +11,12 @@ enum { DAY_S = 24 * 60 * 60 };
 
 /* A report with the rules that most machines with rules have, or with any if there is no majority; NULL
  * if no machine has rules. This is the Boyer-Moore majority vote. */
-static const ReportRecord *usual_report(const DoctorView *view, HashNode *const *answers) {
+static const ReportRecord *usual_report(const DoctorView *view) {
         const ReportRecord *usual = NULL;
         size_t lead = 0;
 
-        for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const ReportRecord *report = &container_of(answers[i], DoctorAnswer, node)->report;
+        for (const DoctorAnswer *answer = view->first_answer; answer; answer = answer->next) {
+                const ReportRecord *report = &answer->report;
 
                 if (!report->access)
                         continue;
@@ -81,16 +81,14 @@ static void note_open_store(Findings *findings, const DoctorView *view, const ch
                         : "have etcd require TLS with client certificates (etcd_certfile in fleet.conf); with etcd, 'fleetd init' secures only the API");
 }
 
-void check_access(Findings *findings, const DoctorView *view, HashNode *const *answers) {
-        const ReportRecord *usual = usual_report(view, answers);
+void check_access(Findings *findings, const DoctorView *view) {
+        const ReportRecord *usual = usual_report(view);
         uint64_t now_s = view->asked_ms / 1000;
         size_t n_ruled = 0, n_certified = 0;
         const char *open_store = NULL;
 
         findings_begin(findings, "access");
-        for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *answer = container_of(answers[i], DoctorAnswer, node);
-
+        for (const DoctorAnswer *answer = view->first_answer; answer; answer = answer->next) {
                 n_ruled += !!answer->report.access;
                 n_certified += !!answer->report.certificate;
                 open_store = open_store ?: answer->report.open_store;

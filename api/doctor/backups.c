@@ -11,13 +11,11 @@ enum {
         COPIES = 2,
 };
 
-static void check_copies(Findings *findings, const DoctorView *view, HashNode *const *answers,
-                         const DoctorAnswer *maker, uint64_t age_s, size_t *ret_n_copies) {
+static void check_copies(Findings *findings, const DoctorView *view, const DoctorAnswer *maker,
+                         uint64_t age_s, size_t *ret_n_copies) {
         size_t n_others = 0;
 
-        for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *other = container_of(answers[i], DoctorAnswer, node);
-
+        for (const DoctorAnswer *other = view->first_answer; other; other = other->next) {
                 if (other->machine == maker->machine || !other->machine->record.api)
                         continue;
                 n_others++;
@@ -31,15 +29,14 @@ static void check_copies(Findings *findings, const DoctorView *view, HashNode *c
                         COPIES);
 }
 
-void check_backups(Findings *findings, const DoctorView *view, HashNode *const *answers) {
+void check_backups(Findings *findings, const DoctorView *view) {
         const DoctorAnswer *maker = NULL;
         uint64_t age_s = 0;
         size_t n_copies = 0;
         Label label;
 
         findings_begin(findings, "backups");
-        for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *answer = container_of(answers[i], DoctorAnswer, node);
+        for (const DoctorAnswer *answer = view->first_answer; answer; answer = answer->next) {
                 const ReportRecord *report = &answer->report;
 
                 if (report->backup_fault)
@@ -68,7 +65,7 @@ void check_backups(Findings *findings, const DoctorView *view, HashNode *const *
                              "the last backup on %s is %zu hours old", label.text,
                              (size_t)(age_s / HOUR_S));
         if (maker->report.shares_backups)
-                check_copies(findings, view, answers, maker, age_s, &n_copies);
+                check_copies(findings, view, maker, age_s, &n_copies);
         if (maker->report.shares_backups || findings->n_reported > 0)
                 findings_end(findings, "the last is %zu hour%s old, on %s and %zu other machine%s",
                              PLURAL(age_s / HOUR_S), label.text, PLURAL(n_copies));

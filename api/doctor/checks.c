@@ -198,21 +198,18 @@ static int compare_assignments(const void *a, const void *b) {
 }
 
 /* The leader gives a reason for a global unit only if it fits on no machine at all. */
-static void check_left_out(Findings *findings, const DoctorView *view, DoctorUnit *unit,
-                           HashNode *const *machines) {
+static void check_left_out(Findings *findings, const DoctorView *view, DoctorUnit *unit) {
         const DoctorFile *file = doctor_file(view, unit->record.file);
 
         if (unit->n_assignments == 0 || !file || !file->requirements || !file->requirements->global)
                 return;
-        for (size_t i = 0; i < view->machines.n_nodes; i++) {
-                const DoctorAssignment assignment = {
-                        container_of(machines[i], DoctorMachine, node), unit
-                };
+        for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
+                const DoctorAssignment assignment = { machine, unit };
 
-                if (!metadata_unmet_key(&assignment.machine->record.metadata, file->requirements) &&
+                if (!metadata_unmet_key(&machine->record.metadata, file->requirements) &&
                     !bsearch(&assignment, view->assignments, view->n_assignments,
                              sizeof(assignment), compare_assignments))
-                        check_podman(findings, unit, file, assignment.machine, "does not run on");
+                        check_podman(findings, unit, file, machine, "does not run on");
         }
 }
 
@@ -337,8 +334,7 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                 check_settled(findings, view, assignment);
 }
 
-static void check_units(Findings *findings, const DoctorView *view, HashNode *const *units,
-                        HashNode *const *machines) {
+static void check_units(Findings *findings, const DoctorView *view, HashNode *const *units) {
         size_t n_wanted = 0;
 
         findings_begin(findings, "units");
@@ -347,7 +343,7 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
 
                 n_wanted += unit->record.desired != JOB_STATE_INACTIVE;
                 check_unit(findings, view, unit);
-                check_left_out(findings, view, unit, machines);
+                check_left_out(findings, view, unit);
         }
         for (size_t i = 0; i < view->n_assignments; i++) {
                 (void)file_is_there(view, view->assignments[i].record.file);
@@ -369,17 +365,25 @@ int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
             hash_map_sorted(&view->answers, &answers) < 0 ||
             hash_map_sorted(&view->units, &units) < 0)
                 return -ENOMEM;
+        for (size_t i = view->machines.n_nodes; i-- > 0;) {
+                container_of(machines[i], DoctorMachine, node)->next = view->first_machine;
+                view->first_machine = container_of(machines[i], DoctorMachine, node);
+        }
+        for (size_t i = view->answers.n_nodes; i-- > 0;) {
+                container_of(answers[i], DoctorAnswer, node)->next = view->first_answer;
+                view->first_answer = container_of(answers[i], DoctorAnswer, node);
+        }
         outcome->machine = view->machine ? strdup(view->machine) : NULL;
 
         check_store(&findings, view);
         check_members(&findings, view);
         check_leader(&findings, view);
-        check_machines(&findings, view, machines, answers);
-        check_clocks(&findings, view, answers);
-        check_versions(&findings, view, machines, answers);
-        check_access(&findings, view, answers);
-        check_backups(&findings, view, answers);
-        check_units(&findings, view, units, machines);
+        check_machines(&findings, view);
+        check_clocks(&findings, view);
+        check_versions(&findings, view);
+        check_access(&findings, view);
+        check_backups(&findings, view);
+        check_units(&findings, view, units);
         check_records(&findings, view);
         return findings.error;
 }

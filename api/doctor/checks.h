@@ -49,10 +49,10 @@ MachineName findings_name(const DoctorView *view, const char *id);
 const char *check_remedy_unmoved(const DoctorView *view);
 
 /* access.c: access.conf, certificates, and an open store. No check is added if there is none. */
-void check_access(Findings *findings, const DoctorView *view, HashNode *const *answers);
+void check_access(Findings *findings, const DoctorView *view);
 
 /* backups.c: the automatic backups. No check is added unless they fail, or are copied. */
-void check_backups(Findings *findings, const DoctorView *view, HashNode *const *answers);
+void check_backups(Findings *findings, const DoctorView *view);
 
 /* store.c: the store. */
 void check_store(Findings *findings, const DoctorView *view);
@@ -61,12 +61,10 @@ void check_store(Findings *findings, const DoctorView *view);
 void check_members(Findings *findings, const DoctorView *view);
 
 /* machines.c: the machines and their daemons, their clocks, and the versions of fleetd and of the
- * store. `machines` and `answers` are those of the view, sorted. */
-void check_machines(Findings *findings, const DoctorView *view, HashNode *const *machines,
-                    HashNode *const *answers);
-void check_clocks(Findings *findings, const DoctorView *view, HashNode *const *answers);
-void check_versions(Findings *findings, const DoctorView *view, HashNode *const *machines,
-                    HashNode *const *answers);
+ * store. */
+void check_machines(Findings *findings, const DoctorView *view);
+void check_clocks(Findings *findings, const DoctorView *view);
+void check_versions(Findings *findings, const DoctorView *view);
 
 /* For ReportRecord.resolver_fault, which says what to change. */
 static const char check_remedy_resolver[] =

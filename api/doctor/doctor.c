@@ -253,27 +253,24 @@ static bool is_login(const Api *api, const HttpPeer *peer) {
         return key && key->role != ROLE_NONE;
 }
 
-static int reply_alone(ApiCall *call, const ReportRecord *report) {
-        _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
-        const Api *api = call->api;
-        int r = doctor_check_alone(api->options.machine, report, !!api->why_closed,
-                                   api_obstacle(api), &outcome);
-
-        if (r == 0)
-                return api_call_reply_value(call, &doctor_outcome_schema, &outcome);
-        return api_call_give_up(call, r);
-}
-
-/* The store does not answer: reply with what this machine knows by itself. */
-static int doctor_reply_alone(DoctorCall *doctor) {
-        Api *api = doctor->call.api;
+static ReportRecord own_report(const Api *api) {
         ReportRecord report = { 0 };
 
         if (api->options.report)
                 api->options.report(&report, api->options.report_userdata);
-        if (!report.why)
-                report.why = store_outcome_to_string(doctor->view.store_outcome);
-        return reply_alone(&doctor->call, &report);
+        return report;
+}
+
+/* Reply with what this machine knows by itself. `why` stands in if its report gives no reason. */
+static int reply_alone(ApiCall *call, ReportRecord report, const char *why) {
+        _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
+        const Api *api = call->api;
+
+        report.why = report.why ?: why;
+        if (doctor_check_alone(api->options.machine, &report, !!api->why_closed, api_obstacle(api),
+                               &outcome) < 0)
+                return api_call_give_up(call, -ENOMEM);
+        return api_call_reply_value(call, &doctor_outcome_schema, &outcome);
 }
 
 static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
@@ -281,7 +278,7 @@ static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
 
         view->store_outcome = status;
         if (status == STORE_E_UNREACHABLE)
-                return doctor_reply_alone(doctor_of(call));
+                return reply_alone(call, own_report(call->api), store_outcome_to_string(status));
         if (status == 0)
                 view->status = *reply;
         view->status.version = strdup(status == 0 ? reply->version : "");
@@ -305,13 +302,11 @@ static int doctor_start(ApiCall *call) {
         const HttpPeer *peer = http_exchange_peer(call->exchange);
         DoctorCall *doctor = doctor_of(call);
         const Api *api = call->api;
-        ReportRecord report = { 0 };
+        const ReportRecord report = own_report(api);
         uint64_t seed;
 
-        if (api->options.report)
-                api->options.report(&report, api->options.report_userdata);
         if (!api->is_available)
-                return reply_alone(call, &report);
+                return reply_alone(call, report, NULL);
         if (!api_call_claim_doctor(call))
                 return 0;
 

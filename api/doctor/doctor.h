@@ -29,16 +29,18 @@ enum {
 
 /* A daemon's answer. */
 typedef struct DoctorAnswer {
-        HashNode node;          /* DoctorView.answers, by key */
-        DoctorMachine *machine; /* borrowed */
-        ReportRecord report;    /* owned */
-        uint64_t received_ms;   /* our wall clock when we found it */
-        char key[];             /* "<machine>/<lease>"; two daemons may have one ID */
+        HashNode node;                   /* DoctorView.answers, by key */
+        const struct DoctorAnswer *next; /* by key; set by doctor_check() */
+        DoctorMachine *machine;          /* borrowed */
+        ReportRecord report;             /* owned */
+        uint64_t received_ms;            /* our wall clock when we found it */
+        char key[];                      /* "<machine>/<lease>"; two daemons may have one ID */
 } DoctorAnswer;
 
 /* A machine that is registered, or that assignments name. */
 struct DoctorMachine {
-        HashNode node;        /* DoctorView.machines, by ID */
+        HashNode node;                    /* DoctorView.machines, by ID */
+        const struct DoctorMachine *next; /* by key; set by doctor_check() */
         MachineRecord record; /* its metadata includes the facts, and what is set over the API */
         MachineName name;     /* set by doctor_check() */
         size_t n_assignments; /* in its schedule */
@@ -81,7 +83,7 @@ typedef struct DoctorFile {
 
 /* A unit on a machine. */
 typedef struct DoctorAssignment {
-        DoctorMachine *machine;
+        const DoctorMachine *machine;
         DoctorUnit *unit;
         ScheduleRecord record; /* while not is_bad */
         StateRecord state;     /* while has_state */
@@ -122,7 +124,9 @@ typedef struct DoctorView {
         size_t n_more_strays; /* further ones, only counted */
         StrList updates;      /* those that are unfinished, each with what to do */
         HashMap answers;
-        const char *leader;  /* owned: machine ID, or NULL */
+        const DoctorMachine *first_machine; /* by key; set by doctor_check() */
+        const DoctorAnswer *first_answer;   /* likewise */
+        const char *leader;                 /* owned: machine ID, or NULL */
         int64_t asked;       /* revision of checkup/ask; 0 = it could not be written */
         const char *unasked; /* why it could not be written; static */
         uint64_t asked_ms;   /* our wall clock before checkup/ask was written */

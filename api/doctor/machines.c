@@ -177,13 +177,11 @@ static void check_addresses(Findings *findings, const DoctorView *view) {
 }
 
 /* Nobody has configured that failover takes longer in a large cluster, so say it. */
-static void check_ttl(Findings *findings, const DoctorView *view, HashNode *const *machines) {
+static void check_ttl(Findings *findings, const DoctorView *view) {
         uint32_t longest_s = 0;
         size_t n_longest = 0;
 
-        for (size_t i = 0; i < view->machines.n_nodes; i++) {
-                const DoctorMachine *machine = container_of(machines[i], DoctorMachine, node);
-
+        for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
                 /* A longer one is that of a move of the store, which the machine gives up when it follows. */
                 if (!machine->is_present || !machine->record.has_auto_ttl ||
                     !cluster_ttl_is_valid(machine->record.ttl_s))
@@ -201,8 +199,7 @@ static void check_ttl(Findings *findings, const DoctorView *view, HashNode *cons
                         longest_s, PLURAL(n_longest));
 }
 
-void check_machines(Findings *findings, const DoctorView *view, HashNode *const *machines,
-                    HashNode *const *answers) {
+void check_machines(Findings *findings, const DoctorView *view) {
         size_t n_present = 0;
 
         findings_begin(findings, "machines");
@@ -210,17 +207,15 @@ void check_machines(Findings *findings, const DoctorView *view, HashNode *const 
                 findings_add(findings, NULL, "fix the store first",
                              "the machines cannot be asked for reports: %s",
                              view->unasked ? view->unasked : "-");
-        for (size_t i = 0; i < view->machines.n_nodes; i++) {
-                const DoctorMachine *machine = container_of(machines[i], DoctorMachine, node);
-
+        for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
                 n_present += machine->is_present;
                 check_machine(findings, view, machine);
                 check_operations(findings, machine);
         }
-        for (size_t i = 0; i < view->answers.n_nodes; i++)
-                check_answer(findings, container_of(answers[i], DoctorAnswer, node));
+        for (const DoctorAnswer *answer = view->first_answer; answer; answer = answer->next)
+                check_answer(findings, answer);
         check_addresses(findings, view);
-        check_ttl(findings, view, machines);
+        check_ttl(findings, view);
         findings_end(findings, "%zu machine%s, %zu answer%s", PLURAL(n_present),
                      PLURAL(view->answers.n_nodes));
 }
@@ -235,12 +230,11 @@ static int64_t skew_ms(const DoctorView *view, const DoctorAnswer *answer) {
         return wall_ms < (int64_t)view->asked_ms ? wall_ms - (int64_t)view->asked_ms : 0;
 }
 
-void check_clocks(Findings *findings, const DoctorView *view, HashNode *const *answers) {
+void check_clocks(Findings *findings, const DoctorView *view) {
         int64_t worst_ms = 0;
 
         findings_begin(findings, "clocks");
-        for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *answer = container_of(answers[i], DoctorAnswer, node);
+        for (const DoctorAnswer *answer = view->first_answer; answer; answer = answer->next) {
                 int64_t ms = skew_ms(view, answer), size_ms = ms < 0 ? -ms : ms;
 
                 worst_ms = size_ms > worst_ms ? size_ms : worst_ms;
@@ -261,13 +255,12 @@ void check_clocks(Findings *findings, const DoctorView *view, HashNode *const *a
 }
 
 /* Compares the versions of one program, and adds a note if there are several. */
-static void check_program(Findings *findings, const DoctorView *view, HashNode *const *answers,
-                          const char *program, size_t offset) {
+static void check_program(Findings *findings, const DoctorView *view, const char *program,
+                          size_t offset) {
         const char *first = NULL, *other = NULL;
         size_t n_first = 0, n_other = 0;
 
-        for (size_t i = 0; i < view->answers.n_nodes; i++) {
-                const DoctorAnswer *answer = container_of(answers[i], DoctorAnswer, node);
+        for (const DoctorAnswer *answer = view->first_answer; answer; answer = answer->next) {
                 const char *version = *(char *const *)((const char *)&answer->report + offset);
 
                 if (!version)
@@ -298,17 +291,13 @@ static Feature feature_needed(const DoctorView *view) {
         return needed;
 }
 
-static void check_levels(Findings *findings, const DoctorView *view, HashNode *const *machines) {
+static void check_levels(Findings *findings, const DoctorView *view) {
         Feature needed = feature_needed(view);
         FeatureLevel highest = LEVEL_BASE;
 
-        for (size_t i = 0; i < view->machines.n_nodes; i++) {
-                FeatureLevel level = container_of(machines[i], DoctorMachine, node)->record.level;
-
-                highest = level > highest ? level : highest;
-        }
-        for (size_t i = 0; i < view->machines.n_nodes; i++) {
-                const DoctorMachine *machine = container_of(machines[i], DoctorMachine, node);
+        for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next)
+                highest = machine->record.level > highest ? machine->record.level : highest;
+        for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
                 const MachineRecord *record = &machine->record;
                 const Label label = findings_label(record->hostname, record->address);
 
@@ -327,12 +316,11 @@ static void check_levels(Findings *findings, const DoctorView *view, HashNode *c
         }
 }
 
-void check_versions(Findings *findings, const DoctorView *view, HashNode *const *machines,
-                    HashNode *const *answers) {
+void check_versions(Findings *findings, const DoctorView *view) {
         findings_begin(findings, "versions");
-        check_levels(findings, view, machines);
-        check_program(findings, view, answers, "fleetd", offsetof(ReportRecord, version));
-        check_program(findings, view, answers, "etcd", offsetof(ReportRecord, store_version));
+        check_levels(findings, view);
+        check_program(findings, view, "fleetd", offsetof(ReportRecord, version));
+        check_program(findings, view, "etcd", offsetof(ReportRecord, store_version));
         findings_end(findings, "fleetd of %zu machine%s, and the store",
                      PLURAL(view->answers.n_nodes));
 }

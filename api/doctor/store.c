@@ -5,18 +5,8 @@
 #include <stdio.h>
 
 #include "api/doctor/checks.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/store/space.h"
-
-/* For the built-in store, which has no version of its own. */
-static void check_built_in_space(Findings *findings, const StoreStatus *status,
-                                 const char *endpoint) {
-        if (status->is_full)
-                findings_add(
-                        findings, endpoint,
-                        "make room on the disk that holds it, see journalctl -u fleet; fleet resumes by itself",
-                        "the store accepts no more writes: %s. Units keep running, but nothing is scheduled and no state is reported",
-                        status->troubles);
-}
 
 static void check_space(Findings *findings, const StoreStatus *status, const char *endpoint) {
         int64_t quota = store_status_quota(status);
@@ -49,8 +39,12 @@ static const char *format_size(int64_t n_bytes, char *text, size_t n_text) {
 static void check_status(Findings *findings, const StoreStatus *status, const char *endpoint) {
         if (*status->version)
                 check_space(findings, status, endpoint);
-        else
-                check_built_in_space(findings, status, endpoint);
+        else if (status->is_full) /* the built-in store has no version of its own */
+                findings_add(
+                        findings, endpoint,
+                        "make room on the disk that holds it, see journalctl -u fleet; fleet resumes by itself",
+                        "the store accepts no more writes: %s. Units keep running, but nothing is scheduled and no state is reported",
+                        status->troubles);
         if (status->is_corrupt)
                 findings_add(
                         findings, endpoint,
@@ -134,9 +128,7 @@ static bool is_same_minor(const char *a, const char *b) {
 static void check_etcd_versions(Findings *findings, const Quorum *quorum) {
         const QuorumMember *first = NULL, *other = NULL;
 
-        for (size_t i = 0; i < quorum->n_members; i++) {
-                const QuorumMember *member = &quorum->members[i];
-
+        FOREACH_IN_ARRAY (const QuorumMember, member, quorum->members, quorum->n_members) {
                 if (!member->version)
                         continue;
                 first = first ?: member;

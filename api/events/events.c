@@ -13,7 +13,6 @@
  * machine. That fails if the revision has been compacted, so marks keep it close to the store's, which
  * in a shared etcd also rises without any event. */
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "api/api-private.h"

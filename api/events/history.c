@@ -105,14 +105,6 @@ static int on_event(Event *event, void *userdata) {
         return 0;
 }
 
-static int measure(Match *match) {
-        _cleanup_(buf_done) Buf json = buf_make(API_REPLY_MAX_BYTES);
-        int r = event_encode(&match->event, &json);
-
-        match->n_bytes = json.n_bytes;
-        return r;
-}
-
 /* Sort the matches, and drop those that do not fit into the page. */
 static int trim(HistoryCall *history) {
         size_t n = 0, n_bytes = 0;
@@ -120,11 +112,13 @@ static int trim(HistoryCall *history) {
         if (history->n_matches > 1)
                 qsort(history->matches, history->n_matches, sizeof(Match), compare_matches);
         while (n < history->n_matches && n < history->request.query.limit && n_bytes < PAGE_BYTES) {
+                _cleanup_(buf_done) Buf json = buf_make(API_REPLY_MAX_BYTES);
                 Match *match = &history->matches[n++];
-                int r = match->n_bytes > 0 ? 0 : measure(match);
+                int r = match->n_bytes > 0 ? 0 : event_encode(&match->event, &json);
 
                 if (r < 0)
                         return r;
+                match->n_bytes = match->n_bytes ?: json.n_bytes;
                 n_bytes += match->n_bytes;
         }
         if (n < history->n_matches) {

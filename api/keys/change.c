@@ -12,6 +12,7 @@
 
 #include "api/api-private.h"
 #include "api/keys/routes.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 
 typedef enum ChangeVerb { CHANGE_REVOKE, CHANGE_ROLE, CHANGE_DISCARD } ChangeVerb;
@@ -200,14 +201,11 @@ static bool shuts_out_machine(const ChangeCall *change, const RegistryPage *page
 
         if (!first || first->key.kind != HOLDER_MACHINE || !first->key.name)
                 return false;
-        for (size_t i = 0; i < page->n_records; i++) {
-                const Record *other = &page->records[i];
-
+        FOREACH_IN_ARRAY (const Record, other, page->records, page->n_records)
                 if (other->public_key.kind == HOLDER_MACHINE && other->public_key.revoked_s == 0 &&
                     streq_optional(other->public_key.name, first->key.name) &&
                     !is_meant(&change->whom, other))
                         return false;
-        }
         return true;
 }
 

@@ -3,20 +3,15 @@
 /* GET keys and GET whoami. */
 
 #include "api/keys/routes.h"
+#include "lib/base/collections/foreach.h"
 
 static int on_keys(ApiCall *call, const RegistryPage *page) {
         _cleanup_(key_list_done) KeyList list = { 0 };
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < page->n_records; i++) {
-                const Record *record = &page->records[i];
-
-                if (!record->is_bad)
-                        r = key_list_add(&list,
-                                         &(KeyEntry){ record->key.unit, record->public_key });
-        }
-        if (r < 0)
-                return r;
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records)
+                if (!record->is_bad &&
+                    key_list_add(&list, &(KeyEntry){ record->key.unit, record->public_key }) < 0)
+                        return -ENOMEM;
         return api_call_reply_value(call, &key_list_schema, &list);
 }
 

@@ -10,6 +10,7 @@
 
 #include "api/api-private.h"
 #include "api/keys/routes.h"
+#include "lib/base/collections/foreach.h"
 
 enum { EXPIRED_KEPT_S = 24 * 60 * 60 };
 
@@ -54,17 +55,11 @@ static bool check_id(ApiCall *call) {
 
 static int on_list(ApiCall *call, const RegistryPage *page) {
         _cleanup_(token_list_done) TokenList list = { 0 };
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < page->n_records; i++) {
-                const Record *record = &page->records[i];
-
-                if (!record->is_bad && api_call_wall_s(call) < record->token.expires_s)
-                        r = token_list_add(&list, &(TokenEntry){ .id = record->key.unit,
-                                                                 .token = record->token });
-        }
-        if (r < 0)
-                return r;
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records)
+                if (!record->is_bad && api_call_wall_s(call) < record->token.expires_s &&
+                    token_list_add(&list, &(TokenEntry){ record->key.unit, record->token }) < 0)
+                        return -ENOMEM;
         return api_call_reply_value(call, &token_list_schema, &list);
 }
 
@@ -138,20 +133,18 @@ static size_t remove_useless(ApiCall *call, const RegistryPage *page) {
         return page->n_records - n_removed;
 }
 
-static int put_again(ApiCall *call, const Record *stored) {
+static int put_on_tokens(ApiCall *call, const RegistryPage *page) {
         const TokenRecord *asked = &token_of(call)->request.token;
 
-        if (!stored->is_bad && token_has_hash(&stored->token, asked->hash) &&
-            streq_optional(stored->token.name, asked->name))
-                return put_reply(call, &stored->token);
-        return api_call_error(call, 409, "another token has the ID %s: make a new one",
-                              stored->key.unit);
-}
-
-static int put_on_tokens(ApiCall *call, const RegistryPage *page) {
-        for (size_t i = 0; i < page->n_records; i++)
-                if (streq(page->records[i].key.unit, call->name))
-                        return put_again(call, &page->records[i]);
+        FOREACH_IN_ARRAY (const Record, stored, page->records, page->n_records) {
+                if (!streq(stored->key.unit, call->name))
+                        continue;
+                if (!stored->is_bad && token_has_hash(&stored->token, asked->hash) &&
+                    streq_optional(stored->token.name, asked->name))
+                        return put_reply(call, &stored->token);
+                return api_call_error(call, 409, "another token has the ID %s: make a new one",
+                                      stored->key.unit);
+        }
 
         api_call_begin_write(call);
         if (remove_useless(call, page) >= TOKENS_MAX)

@@ -13,6 +13,7 @@
 #include "api/api-private.h"
 #include "api/logs/redact.h"
 #include "api/logs/wire.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/loop/program.h"
 #include "lib/model/record/history.h"
 #include "lib/model/stays.h"
@@ -118,8 +119,14 @@ static int reply_begin(LogsCall *logs) {
         const ProgramListener listener = { on_output, on_end, logs };
         _cleanup_(strlist_done) StrList words = { 0 };
         ApiCall *call = &logs->call;
+        const unsigned n_max = api_share(call->exchange, call->api->options.max_logs_requests);
         Loop *loop = api_call_loop(call);
         int r;
+
+        if (call->api->n_logs_requests >= n_max)
+                return api_call_error(
+                        call, 503,
+                        "this machine serves %u readers of journals at a time: try again", n_max);
 
         r = logs_words(&logs->query.logs, &words);
         if (r == 0)
@@ -153,17 +160,6 @@ static int assignment_take(ApiCall *call, size_t i, const RegistryPage *page) {
         if (page->n_records == 0)
                 logs->unscheduled = logs->query.units.items[i];
         return 0;
-}
-
-static int admit(LogsCall *logs) {
-        ApiCall *call = &logs->call;
-        unsigned n_max = api_share(call->exchange, call->api->options.max_logs_requests);
-
-        if (call->api->n_logs_requests >= n_max)
-                return api_call_error(
-                        call, 503,
-                        "this machine serves %u readers of journals at a time: try again", n_max);
-        return reply_begin(logs);
 }
 
 /* The latest stay within the time that was asked for, or NULL. */
@@ -203,7 +199,7 @@ static int on_stays(ApiCall *call) {
         if (asked->to_ms > to_ms)
                 asked->to_ms = to_ms;
         if (stay && asked->from_ms <= asked->to_ms)
-                return admit(logs);
+                return reply_begin(logs);
         return api_call_error(call, 404,
                               "the history does not show unit %s on this machine at that time",
                               logs->query.units.items[0]);
@@ -243,13 +239,10 @@ static int on_indexes(ApiCall *call, const RegistryPage *page) {
         logs->batches = calloc(page->n_records + 1, sizeof(*logs->batches));
         if (!logs->batches)
                 return -ENOMEM;
-        for (size_t i = 0; i < page->n_records; i++) {
-                const Record *record = &page->records[i];
-
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records)
                 if (!record->is_bad &&
                     history_index_may_have(&record->index, logs->query.units.items[0]))
                         logs->batches[logs->n_batches++] = history_number_parse(record->key.unit);
-        }
         return api_call_fetch(call, logs->n_batches, batch_range, batch_take, on_stays);
 }
 
@@ -284,7 +277,7 @@ static int on_assignments(ApiCall *call) {
         if (logs->unscheduled)
                 return api_call_error(call, 404, "unit %s is not scheduled on this machine",
                                       logs->unscheduled);
-        return admit(logs);
+        return reply_begin(logs);
 }
 
 static int logs_start(ApiCall *call, LogsKind kind) {

@@ -48,7 +48,7 @@ static void range_of_reboot(ApiCall *call, size_t i, RegistryRange *range) {
 
 /* A request that is due names the boot that is to end, and stays after it has. */
 static int take_reboot(ApiCall *call, size_t i, const RegistryPage *page) {
-        const Record *record = page->n_records > 0 ? page->records : NULL;
+        const Record *record = api_page_record(page);
         QuorumMember *member = &call->members->quorum.members[i];
         const char *boot_id = call->members->seen[i].boot_id;
 
@@ -138,7 +138,7 @@ static void on_answers(StoreRequest *request, int status, const StoreReply *repl
 }
 
 static int on_cluster(ApiCall *call, const RegistryPage *page) {
-        const Record *record = page->n_records > 0 ? page->records : NULL;
+        const Record *record = api_page_record(page);
         MembersCheck *check = call->members;
         int r = -EOPNOTSUPP;
 

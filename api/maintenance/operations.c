@@ -68,7 +68,7 @@ static OperationCall *operation_call_admit(ApiCall *base, RecordKey key) {
 }
 
 static int on_operation(ApiCall *base, const RegistryPage *page) {
-        return call_of(base)->decide(call_of(base), page->n_records > 0 ? page->records : NULL);
+        return call_of(base)->decide(call_of(base), api_page_record(page));
 }
 
 static int on_machine(ApiCall *base, const RegistryPage *page) {

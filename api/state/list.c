@@ -27,9 +27,9 @@ enum { STATES_ROUND = 64 /* states read before checking whether the page is full
 /* A unit of the current chunk. Strings owned. */
 typedef struct StatesUnit {
         char *name;
-        char *machine;  /* where it is placed, or NULL */
-        bool is_placed; /* it has a placement, with or without a machine */
-        bool is_wanted; /* its desired state is not inactive */
+        const char *machine; /* where it is placed, or NULL */
+        bool is_placed;      /* it has a placement, with or without a machine */
+        bool is_wanted;      /* its desired state is not inactive */
 } StatesUnit;
 
 /* A state to read. Strings are borrowed from the chunk and the list of machines. */
@@ -65,7 +65,7 @@ typedef struct StatesCall {
 static void states_free_units(StatesCall *states) {
         for (size_t i = 0; i < states->n_units; i++) {
                 free(states->units[i].name);
-                free(states->units[i].machine);
+                free_text(states->units[i].machine);
         }
         free(TAKE(states->units));
         states->n_units = states->i_unit = states->i_machine = 0;
@@ -89,10 +89,6 @@ static void states_done(ApiCall *call) {
         list_call_done(&states->list);
 }
 
-static size_t states_limit(const StatesCall *states) {
-        return states->list.call.token_limit;
-}
-
 /* The answer */
 
 static int states_reply(StatesCall *states) {
@@ -100,8 +96,8 @@ static int states_reply(StatesCall *states) {
         Page page = { .states = states->entries, .n_states = states->n_entries };
         int r = 0;
 
-        if (page.n_states > states_limit(states)) {
-                page.n_states = states_limit(states);
+        if (page.n_states > states->list.call.token_limit) {
+                page.n_states = states->list.call.token_limit;
                 r = buf_printf(&last, "%s/%s", page.states[page.n_states - 1].name,
                                page.states[page.n_states - 1].machine_id);
         }
@@ -194,7 +190,7 @@ static int states_next(ApiCall *call) {
         bool needs_machines = false;
 
         states->n_pairs = 0;
-        if (states->n_entries > states_limit(states))
+        if (states->n_entries > states->list.call.token_limit)
                 return states_reply(states);
 
         while (!needs_machines && states->n_pairs < STATES_ROUND &&
@@ -222,8 +218,7 @@ static int states_take_placement(StatesCall *states, const Record *record, size_
 
         if (i < states->n_units && streq(states->units[i].name, record->key.unit)) {
                 states->units[i].is_placed = true;
-                states->units[i].machine = machine ? strdup(machine) : NULL;
-                return machine && !states->units[i].machine ? -ENOMEM : 0;
+                return text_copy(machine, &states->units[i].machine);
         }
         if (!machine)
                 return 0;
@@ -239,9 +234,7 @@ static int on_placements(ApiCall *call, const RegistryPage *page) {
         StatesCall *states = container_of(call, StatesCall, list.call);
         size_t i = 0;
 
-        for (size_t n = 0; n < page->n_records; n++) {
-                const Record *record = &page->records[n];
-
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
                 while (i < states->n_units && strcmp(states->units[i].name, record->key.unit) < 0)
                         i++;
                 if (states_take_placement(states, record, i) < 0)
@@ -252,21 +245,13 @@ static int on_placements(ApiCall *call, const RegistryPage *page) {
 
 static int states_take_units(StatesCall *states, const RegistryPage *page) {
         states_free_units(states);
-        states->units = calloc(page->n_records + 1, sizeof(*states->units));
-        if (!states->units)
-                return -ENOMEM;
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
+                StatesUnit *unit = ARRAY_APPEND(states->units, states->n_units);
 
-        for (size_t i = 0; i < page->n_records; i++) {
-                StatesUnit *unit = &states->units[states->n_units];
-
-                unit->name = strdup(page->records[i].key.unit);
-                if (!unit->name)
+                if (!unit || !(unit->name = strdup(record->key.unit)))
                         return -ENOMEM;
-                unit->is_wanted = !page->records[i].is_bad &&
-                                  page->records[i].unit.desired != JOB_STATE_INACTIVE;
-                states->n_units++;
+                unit->is_wanted = !record->is_bad && record->unit.desired != JOB_STATE_INACTIVE;
         }
-
         free(states->chunk_last);
         states->chunk_last = strdup(
                 page->n_records > 0 ? page->records[page->n_records - 1].key.unit : "");
@@ -322,20 +307,14 @@ static int states_read_chunk(StatesCall *states) {
 
 static int on_machine_states(ApiCall *call, const RegistryPage *page) {
         StatesCall *states = container_of(call, StatesCall, list.call);
-        int r = 0;
 
-        for (size_t i = 0; i < page->n_records && r == 0; i++) {
-                UnitState state = { 0 };
+        FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
+                _cleanup_(unit_state_done) UnitState state = { 0 };
 
-                if (page->records[i].is_bad)
-                        continue;
-                r = state_copy(&page->records[i], &state);
-                if (r == 0)
-                        r = states_add(states, &state);
-                unit_state_done(&state);
+                if (!record->is_bad &&
+                    (state_copy(record, &state) < 0 || states_add(states, &state) < 0))
+                        return -ENOMEM;
         }
-        if (r < 0)
-                return r;
         return states_reply(states);
 }
 
@@ -344,7 +323,7 @@ static int states_read_machine(StatesCall *states) {
                 .key = { .kind = RECORD_STATE, .machine = states->machine, .unit = states->unit },
                 .prefix = states->list.unit_prefix,
                 .after = states->unit ? NULL : states->from_unit,
-                .limit = (int64_t)states_limit(states) + 1 + (int64_t)states->n_skip,
+                .limit = (int64_t)states->list.call.token_limit + 1 + (int64_t)states->n_skip,
         };
 
         return api_call_read(&states->list.call, &range, on_machine_states);
@@ -394,7 +373,8 @@ static int list_states_by_machine(ListCall *list) {
 static int states_set_place(StatesCall *states, PageToken *token) {
         char *slash = token->after ? strchr(token->after, '/') : NULL;
 
-        states->n_skip = token->page > 1 ? (size_t)(token->page - 1) * states_limit(states) : 0;
+        states->n_skip = token->page > 1 ? (size_t)(token->page - 1) * states->list.call.token_limit
+                                         : 0;
         if (!token->after)
                 return 0;
         if (!slash)

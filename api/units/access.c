@@ -82,24 +82,21 @@ const char *unit_write_action(const UnitWrite *change) {
         return action_names[action_of(change)];
 }
 
-static void log_action(const ApiCall *call, const char *action, const UnitWrite *changes,
-                       size_t n_changes) {
+void write_log(ApiCall *call) {
+        const WriteCall *write = write_of(call);
         const char *units[LOG_UNITS_MAX];
-        LogSubject subject = { .action = action, .units = units };
 
-        for (size_t i = 0; i < n_changes; i++) {
-                if (changes[i].sent_action == action)
-                        units[subject.n_units++] = changes[i].asked.name;
-                if (subject.n_units == LOG_UNITS_MAX ||
-                    (subject.n_units > 0 && i + 1 == n_changes)) {
-                        api_call_log(call, subject, NULL);
-                        subject.n_units = 0;
+        for (Action action = 0; action < _ACTION_MAX; action++) {
+                LogSubject subject = { .action = action_names[action], .units = units };
+
+                for (size_t i = 0; i < write->n_changes; i++) {
+                        if (write->changes[i].sent_action == action_names[action])
+                                units[subject.n_units++] = write->changes[i].asked.name;
+                        if (subject.n_units == LOG_UNITS_MAX ||
+                            (subject.n_units > 0 && i + 1 == write->n_changes)) {
+                                api_call_log(call, subject, NULL);
+                                subject.n_units = 0;
+                        }
                 }
         }
-}
-
-void write_log(ApiCall *call) {
-        for (Action action = 0; action < _ACTION_MAX; action++)
-                log_action(call, action_names[action], write_of(call)->changes,
-                           write_of(call)->n_changes);
 }

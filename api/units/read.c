@@ -294,24 +294,6 @@ int units_complete(ApiCall *call) {
 
 /* Records of units */
 
-static int item_set_file(UnitsCall *units, UnitsItem *item) {
-        HashNode *node = hash_map_get(&units->files, item->hash);
-        _cleanup_(freep) UnitsFile *file = NULL;
-
-        if (node) {
-                item->file = container_of(node, UnitsFile, node);
-                return 0;
-        }
-        file = calloc(1, sizeof(*file));
-        if (!file)
-                return -ENOMEM;
-        memcpy(file->hash, item->hash, sizeof(file->hash));
-        if (hash_map_put(&units->files, &file->node, file->hash) < 0)
-                return -ENOMEM;
-        item->file = TAKE(file);
-        return 0;
-}
-
 int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
         const UnitRollout *rollout = record->unit.rollout;
 
@@ -323,7 +305,11 @@ int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
         if (rollout)
                 item->rollout = unit_rollout_new(rollout->former, rollout->upto,
                                                  rollout->generation);
-        return rollout && !item->rollout ? -ENOMEM : item_set_file(units, item);
+        if (rollout && !item->rollout)
+                return -ENOMEM;
+        item->file = (UnitsFile *)hash_map_get(&units->files, item->hash)
+                             ?: hash_map_put_new(&units->files, item->hash, sizeof(UnitsFile));
+        return item->file ? 0 : -ENOMEM;
 }
 
 /* GET units and GET units/NAME: the units that a request means are a range of unit/, or with

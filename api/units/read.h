@@ -8,9 +8,8 @@
 
 /* A file that units of the page use. */
 typedef struct UnitsFile {
-        char hash[UNIT_HASH_BYTES];
+        HashNode node;  /* key: its hash */
         UnitFile *file; /* owned; NULL if the record is missing or bad */
-        HashNode node;  /* key: hash */
 } UnitsFile;
 
 /* A unit of the page. Strings owned. */

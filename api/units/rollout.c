@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "api/units/write.h"
+#include "lib/base/collections/foreach.h"
 
 bool unit_rollout_is_asked(const Unit *asked) {
         return asked->former || asked->upto;
@@ -92,13 +93,10 @@ static int set_rollout(UnitRecord *record, const char *former, const char *upto,
 static int renumber(UnitRecord *record, const char *after, const char *upto, uint64_t next) {
         Restarts *restarts = &record->restarts;
 
-        for (size_t i = 0; i < restarts->n_entries; i++) {
-                Restart *entry = &restarts->entries[i];
-
+        FOREACH_IN_ARRAY (Restart, entry, restarts->entries, restarts->n_entries)
                 if (entry->generation >= record->generation && strcmp(entry->machine, after) > 0 &&
                     (!upto || strcmp(entry->machine, upto) <= 0))
                         entry->generation = next;
-        }
         /* A full list may have dropped this machine's number. */
         return upto && restarts->n_entries == RESTARTS_MAX ? restarts_set(restarts, upto, next) : 0;
 }

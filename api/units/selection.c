@@ -12,6 +12,7 @@
 
 #include "api/units/read.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -71,9 +72,7 @@ static size_t take_states(const SelectionCall *selection, UnitState *states) {
         const UnitsItem *settled = NULL;
         size_t n = 0;
 
-        for (size_t i = 0; i < selection->n_copies; i++) {
-                const Copy *copy = &selection->copies[i];
-
+        FOREACH_IN_ARRAY (const Copy, copy, selection->copies, selection->n_copies) {
                 if (!copy->state.name || copy->item == settled)
                         continue;
                 states[n] = copy->state;

@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/versions.h"
 
 typedef struct VersionsCall {
@@ -153,9 +154,8 @@ static void verdict_done(ApiCall *call) {
 static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
         bool is_news = !registry_write_is_empty(txn);
 
-        for (size_t i = 0; i < verdict->versions.n_versions; i++) {
-                Version *version = &verdict->versions.versions[i];
-
+        FOREACH_IN_ARRAY (Version, version, verdict->versions.versions,
+                          verdict->versions.n_versions) {
                 if (streq(version->file, verdict->verdict.hash)) {
                         is_news |= version->has_failed != verdict->verdict.has_failed;
                         version->has_failed = verdict->verdict.has_failed;

@@ -76,9 +76,7 @@ static void compare_removals(RegistryWrite *txn, const UnitWrite *changes, size_
                              int64_t revision) {
         const bool compares_each = n_changes <= STORE_TXN_OPS_MAX / 4;
 
-        for (size_t i = 0; i < n_changes; i++) {
-                const UnitWrite *change = &changes[i];
-
+        FOREACH_IN_ARRAY (const UnitWrite, change, changes, n_changes) {
                 if (change->mod_revision > 0)
                         continue;
                 registry_write_if_not_removed_since(txn, compares_each ? change->asked.name : NULL,
@@ -110,6 +108,7 @@ static void versions_write_index(RegistryWrite *txn, const UnitWrite *changes, s
         }
 }
 
+/* Compare that nobody else has changed the versions since `revision`. */
 static void compare_versions(const VersionsRead *read, RegistryWrite *txn, int64_t revision) {
         const RecordKey all = { .kind = RECORD_VERSIONS };
 
@@ -126,14 +125,6 @@ static void compare_versions(const VersionsRead *read, RegistryWrite *txn, int64
 
                 registry_write_if_unchanged_since(txn, all, name, name, revision);
         }
-}
-
-/* Compare that nobody else has changed the versions since `revision` and, as far as there is room, that
- * the pinned secrets are still there. */
-static void versions_compare(const VersionsRead *read, RegistryWrite *txn, int64_t revision) {
-        compare_versions(read, txn, revision);
-        for (size_t i = 0; i < read->n_secrets && txn->n_compares < STORE_TXN_OPS_MAX; i++)
-                registry_write_if_present(txn, needed_secret_key(&read->secrets[i]));
 }
 
 /* The transactions */
@@ -223,7 +214,11 @@ static int write_units(WriteCall *write) {
              write->n_changes <= NAME_CONFLICTS_COMPARED_MAX && i < write->conflicts.n_items; i++)
                 registry_write_if_modified_at(txn, write_conflict_key(write, i), 0);
         versions_write_index(txn, write->changes, write->n_changes, write->call.api->has_set_index);
-        versions_compare(&write->versions, txn, write->call.revision);
+        compare_versions(&write->versions, txn, write->call.revision);
+        /* As far as there is room: the pinned secrets are still there. */
+        for (size_t i = 0; i < write->versions.n_secrets && txn->n_compares < STORE_TXN_OPS_MAX;
+             i++)
+                registry_write_if_present(txn, needed_secret_key(&write->versions.secrets[i]));
         for (size_t i = 0; i < write->n_changes; i++)
                 write_unit(txn, &write->changes[i]);
         for (size_t i = 0; i < write_n_texts(write); i++) {

@@ -95,9 +95,7 @@ static int versions_read_plan(VersionsRead *read, UnitWrite *changes, size_t n_c
         read->formers = calloc(n_changes, sizeof(*read->formers));
         if (!read->changes || !read->formers)
                 return -ENOMEM;
-        for (size_t i = 0; i < n_changes; i++) {
-                UnitWrite *change = &changes[i];
-
+        FOREACH_IN_ARRAY (UnitWrite, change, changes, n_changes) {
                 if (change->mod_revision == 0 || (!*change->former && !change->asked.set))
                         continue;
                 read->changes[read->n_changes++] = change;
@@ -151,7 +149,7 @@ static int take_former(FormerText *former, const Record *record) {
 
 static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
         VersionsRead *read = &write_of(call)->versions;
-        const Record *record = page->n_records > 0 ? page->records : NULL;
+        const Record *record = api_page_record(page);
         UnitWrite *change;
 
         if (secret_at(read, i)) {

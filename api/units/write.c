@@ -13,6 +13,7 @@
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* How long a batch is retried after conflicts. fleetctl waits for 40 s. */
@@ -55,7 +56,7 @@ static void write_compare_with_sent(WriteCall *write, const UnitWrite *change,
 static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
         WriteCall *write = write_of(call);
         UnitWrite *change = &write->changes[i];
-        const Record *record = page->n_records > 0 ? page->records : NULL;
+        const Record *record = api_page_record(page);
         Diag diag = { 0 };
         int refusal;
 
@@ -103,8 +104,7 @@ static int write_forbid(WriteCall *write) {
 static LevelNeed write_level_need(const WriteCall *write) {
         LevelNeed need = { FEATURE_NONE };
 
-        for (size_t i = 0; i < write->n_changes; i++) {
-                const UnitWrite *change = &write->changes[i];
+        FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes) {
                 const char *subject = write->is_batch ? change->asked.name : NULL;
                 Feature feature = change->puts_file && change->asked.options
                                           ? feature_of_content(change->asked.options)
@@ -138,23 +138,6 @@ static int on_checked(ApiCall *call) {
         return api_call_require_level(call, write_level_need(write), write_check_circles);
 }
 
-/* List the names that would conflict with the units that decided changes create. Returns 0 or
- * -ENOMEM. */
-static int name_conflicts_find(NameConflicts *conflicts, const UnitWrite *changes,
-                               size_t n_changes) {
-        conflicts->n_items = 0;
-        if (!conflicts->items)
-                conflicts->items = calloc(n_changes * QUADLET_TWINS_MAX, sizeof(NameConflict));
-        if (!conflicts->items)
-                return -ENOMEM;
-
-        for (size_t i = 0; i < n_changes; i++)
-                for (size_t k = 0; changes[i].mod_revision == 0 && k < QUADLET_TWINS_MAX; k++)
-                        if (quadlet_other_name(changes[i].asked.name, k, &conflicts->name))
-                                conflicts->items[conflicts->n_items++] = (NameConflict){ i, k };
-        return 0;
-}
-
 static int compare_name(const void *name, const void *change) {
         return strcmp(name, ((const UnitWrite *)change)->asked.name);
 }
@@ -181,10 +164,21 @@ static int name_take(ApiCall *call, size_t i, const RegistryPage *page) {
 
 static int check_names(ApiCall *call) {
         WriteCall *write = write_of(call);
-        int r = name_conflicts_find(&write->conflicts, write->changes, write->n_changes);
+        NameConflicts *conflicts = &write->conflicts;
 
-        if (r < 0)
-                return r;
+        /* List the names that would conflict with the units to be created. */
+        conflicts->n_items = 0;
+        if (!conflicts->items)
+                conflicts->items = calloc(write->n_changes * QUADLET_TWINS_MAX,
+                                          sizeof(NameConflict));
+        if (!conflicts->items)
+                return -ENOMEM;
+        for (size_t i = 0; i < write->n_changes; i++)
+                for (size_t k = 0; write->changes[i].mod_revision == 0 && k < QUADLET_TWINS_MAX;
+                     k++)
+                        if (quadlet_other_name(write->changes[i].asked.name, k, &conflicts->name))
+                                conflicts->items[conflicts->n_items++] = (NameConflict){ i, k };
+
         for (size_t i = 0; i < write->conflicts.n_items; i++)
                 if (bsearch(write_conflict_key(write, i).unit, write->changes, write->n_changes,
                             sizeof(UnitWrite), compare_name))
@@ -203,8 +197,7 @@ static void model_range(ApiCall *call, size_t i, RegistryRange *range) {
 static int model_take(ApiCall *call, size_t i, const RegistryPage *page) {
         WriteCall *write = write_of(call);
         const UnitWrite *change = &write->changes[i];
-        const char *what = unit_write_beyond_operate(change,
-                                                     page->n_records > 0 ? page->records : NULL);
+        const char *what = unit_write_beyond_operate(change, api_page_record(page));
 
         if (what && (write->refusal != 403 || i < write->i_refused)) {
                 write->refusal = diag_set(&write->refusal_diag, 403, "%s %s", what,
@@ -271,77 +264,23 @@ static int check_batch(UnitWrite *changes, size_t n_changes, Diag *diag) {
         return 0;
 }
 
-static bool decode_one(ApiCall *call, Unit *unit) {
+/* Takes over the units of the request, of which there is at least one. */
+static int write_accept(ApiCall *call, Unit *units, size_t n_units) {
+        WriteCall *write = write_of(call);
         Diag diag = { 0 };
-
-        if (!api_call_decode(call, &unit_schema, unit))
-                return false;
-
-        if (unit->name && !streq(unit->name, call->name))
-                api_call_error(call, 400,
-                               "name in URL \"%s\" differs from unit name in request body \"%s\"",
-                               call->name, unit->name);
-        else if (unit_name_check(call->name, &diag) < 0)
-                api_call_error(call, 400, "%s", diag.message);
-        else if (!unit->name && text_copy(call->name, &unit->name) < 0)
-                api_call_give_up(call, -ENOMEM);
-        else
-                return true;
-        return false;
-}
-
-static bool decode_batch(ApiCall *call, Page *page) {
-        if (!api_call_decode(call, &page_schema, page))
-                return false;
-
-        if (page->n_units == 0)
-                api_call_reply(call, 204, NULL);
-        else if (page->n_units > API_BATCH_MAX)
-                api_call_error(call, 413, "more than %d units in one request", API_BATCH_MAX);
-        else
-                return true;
-        return false;
-}
-
-/* Decode the request into at least one change, sorted by name; the names are valid, and each is there
- * once. Otherwise answers, ends the call and returns false. */
-static bool write_decode(WriteCall *write) {
-        ApiCall *call = &write->call;
-        _cleanup_(page_done) Page page = { 0 };
-        _cleanup_(unit_done) Unit one = { 0 };
-        Diag diag = { 0 };
-        Unit *units;
-        size_t n;
         int status;
 
-        if (!api_call_check_type(call) ||
-            !(call->name ? decode_one(call, &one) : decode_batch(call, &page)))
-                return false;
-
-        units = call->name ? &one : page.units;
-        n = call->name ? 1 : page.n_units;
-        write->changes = calloc(n, sizeof(UnitWrite));
-        if (!write->changes) {
-                api_call_give_up(call, -ENOMEM);
-                return false;
-        }
-        write->n_changes = n;
-        for (size_t i = 0; i < n; i++) {
+        write->changes = calloc(n_units, sizeof(UnitWrite));
+        if (!write->changes)
+                return -ENOMEM;
+        write->n_changes = n_units;
+        for (size_t i = 0; i < n_units; i++) {
                 write->changes[i].asked = units[i];
                 units[i] = (Unit){ 0 };
         }
-
-        status = check_batch(write->changes, n, &diag);
+        status = check_batch(write->changes, n_units, &diag);
         if (status != 0)
-                api_call_error(call, status, "%s", diag.message);
-        return status == 0;
-}
-
-static int write_start(ApiCall *call) {
-        WriteCall *write = write_of(call);
-
-        if (!write_decode(write))
-                return 0;
+                return api_call_error(call, status, "%s", diag.message);
 
         write->reads_names = write->n_changes > NAME_CONFLICTS_COMPARED_MAX;
         write->is_batch = !call->name;
@@ -359,6 +298,41 @@ static int write_start(ApiCall *call) {
                         return r;
         }
         return api_call_attempt(call);
+}
+
+static int start_one(ApiCall *call) {
+        _cleanup_(unit_done) Unit unit = { 0 };
+        Diag diag = { 0 };
+
+        if (!api_call_decode_json(call, &unit_schema, &unit))
+                return 0;
+        if (unit.name && !streq(unit.name, call->name))
+                return api_call_error(
+                        call, 400,
+                        "name in URL \"%s\" differs from unit name in request body \"%s\"",
+                        call->name, unit.name);
+        if (unit_name_check(call->name, &diag) < 0)
+                return api_call_error(call, 400, "%s", diag.message);
+        if (!unit.name && text_copy(call->name, &unit.name) < 0)
+                return -ENOMEM;
+        return write_accept(call, &unit, 1);
+}
+
+static int start_batch(ApiCall *call) {
+        _cleanup_(page_done) Page page = { 0 };
+
+        if (!api_call_decode_json(call, &page_schema, &page))
+                return 0;
+        if (page.n_units == 0)
+                return api_call_reply(call, 204, NULL);
+        if (page.n_units > API_BATCH_MAX)
+                return api_call_error(call, 413, "more than %d units in one request",
+                                      API_BATCH_MAX);
+        return write_accept(call, page.units, page.n_units);
+}
+
+static int write_start(ApiCall *call) {
+        return call->name ? start_one(call) : start_batch(call);
 }
 
 const ApiHandler api_units_write = { write_start,

@@ -29,10 +29,9 @@ const char *wait_unit_machine(const WaitUnit *unit) {
 const StateRecord *wait_unit_state(const WaitUnit *unit) {
         const char *machine = wait_unit_machine(unit);
 
-        for (size_t i = 0; machine && i < unit->n_states; i++) {
+        for (size_t i = 0; machine && i < unit->n_states; i++)
                 if (streq(unit->states[i].machine, machine))
                         return &unit->states[i].record;
-        }
         return NULL;
 }
 
@@ -46,11 +45,6 @@ const StateRecord *wait_unit_state(const WaitUnit *unit) {
  *
  * During a rollout only the assignments up to `upto` change, and the engine writes these last. An
  * outgoing assignment does not count: the machine keeps the former content until the rollout ends. */
-
-/* Is the machine in `hint` present, and is it assigned the unit? Then it will report a state. */
-static bool wait_expects_copy(const WaitUnit *unit) {
-        return unit->is_hint_present && unit->n_assignments > 0;
-}
 
 /* Why the machine in `hint` will not carry out the awaited request during this rollout, or NULL. */
 static const char *wait_why_left_out(const WaitUnit *unit) {
@@ -88,11 +82,6 @@ static bool wait_assignments_are_complete(const WaitUnit *unit) {
         }
         return has_assignments ||
                (unit->placement.why && unit->placement.generation >= unit->generation);
-}
-
-/* Why a complete list of machines is empty, or NULL. Borrowed. */
-static const char *wait_why_no_assignments(const WaitUnit *unit) {
-        return unit->n_assignments == 0 || unit->record.rollout ? unit->placement.why : NULL;
 }
 
 /* States */
@@ -193,7 +182,8 @@ static WaitOutcome judge_absence(const WaitUnit *unit, const char **ret_why) {
                 *ret_why = why_lost;
                 return WAIT_FAILED;
         }
-        if (is_global(unit) && unit->hint && !wait_expects_copy(unit)) {
+        /* A machine that is present, and is assigned the unit, will report a state. */
+        if (is_global(unit) && unit->hint && !(unit->is_hint_present && unit->n_assignments > 0)) {
                 *ret_why = "the machine reports no state of it";
                 return WAIT_UNPLACED;
         }
@@ -221,7 +211,9 @@ static WaitOutcome judge_arrival(const WaitUnit *unit, WaitTarget target, const 
         if (is_global(unit) && !unit->hint && !unit->wait->wants_machines)
                 return WAIT_REACHED;
         if (is_global(unit) && !unit->hint && wait_assignments_are_complete(unit)) {
-                *ret_why = wait_why_no_assignments(unit);
+                /* The placement says why the list of machines is empty. */
+                *ret_why = unit->n_assignments == 0 || unit->record.rollout ? unit->placement.why
+                                                                            : NULL;
                 return WAIT_REACHED;
         }
         if (is_global(unit) && unit->hint && wait_why_left_out(unit)) {

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "api/wait/wait.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/options/requirements.h"
 
 enum { MACHINE_POLL_US = US_PER_S };
@@ -13,20 +14,13 @@ enum { MACHINE_POLL_US = US_PER_S };
 /* Machines */
 
 void wait_want_machine(WaitCall *wait, const char *id) {
-        size_t n_bytes = strlen(id) + 1;
         WaitMachine *machine;
 
         if (hash_map_get(&wait->machines, id))
                 return;
 
-        machine = calloc(1, sizeof(*machine) + n_bytes);
+        machine = hash_map_put_new(&wait->machines, id, sizeof(*machine));
         if (!machine) {
-                wait_abort(wait, -ENOMEM);
-                return;
-        }
-        memcpy(machine->id, id, n_bytes);
-        if (hash_map_put(&wait->machines, &machine->node, machine->id) < 0) {
-                free(machine);
                 wait_abort(wait, -ENOMEM);
                 return;
         }
@@ -86,7 +80,7 @@ static int read_machine(WaitCall *wait) {
 
         if (!first || registry_read_is_pending(&wait->call.read) || timer_is_set(&wait->retry))
                 return 0;
-        key.machine = container_of(first, WaitMachine, unread)->id;
+        key.machine = container_of(first, WaitMachine, unread)->node.key;
         return api_call_get(&wait->call, key, on_machine);
 }
 
@@ -138,9 +132,7 @@ static int read_kinds(WaitCall *wait) {
 
         wait->needs_kinds = false;
         wait->n_kinds = 0;
-        for (size_t i = 0; i < wait->n_units; i++) {
-                WaitUnit *unit = &wait->units[i];
-
+        FOREACH_IN_ARRAY (WaitUnit, unit, wait->units, wait->n_units) {
                 if (unit->is_done || !unit->exists || unit->is_bad || unit->placement.machine ||
                     unit->kind != WAIT_KIND_UNKNOWN)
                         continue;

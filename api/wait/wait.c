@@ -134,15 +134,6 @@ static const char *why_full(const WaitCall *wait) {
         return "cannot be placed or reported: the store is full; see: fleetctl doctor";
 }
 
-/* If the store is full, report that once for each open unit. */
-static void wait_report_if_full(WaitCall *wait) {
-        const char *why = why_full(wait);
-
-        for (size_t i = 0; why && i < wait->n_units; i++)
-                if (!wait->units[i].is_done)
-                        unit_report_interim(&wait->units[i], "waiting", why);
-}
-
 /* The last known reason why the unit has not reached its target; borrowed, or NULL. The `why` of a
  * state that answers an earlier request is not one, unless the unit cannot be stopped. */
 static const char *unit_last_reason(const WaitUnit *unit) {
@@ -202,7 +193,7 @@ static bool wait_report_assignments(WaitUnit *unit) {
         for (size_t i = 0; is_known && i < unit->n_assignments; i++) {
                 machine = wait_machine(unit->wait, unit->assignments[i].machine);
                 if (machine->is_present && !unit->assignments[i].is_outgoing)
-                        wait_report(unit, machine->id, "scheduled", NULL);
+                        wait_report(unit, machine->node.key, "scheduled", NULL);
         }
         return is_known;
 }
@@ -302,10 +293,9 @@ static int wait_start(ApiCall *call) {
 static int wait_fail(ApiCall *call, int status) {
         WaitCall *wait = container_of(call, WaitCall, call);
 
-        for (size_t i = 0; i < wait->n_kinds && call->fetch.n_pending == 0; i++) {
+        for (size_t i = 0; i < wait->n_kinds && call->fetch.n_pending == 0; i++)
                 if (wait->kinds[i]->kind == WAIT_KIND_READING)
                         wait->kinds[i]->kind = WAIT_KIND_UNKNOWN;
-        }
         if (status == -ENOMEM)
                 wait_abort(wait, status);
         else
@@ -344,12 +334,9 @@ static void on_evaluate(LoopDeferred *deferred) {
 static void on_timeout(LoopTimer *timer) {
         WaitCall *wait = container_of(timer, WaitCall, timeout);
 
-        for (size_t i = 0; i < wait->n_units; i++) {
-                WaitUnit *unit = &wait->units[i];
-
+        FOREACH_IN_ARRAY (WaitUnit, unit, wait->units, wait->n_units)
                 if (!unit->is_done && unit->up_since_us == 0)
                         wait_time_out(unit);
-        }
         wait->is_overdue = true;
         if (wait->n_open == 0)
                 wait_finish(wait);
@@ -357,8 +344,12 @@ static void on_timeout(LoopTimer *timer) {
 
 static void on_heartbeat(LoopTimer *timer) {
         WaitCall *wait = container_of(timer, WaitCall, heartbeat);
+        const char *why = why_full(wait);
 
-        wait_report_if_full(wait);
+        /* If the store is full, that is reported once for each open unit. */
+        for (size_t i = 0; why && i < wait->n_units; i++)
+                if (!wait->units[i].is_done)
+                        unit_report_interim(&wait->units[i], "waiting", why);
         wait_send(wait, "\n", 1);
 }
 
@@ -473,31 +464,21 @@ static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
         return 0;
 }
 
-/* Decode the body. If it is invalid or over a limit, answers, ends the call and returns false. */
-static bool wait_admit(ApiCall *call, WaitRequest *ret_request) {
-        const unsigned n_others = call->api->n_waits++; /* until wait_done() */
-
-        if (!api_call_decode_json(call, &wait_request_schema, ret_request))
-                return false;
-
-        if (ret_request->n_units > API_WAIT_UNITS_MAX)
-                api_call_error(call, 413, "more than %d units in one request", API_WAIT_UNITS_MAX);
-        else if (n_others >= api_share(call->exchange, API_WAITS_MAX))
-                api_call_error(call, 503, "%u clients are waiting already: try again later",
-                               n_others);
-        else
-                return true;
-        return false;
-}
-
 static int wait_on_request(ApiCall *call) {
         _cleanup_(wait_request_done) WaitRequest request = { 0 };
         WaitCall *wait = container_of(call, WaitCall, call);
+        const unsigned n_others = call->api->n_waits++; /* until wait_done() */
         Diag diag = { 0 };
         int r;
 
-        if (!wait_admit(call, &request))
+        if (!api_call_decode_json(call, &wait_request_schema, &request))
                 return 0;
+        if (request.n_units > API_WAIT_UNITS_MAX)
+                return api_call_error(call, 413, "more than %d units in one request",
+                                      API_WAIT_UNITS_MAX);
+        if (n_others >= api_share(call->exchange, API_WAITS_MAX))
+                return api_call_error(call, 503, "%u clients are waiting already: try again later",
+                                      n_others);
 
         wait->target = target_from_string(request.state);
         wait->wants_machines = request.wants_machines;

@@ -87,7 +87,7 @@ typedef struct WaitUnit {
         PlacementRecord placement; /* owned; zeroed if it has none */
         WaitState *states;         /* owned array */
         size_t n_states;
-        WaitAssignment *assignments; /* owned array; see wait_assignment_keys() */
+        WaitAssignment *assignments; /* owned array; see narrow_start() */
         size_t n_assignments;
         bool is_hint_present;   /* is the machine in `hint` there? */
         char *reported;         /* the reason last reported */
@@ -103,14 +103,13 @@ typedef struct WaitUnit {
 
 /* What is known of a machine. */
 typedef struct WaitMachine {
-        HashNode node;    /* key: id */
+        HashNode node;    /* key: its ID */
         ListNode unread;  /* linked until its record was read */
         char *address;    /* owned, or NULL */
         char *hostname;   /* the same */
         uint64_t read_us; /* when that was */
         bool is_known;
         bool is_present;
-        char id[];
 } WaitMachine;
 
 /* A wait. */

@@ -16,14 +16,7 @@
 #include "api/wait/wait.h"
 #include "lib/base/collections/array.h"
 
-enum {
-        NARROW_MACHINES_MAX = 10, /* machines on which one unit's state is followed */
-        ASSIGNMENT_KEYS_MAX = 2,  /* written by wait_assignment_keys() */
-};
-
-static void unit_clear_record(WaitUnit *unit) {
-        unit->exists = unit->is_bad = false;
-}
+enum { NARROW_MACHINES_MAX = 10 /* machines on which one unit's state is followed */ };
 
 static void state_done(WaitState *state) {
         free(state->machine);
@@ -38,12 +31,9 @@ static void unit_clear_states(WaitUnit *unit) {
 }
 
 static int take_unit(WaitUnit *unit, const Record *record) {
-        unit_clear_record(unit);
-        if (record->is_deleted)
-                return 0;
-        unit->exists = true;
-        unit->is_bad = record->is_bad;
-        if (record->is_bad)
+        unit->exists = !record->is_deleted;
+        unit->is_bad = unit->exists && record->is_bad;
+        if (!unit->exists || unit->is_bad)
                 return 0;
         if (record->unit.scope != UNIT_SCOPE_UNKNOWN)
                 unit->kind = record->unit.scope == UNIT_SCOPE_GLOBAL ? WAIT_KIND_GLOBAL
@@ -107,24 +97,10 @@ static int take_state(WaitUnit *unit, const Record *record) {
         return state_record_copy(&borrowed, &state->record);
 }
 
-/* Write the keys to follow in a narrow wait for a global unit. Returns their number; 0 if the
- * assignments do not matter. */
-static size_t wait_assignment_keys(const WaitUnit *unit, RegistryFollowKey *ret_keys) {
-        if (!wait_is_for_arrival(unit->wait))
-                return 0;
-        if (unit->hint) {
-                ret_keys[0].key = (RecordKey){ .kind = RECORD_MACHINE, .machine = unit->hint };
-                ret_keys[1].key = (RecordKey){ .kind = RECORD_SCHEDULE,
-                                               .machine = unit->hint,
-                                               .unit = unit->name };
-                return 2;
-        }
-        /* Assignments cannot be selected by unit. */
-        ret_keys[0].key = (RecordKey){ .kind = RECORD_SCHEDULE };
-        return unit->wait->wants_machines;
-}
-
-static void wait_clear_assignments(WaitUnit *unit) {
+/* Forgets the unit's record, its placement and its assignments. */
+static void unit_clear_records(WaitUnit *unit) {
+        unit->exists = unit->is_bad = false;
+        placement_record_done(&unit->placement);
         for (size_t i = 0; i < unit->n_assignments; i++)
                 free(unit->assignments[i].machine);
         free(TAKE(unit->assignments));
@@ -163,14 +139,10 @@ static int wait_take_assignment(WaitUnit *unit, const Record *record) {
 
 static void wait_take(WaitCall *wait, const Record *record) {
         HashNode *node = record->key.unit ? hash_map_get(&wait->by_name, record->key.unit) : NULL;
-        WaitUnit *unit;
+        WaitUnit *unit = node ? container_of(node, WaitUnit, node) : NULL;
         int r = 0;
 
-        if (!node)
-                return;
-
-        unit = container_of(node, WaitUnit, node);
-        if (unit->is_done)
+        if (!unit || unit->is_done)
                 return;
         if (record->key.kind == RECORD_UNIT)
                 r = take_unit(unit, record);
@@ -204,10 +176,8 @@ static void on_wide_reset(RegistryFollow *follow) {
 
         wait->wide_is_synced = false;
         for (size_t i = 0; i < wait->n_units; i++) {
-                unit_clear_record(&wait->units[i]);
-                placement_record_done(&wait->units[i].placement);
+                unit_clear_records(&wait->units[i]);
                 unit_clear_states(&wait->units[i]);
-                wait_clear_assignments(&wait->units[i]);
         }
 }
 
@@ -239,9 +209,7 @@ static void on_unit_reset(RegistryFollow *follow) {
         WaitNarrow *narrow = container_of(follow, WaitNarrow, unit);
 
         narrow->unit_is_synced = false;
-        unit_clear_record(narrow->owner);
-        placement_record_done(&narrow->owner->placement);
-        wait_clear_assignments(narrow->owner);
+        unit_clear_records(narrow->owner);
 }
 
 static void on_unit_record(RegistryFollow *follow, const Record *record) {
@@ -264,7 +232,7 @@ static void on_unit_synced(RegistryFollow *follow, int64_t revision) {
         unit_synced(narrow->owner);
 }
 
-/* It may follow the assignments of all units; see wait_assignment_keys(). */
+/* It may follow the assignments of all units; see narrow_start(). */
 static bool unit_wants(RegistryFollow *follow, const char *name) {
         const WaitUnit *unit = container_of(follow, WaitNarrow, unit)->owner;
 
@@ -361,7 +329,7 @@ void wait_watch_follow_machines(WaitUnit *unit) {
 }
 
 static int narrow_start(WaitUnit *unit) {
-        RegistryFollowKey keys[2 + ASSIGNMENT_KEYS_MAX] = {
+        RegistryFollowKey keys[4] = {
                 { .key = { .kind = RECORD_UNIT, .unit = unit->name } },
                 { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name },
                   .is_urgent = is_urgent(unit) },
@@ -374,7 +342,12 @@ static int narrow_start(WaitUnit *unit) {
 
         unit->narrow->owner = unit;
         wait_watch_follow_machines(unit);
-        n_keys += wait_assignment_keys(unit, keys + n_keys);
+        /* For a global unit, the assignments matter too. Those of all machines cannot be selected by unit. */
+        if (wait_is_for_arrival(unit->wait) && unit->hint) {
+                keys[n_keys++].key = (RecordKey){ RECORD_MACHINE, unit->hint };
+                keys[n_keys++].key = (RecordKey){ RECORD_SCHEDULE, unit->hint, unit->name };
+        } else if (wait_is_for_arrival(unit->wait) && unit->wait->wants_machines)
+                keys[n_keys++].key = (RecordKey){ RECORD_SCHEDULE };
         return registry_follow_start(unit->wait->call.api->registry, &unit->narrow->unit, keys,
                                      n_keys, &unit_fns);
 }
@@ -412,9 +385,8 @@ void wait_watch_stop(WaitCall *wait) {
         registry_follow_stop(&wait->wide);
         for (size_t i = 0; i < wait->n_units; i++) {
                 narrow_stop(&wait->units[i]);
-                placement_record_done(&wait->units[i].placement);
+                unit_clear_records(&wait->units[i]);
                 unit_clear_states(&wait->units[i]);
-                wait_clear_assignments(&wait->units[i]);
         }
 }
 

@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/http/private.h"
 
 enum {
@@ -143,20 +144,18 @@ static void on_accept_error(struct evconnlistener *listener, void *userdata) {
         (void)userdata;
 }
 
-/* For other families evhttp cannot print the peer's address (getnameinfo(3)), and ends the process
- * when a client connects. */
-static bool is_served_family(int family) {
-        return family == AF_UNIX || family == AF_INET || family == AF_INET6;
-}
-
 /* Can this socket be served? Returns 0 or a negative errno. */
 static int check_socket(int fd) {
+        const int family = http_socket_option(fd, SO_DOMAIN);
+
         if (fcntl(fd, F_GETFD) < 0)
                 return -errno;
         if (http_socket_option(fd, SO_ACCEPTCONN) != 1 ||
             http_socket_option(fd, SO_TYPE) != SOCK_STREAM)
                 return -EINVAL;
-        return is_served_family(http_socket_option(fd, SO_DOMAIN)) ? 0 : -EAFNOSUPPORT;
+        /* For other families evhttp cannot print the peer's address (getnameinfo(3)), and ends the process
+         * when a client connects. */
+        return family == AF_UNIX || family == AF_INET || family == AF_INET6 ? 0 : -EAFNOSUPPORT;
 }
 
 int http_server_listen(HttpServer *server, int fd) {

@@ -179,23 +179,6 @@ static Renewals *renewals_of(GrpcServerCall *call) {
         return renewals;
 }
 
-static int renewals_start(Renewals *renewals, ServeRequest *request) {
-        int r;
-
-        request->call = NULL;
-        request->stream = renewals;
-        r = sqlite_request_task(
-                &request->request, request->serve->builtin,
-                (SqliteTask){ CALL_KEEP_ALIVE, ((const Etcd__LeaseRequest *)request->message)->id },
-                SERVE_TIMEOUT_US, keep_alive_done);
-        if (r < 0)
-                return r;
-
-        if (++renewals->n_pending == SERVE_STREAM_RENEWALS_MAX)
-                grpc_server_call_pause(renewals->call, true);
-        return 0;
-}
-
 void serve_on_keep_alive(GrpcServerCall *call, GrpcMessage *message, void *service) {
         Renewals *renewals = renewals_of(call);
         ServeRequest *request;
@@ -213,12 +196,18 @@ void serve_on_keep_alive(GrpcServerCall *call, GrpcMessage *message, void *servi
                 renewals_maybe_end(renewals);
                 return;
         }
-        r = renewals_start(renewals, request);
+        request->call = NULL;
+        request->stream = renewals;
+        r = sqlite_request_task(
+                &request->request, request->serve->builtin,
+                (SqliteTask){ CALL_KEEP_ALIVE, ((const Etcd__LeaseRequest *)request->message)->id },
+                SERVE_TIMEOUT_US, keep_alive_done);
         if (r < 0) {
                 serve_request_free(request);
                 serve_end(TAKE(renewals->call), r);
                 renewals_maybe_end(renewals);
-        }
+        } else if (++renewals->n_pending == SERVE_STREAM_RENEWALS_MAX)
+                grpc_server_call_pause(renewals->call, true);
 }
 
 void serve_on_keep_alive_finished(GrpcServerCall *call, void *service) {

@@ -138,18 +138,6 @@ static void serve_request_end(ServeRequest *request, int status) {
         serve_request_free(request);
 }
 
-/* Counts the request's memory towards the server's total. Returns 0, or -EBUSY if that would
- * exceed the limit. */
-static int serve_request_count(ServeRequest *request) {
-        Serve *serve = request->serve;
-
-        if (serve->n_request_bytes + request->arena.n_bytes > SERVE_REQUESTS_MAX_BYTES)
-                return -EBUSY;
-        request->n_held_bytes = request->arena.n_bytes;
-        serve->n_request_bytes += request->n_held_bytes;
-        return 0;
-}
-
 static int serve_request_decode(ServeRequest *request, const GrpcMessage *message,
                                 const ProtobufCMessageDescriptor *type) {
         int r = type == &etcd__txn_request__descriptor
@@ -160,7 +148,15 @@ static int serve_request_decode(ServeRequest *request, const GrpcMessage *messag
         if (r == 0)
                 r = etcd_message_decode(type, message, &request->arena, &request->message);
         request->arena.max_bytes = 0; /* the limit does not apply to the answer */
-        return r == 0 ? serve_request_count(request) : r;
+        if (r != 0)
+                return r;
+
+        /* The request's memory counts towards the server's total. */
+        if (request->serve->n_request_bytes + request->arena.n_bytes > SERVE_REQUESTS_MAX_BYTES)
+                return -EBUSY;
+        request->n_held_bytes = request->arena.n_bytes;
+        request->serve->n_request_bytes += request->n_held_bytes;
+        return 0;
 }
 
 ServeRequest *serve_request_new(Serve *serve, GrpcServerCall *call, GrpcMessage *message,

@@ -96,13 +96,12 @@ static const struct {
 
 static void check_row(size_t row) {
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
-        const DoctorView view = { .answers.n_nodes = rows[row].n_machines,
-                                  .units.n_nodes = rows[row].has_units };
+        DoctorView view = { .answers.n_nodes = rows[row].n_machines,
+                            .units.n_nodes = rows[row].has_units };
         DoctorMachine *machines[4];
         DoctorAnswer *answers[4];
-        HashNode *nodes[4];
 
-        for (size_t i = 0; i < ELEMENTSOF(nodes); i++) {
+        for (size_t i = 0; i < ELEMENTSOF(answers); i++) {
                 machines[i] = calloc(1, sizeof(DoctorMachine) + 1);
                 answers[i] = calloc(1, sizeof(DoctorAnswer));
                 ck_assert(machines[i] && answers[i]);
@@ -115,14 +114,16 @@ static void check_row(size_t row) {
                         .makes_backups = i == 0,
                         .shares_backups = i == 0 && rows[row].shares,
                 };
-                nodes[i] = &answers[i]->node;
+                if (i > 0 && i < rows[row].n_machines)
+                        answers[i - 1]->next = answers[i];
         }
-        check_backups(&(Findings){ .outcome = &outcome }, &view, nodes);
+        view.first_answer = answers[0];
+        check_backups(&(Findings){ .outcome = &outcome }, &view);
         ck_assert_uint_eq(outcome.n_findings, rows[row].what ? 1 : 0);
         if (rows[row].what)
                 ck_assert(strstr(outcome.findings[0].what, rows[row].what) &&
                           outcome.checks[0].n_problems == 1);
-        for (size_t i = 0; i < ELEMENTSOF(nodes); i++) {
+        for (size_t i = 0; i < ELEMENTSOF(answers); i++) {
                 free(machines[i]);
                 free(answers[i]);
         }
