@@ -215,7 +215,7 @@ int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *dia
  * without the store. */
 
 /* Might this failure of a call be due to the store, while the machine could still answer for itself? */
-bool client_may_lack_store(int error, const Diag *diag);
+bool client_may_lack_store(int error);
 
 /* Has client_go_local() succeeded? */
 static inline bool client_is_local(const Client *client) {

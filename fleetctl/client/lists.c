@@ -110,8 +110,7 @@ static void page_append(Page *all, Page *page) {
 /* --- a local client: the machine that answers, as it knows itself without the store --- */
 
 /* A store that hangs leaves a request unanswered until fleetd has noticed. */
-bool client_may_lack_store(int error, const Diag *diag) {
-        (void)diag;
+bool client_may_lack_store(int error) {
         return error == -EAGAIN || error == -ETIME;
 }
 

@@ -281,7 +281,7 @@ int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved) {
                 r = client_go_local(cli->client, &diag);
         if (r == 0)
                 r = read_units(cli, wants_templates, ret_resolved, &diag);
-        if (!cli->options.local && client_may_lack_store(r, &diag) &&
+        if (!cli->options.local && client_may_lack_store(r) &&
             client_go_local(cli->client, &(Diag){ 0 }) == 0) {
                 const Machine *machine = cli->client->local.machines;
 

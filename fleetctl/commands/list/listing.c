@@ -442,7 +442,7 @@ static int report_error(const ListRun *run, int error, const Diag *diag) {
         if (run->listing->kind != LIST_MACHINES) {
                 (void)cli_fail_because("Error retrieving list of units from repository", error,
                                        diag);
-                if (run->listing->has_local && client_may_lack_store(error, diag))
+                if (run->listing->has_local && client_may_lack_store(error))
                         (void)cli_fail(
                                 "Without the store, 'fleetctl list-units --local' shows the units of one machine.");
                 return EXIT_FAILED;
