@@ -13,8 +13,7 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/ssh/ask.h"
-#include "fleetctl/units/former.h"
-#include "fleetctl/units/service-name.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"

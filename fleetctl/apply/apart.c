@@ -3,12 +3,11 @@
 /* Units whose options put them on one machine form a group. A warning merges two groups, as the line
  * that it suggests would, so that no unnecessary lines are suggested. */
 
-#include "fleetctl/apply/apart.h"
-
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/faults.h"
+#include "fleetctl/apply/changes.h"
+#include "fleetctl/folder/folder.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/service.h"

@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

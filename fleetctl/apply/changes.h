@@ -8,6 +8,7 @@
 
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/rollout/change.h"
+#include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
 
 enum {
@@ -53,3 +54,53 @@ bool changes_are_none(const Changes *changes);
  * instances that have the content already count as canaries. Templates stay as they are, and nothing is
  * pruned. The rollout limits global units. */
 void canaries_choose(Changes *changes, size_t n_canaries);
+
+/* --- scaled.c: how a folder treats the numbered instances that `fleetctl scale` has left in the
+ * cluster. Pure. */
+
+/* Add the cluster's instances that have the content of a template that changes, so that they follow it.
+ * Where the folder says nothing of a template's instances, also add those of its set, so that they are
+ * not pruned. `set` is the folder's, or empty. The instances in `scaled` follow in any case. */
+void scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set, const StrList *scaled);
+
+/* Append a line for each template with Instances= that has a different number of instances in the
+ * cluster. `source` is what the user calls the folder. */
+void scaled_print(const Folder *folder, const Snapshot *cluster, const char *source, Buf *out);
+
+/* --- apart.c: finds the units of a folder that seem to need another one on their machine, although no
+ * option puts them there. Only their author knows what is meant, so these are warnings. Pure. */
+
+/* Append "PATH: warning" for each, with the line to add. The other unit may also be one of `cluster`,
+ * unless `changes` prune it; both may be empty. Instances repeat the warnings of their file. */
+void apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+                StrList *ret_warnings);
+
+/* --- wait-for.c: what is wrong with the WaitFor= of a folder's units. Pure. */
+
+/* Append "PATH: fault" if the folder has a circle, alone or with the units of `cluster` that `changes`
+ * do not prune; both may be empty.  */
+void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+                          StrList *ret_faults);
+
+/* Set `why_waits` of the changes that start a unit which would wait in vain. Append "PATH: warning" for
+ * the units that stay as they are, and would do so at their next start. */
+void wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings);
+
+/* --- show.c: describes changes as text or JSON. Pure. */
+
+/* How to describe them. */
+typedef struct ShowOptions {
+        const char *folder; /* what the user calls the folder; NULL = there is none */
+        const char *set;    /* name of the set; NULL or empty = none */
+        bool with_values;   /* show the values of directives, too */
+        bool runs_jobs;     /* a job that has changed is run */
+        size_t n_strays;    /* changes_count_strays() */
+} ShowOptions;
+
+/* Append a line for each change, with the directives that differ below it, and how many units stay as
+ * they are. Instances of a template that change alike share a line. */
+void show_changes(const Changes *changes, const ShowOptions *options, Buf *out);
+
+/* For programs (docs/api.md): append a JSON array with an object for each change, and a newline.
+ * `before` and `after` have the directives that differ, with values only if `with_values`. */
+void plan_json(const Changes *changes, bool with_values, Buf *out);

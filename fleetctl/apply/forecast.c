@@ -16,8 +16,8 @@
 #include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/client/selection.h"
 #include "fleetctl/predict/predict.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"

@@ -10,14 +10,10 @@
 #include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/apart.h"
+#include "fleetctl/apply/changes.h"
 #include "fleetctl/apply/release.h"
-#include "fleetctl/apply/scaled.h"
-#include "fleetctl/apply/show.h"
-#include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/folder/faults.h"
-#include "fleetctl/folder/set.h"
+#include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"

@@ -80,3 +80,8 @@ int plan_file_read(Intent *intent, Diag *diag);
  * intent has been compared with the cluster. Also finds their attached files, if those have moved.
  * Returns 0, or -ESTALE after printing what is wrong. */
 int plan_file_check(Intent *intent);
+
+/* --- secret-update.c: gives a secret a value, and rolls the units that use it. */
+
+/* Do that with cli->client, and print what happens. Returns the exit code. */
+int secret_update(const Cli *cli, const char *name, const Buf *value);

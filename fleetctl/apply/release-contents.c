@@ -5,7 +5,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
-#include "fleetctl/client/sets.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

@@ -7,8 +7,8 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/sets.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/ssh/argv.h"
 #include "lib/base/collections/foreach.h"

@@ -7,12 +7,11 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/apply/changes.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
-#include "fleetctl/apply/scaled.h"
-#include "fleetctl/client/sets.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/scaled.h"
-
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"

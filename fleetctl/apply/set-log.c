@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/sets.h"
+#include "fleetctl/client/client.h"
 #include "lib/base/collections/foreach.h"
 
 void set_log_done(SetLog *log) {

@@ -3,13 +3,11 @@
 /* The changes are sorted by name, so the instances of a template follow each other. Each joins the
  * row of an earlier one that changes in the same way. */
 
-#include "fleetctl/apply/show.h"
-
 #include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/apply/changes.h"
 #include "fleetctl/apply/difference.h"
-#include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/units/service-name.h"
+#include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
 int versions_read(Client *client, const char *word, UnitVersions *ret_versions, Diag *diag) {

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/wait-for.h"
-
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
-#include "fleetctl/folder/faults.h"
+#include "fleetctl/folder/folder.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/options/wait-for.h"

@@ -20,6 +20,8 @@
 #include "lib/model/entity/endpoint.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/entity/event.h"
+#include "lib/model/entity/history.h"
+#include "lib/model/entity/service.h"
 #include "lib/model/entity/versions.h"
 #include "lib/model/record/record.h"
 
@@ -80,7 +82,7 @@ struct Client {
         uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
         char *author;               /* owned: the `by` of contents */
         Page local;                 /* empty unless client_is_local() */
-        StrList missed;             /* see fleetctl/units/service-name.h */
+        StrList missed;             /* see fleetctl/units/service-name.c */
         bool wants_facts;           /* see client_want_facts() */
         ClientOnWait on_wait;       /* see client_set_on_wait() */
         void *on_wait_userdata;
@@ -226,3 +228,76 @@ static inline bool client_is_local(const Client *client) {
  * that read units, states and machines answer from there. Also returns -EOPNOTSUPP if the server is too
  * old. */
 int client_go_local(Client *client, Diag *diag);
+
+/* --- history.c: reads the events that last (GET /fleet/v1/history). */
+
+/* Read all events that match, as of one revision, and sort them by `at_ms`, oldest first. The query's
+ * lists may have any length. The caller calls history_page_done(), even after an error. Errors as in
+ * client.h, and -EOPNOTSUPP with a message if the server is too old. */
+int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag);
+
+/* For text: replace the host names in the events by those of machine_name(). A name is shared if another
+ * machine has it in these events or in `known`. */
+void history_name_machines(HistoryPage *page, const Page *known);
+
+/* --- selection.c: reads some units of a large cluster (GET /fleet/v1/selection), or a small part of a
+ * list. */
+
+/* Documented outcomes. */
+enum {
+        _SELECTION_E_OK,
+        SELECTION_E_WHOLE, /* a small cluster, older daemons, or too much: list all units instead */
+};
+
+/* What to read. Borrowed; each member may be NULL. */
+typedef struct Selection {
+        const StrList *prefixes; /* of unit names */
+        const char *set;         /* also its members */
+        bool wants_globals;      /* also the states of global units: a read for each machine */
+        /* Instead: what is assigned to the machines with these IDs. Of states there are only the names
+         * and machines, for global units. */
+        const StrList *machines;
+} Selection;
+
+/* Add the units and their states to two sorted lists, which keep the entries that they have. Also returns
+ * SELECTION_E_WHOLE. */
+int client_select(Client *client, Selection selection, Page *units, Page *states, Diag *diag);
+
+/* The following make one request. The caller calls page_done(), even after an error. A page has `next_page_token` if there is
+ * more. States come with their facts. */
+
+/* The state of a unit on the machine with this ID, if there is one. */
+int client_get_state_on(Client *client, const char *unit, const char *machine, Page *ret_page,
+                        Diag *diag);
+
+/* The first states of a unit, or of the instances of a template. */
+int client_get_first_states(Client *client, const char *unit, Page *ret_page, Diag *diag);
+
+/* The first instances of a template. */
+int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);
+
+/* --- sets.c: the record of a set's last apply, its releases, and the services (docs/api.md). Also
+ * -EOPNOTSUPP if the server or other members are too old for such records; the message says what to
+ * upgrade. */
+
+/* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns -ENOENT if there is none. */
+int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag);
+
+/* Write it, replacing the previous one. The server sets `at_s`; without a `by`, the name of the caller
+ * is sent. */
+int sets_put(Client *client, const char *set, const SetRecord *record, Diag *diag);
+
+/* Remove it; one that does not exist is not an error. */
+int sets_delete(Client *client, const char *set, Diag *diag);
+
+/* Read the releases, of which there may be none; unless `number` is 0, with the contents of that one. The
+ * caller calls releases_record_done(). */
+int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecord *ret_record,
+                 Diag *diag);
+
+/* Write them. Also returns -ESTALE unless the stored ones have the serial before, and -EPERM if the
+ * caller's role does not allow it. */
+int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag);
+
+/* Read all services. The caller calls service_list_done(). */
+int client_services(Client *client, ServiceList *ret_list, Diag *diag);

@@ -3,14 +3,13 @@
 /* The server sends the latest events first. A list that does not fit into a request is left out of it,
  * and applied here. */
 
-#include "fleetctl/client/history.h"
-
 #include <errno.h>
 #include <inttypes.h>
 #include <strings.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/client.h"
 #include "lib/model/machine-name.h"
 
 enum {

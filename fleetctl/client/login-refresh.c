@@ -10,7 +10,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/login.h"
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
 #include "lib/pki/files.h"

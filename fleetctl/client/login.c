@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/buf.h"
 #include "lib/base/system/file.h"
 #include "lib/pki/files.h"

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/system/file.h"
 

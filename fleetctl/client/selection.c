@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/selection.h"
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/client.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/sets.h"
-
 #include <errno.h>
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/client.h"
 
 /* A server that does not know the route answers 404 without a message. */
 static int call_run(Client *client, ClientCall *call, Feature feature, Diag *diag) {

@@ -7,9 +7,9 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/apply/changes.h"
 #include "fleetctl/apply/release.h"
-#include "fleetctl/apply/show.h"
-#include "fleetctl/client/sets.h"
+#include "fleetctl/client/client.h"
 
 /* --- plan --- */
 

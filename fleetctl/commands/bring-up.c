@@ -9,9 +9,8 @@
 #include <stdio.h>
 
 #include "fleetctl/rollout/run.h"
-#include "fleetctl/units/offer.h"
+#include "fleetctl/units/found.h"
 #include "fleetctl/units/plan.h"
-#include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/log.h"
 

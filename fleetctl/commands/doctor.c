@@ -8,7 +8,6 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/client/login.h"
-#include "fleetctl/print/date.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
 

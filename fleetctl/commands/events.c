@@ -10,15 +10,14 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
-#include "fleetctl/client/history.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/live/feed.h"
 #include "fleetctl/live/news.h"
 #include "fleetctl/options/flags.h"
-#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/filter.h"
-#include "fleetctl/units/service-name.h"
+#include "fleetctl/units/found.h"
 
 enum {
         LOOK_BACK_EVENTS = 100,

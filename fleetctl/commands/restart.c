@@ -12,7 +12,6 @@
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"
-#include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-name.h"

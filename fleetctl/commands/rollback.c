@@ -10,9 +10,9 @@
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
 #include "fleetctl/apply/versions.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/client/sets.h"
-#include "fleetctl/folder/set.h"
+#include "fleetctl/folder/folder.h"
 #include "lib/unit/options/secret.h"
 
 static const Flag rows[] = {

@@ -9,7 +9,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
-#include "fleetctl/client/sets.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/rollout/run.h"
 #include "lib/unit/needs.h"

@@ -11,7 +11,6 @@
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
-#include "fleetctl/remote/way.h"
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"

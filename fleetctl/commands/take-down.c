@@ -10,7 +10,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
-#include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
 #include "lib/model/job-state.h"

@@ -7,8 +7,8 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/top/act.h"
-#include "fleetctl/top/frame.h"
 #include "fleetctl/top/terminal.h"
+#include "fleetctl/top/view.h"
 #include "lib/base/env.h"
 
 enum {

@@ -9,17 +9,12 @@
 #include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/apart.h"
-#include "fleetctl/apply/wait-for.h"
+#include "fleetctl/apply/changes.h"
 #include "fleetctl/cli.h"
-#include "fleetctl/folder/beside.h"
-#include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/source.h"
-#include "fleetctl/units/analyze.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
-#include "fleetctl/units/services.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"

@@ -11,7 +11,7 @@
 #include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
 #include "fleetctl/remote/tail.h"
-#include "fleetctl/units/service-name.h"
+#include "fleetctl/units/found.h"
 #include "fleetctl/why/why.h"
 #include "lib/unit/unit-name.h"
 

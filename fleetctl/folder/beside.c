@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/folder/beside.h"
-
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/folder/faults.h"
-
 #include <stdarg.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/folder/folder.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 

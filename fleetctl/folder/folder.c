@@ -12,7 +12,6 @@
 #include "fleetctl/folder/folder.h"
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/tree.h"

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "lib/base/collections/strlist.h"
+#include "lib/base/diag.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-file.h"
 
@@ -70,3 +71,21 @@ enum { STATES_MAX_BYTES = 2 * 1024 * 1024 }; /* room for a line for every unit o
 /* Set the desired states in a sorted folder as `text`, from the file at `path`, says. What is wrong
  * with a line is appended to `ret_faults`. */
 void states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults);
+
+/* --- faults.c: what is wrong with a folder: everything at once, so that it can be fixed in one go. */
+
+/* Append "PATH: what is wrong". Control characters become '?': file names are untrusted. */
+void faults_add(StrList *faults, const char *path, const char *format, ...)
+        __attribute__((format(printf, 3, 4)));
+
+/* Sort the faults, and drop repeated ones. */
+void faults_sort(StrList *faults);
+
+/* --- set.c: the name of the set to which a folder's units belong. Pure. */
+
+/* Check the name of a set. Returns 0, or -EINVAL with a message that says what it may be. */
+int set_name_check(const char *name, Diag *diag);
+
+/* Read the name from the text of a file fleet.set, in which lines that begin with '#' are comments.
+ * The caller frees it. Returns 0, or -EINVAL with a message. */
+int set_name_read(const char *text, char **ret_name, Diag *diag);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/folder/set.h"
-
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/folder/folder.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/model/record/versions.h"

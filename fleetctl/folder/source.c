@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/faults.h"
+#include "fleetctl/folder/folder.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"

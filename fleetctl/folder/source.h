@@ -60,3 +60,21 @@ int checkout_check_empty(const char *path, Diag *diag);
 /* Ask git for the commit of the checkout that has this folder; "-dirty" follows if the folder differs from it.
  * The caller frees it. NULL if there is no checkout, or git does not say. */
 char *checkout_commit(const char *folder);
+
+/* --- beside.c: a single unit file with the drop-ins beside it, "web.service.d/" next to
+ * "web.service". */
+
+/* Read the unit `name` from the file at `path`, which is its own or its template's. Instances= is
+ * taken out. Returns as source_read_unit(). */
+int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Diag *diag);
+
+/* Add the unit's own drop-ins, from the directory of `path`, to content that comes from elsewhere.
+ * `ret_file` is a new file with them, or NULL if there are none, or none that `file` does not have
+ * already. Returns 0, or -EBADMSG with what is wrong with them. */
+int beside_add_own(const char *path, const char *name, const UnitFile *file, UnitFile **ret_file,
+                   Diag *diag);
+
+/* There is no unit file at `path`. If that is because "shop.kube" was completed to
+ * "shop.kube.service", and is a Quadlet file that fleet does not take, return -EOPNOTSUPP with a
+ * message that names it. Else 0. */
+int beside_check_supported(const char *path, Diag *diag);

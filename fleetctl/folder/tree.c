@@ -13,9 +13,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/folder.h"
-#include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"

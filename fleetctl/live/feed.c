@@ -10,7 +10,7 @@
 #include <sys/param.h>
 
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/text.h"
 
 enum {

@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 

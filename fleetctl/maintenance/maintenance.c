@@ -7,7 +7,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/collections/foreach.h"
 
 enum {

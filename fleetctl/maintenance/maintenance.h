@@ -78,3 +78,59 @@ void remnants_done(Remnants *remnants);
  * beyond `end`. `remnants` is set to those that are left. */
 int healthy_await_remnants(Maintenance *maintenance, const char *machine, Deadline end,
                            Remnants *remnants);
+
+/* --- moves.c: follows the leader's progress with an operation, and prints what happens to each
+ * unit. */
+
+/* The outcome. */
+typedef struct MoveTally {
+        size_t n_printed;  /* lines that were printed */
+        size_t n_pinned;   /* units that stay because they belong to their machine */
+        size_t n_troubled; /* units that fit nowhere else, or do not run where they went */
+} MoveTally;
+
+/* The deadline for a wait that begins now: after --timeout, or never if that is 0. */
+Deadline moves_deadline(const Maintenance *maintenance);
+
+/* Wait until the leader can do no more. Returns 0, or a negative errno with a message: -ENOMSG if no
+ * leader answers, -ECANCELED if the operation was cancelled, -ETIMEDOUT at the deadline, or an error of
+ * the client. */
+int moves_follow(Maintenance *maintenance, const OperationSpec *operation, Deadline deadline,
+                 MoveTally *ret_moves);
+
+/* Only wait until the leader has answered, and print nothing. Returns the same. */
+int moves_await_answer(Maintenance *maintenance, const OperationSpec *operation);
+
+/* --- quorum.c: how reboot and remove wait for the members of a replicated store. The API decides by
+ * the same rule when it gets the request (lib/model/quorum.h); asking before spares a drain that would
+ * be in vain. The functions return 0, or a negative errno with a message. */
+
+/* Wait until the action is safe: up to --timeout for members that are expected back, and briefly for one
+ * that is down. Fails at once with -EDOM if there are too few members. Returns 1 instead of 0 if the
+ * machine is a member. */
+int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction action);
+
+/* Wait up to --timeout until the member on this machine, if there is one, has caught up. */
+int quorum_await_caught_up(Maintenance *maintenance, const char *id);
+
+/* --- reboot.c: takes one machine through its reboot. Its progress is in the store
+ * (lib/model/record/record.h), so any later call can resume from there. The functions return 0, or a
+ * negative errno with a message. */
+
+/* A machine's turn. */
+typedef struct RebootTurn {
+        const char *id;
+        MachineName name;    /* borrowed */
+        RebootRecord record; /* owned; as last read */
+        bool is_here;        /* this program runs on that machine */
+} RebootTurn;
+
+/* Create the reboot request unless one is in progress, and wait until the machine confirms it. */
+int reboot_ask(Maintenance *maintenance, RebootTurn *turn);
+
+/* Drain it, reboot it, wait until it is back and healthy, and undrain it; or report why it is skipped.
+ * The request stays in the store, as proof that this was done. */
+int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn);
+
+/* End the machine's drain, if that was for a reboot, and remove its reboot request. */
+int reboot_forget(Maintenance *maintenance, const char *id);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/maintenance/moves.h"
-
 #include <errno.h>
 #include <inttypes.h>
+
+#include "fleetctl/maintenance/maintenance.h"
 
 static int read_answer(Maintenance *maintenance, const OperationSpec *operation,
                        ProgressRecord *ret_progress) {

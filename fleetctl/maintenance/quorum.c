@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/maintenance/quorum.h"
-
 #include <errno.h>
+
+#include "fleetctl/maintenance/maintenance.h"
 
 enum {
         PAUSE_MS = 400,  /* more than usual, because each look costs a connection to every member */

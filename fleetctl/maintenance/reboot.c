@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/maintenance/reboot.h"
-
 #include <errno.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/maintenance/moves.h"
-#include "fleetctl/maintenance/quorum.h"
-#include "fleetctl/print/date.h"
+#include "fleetctl/maintenance/maintenance.h"
+#include "fleetctl/print/text.h"
 
 enum {
         NOTIFY_MS = 3000, /* between two requests to a daemon that does not react */

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/print/date.h"
-
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
+#include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 
 static const char *format(uint64_t at_s, bool has_seconds, char text[static DATE_BYTES]) {

@@ -2,11 +2,10 @@
 
 /* Formats machine labels. */
 
-#include "fleetctl/print/label.h"
-
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/print/text.h"
 
 const char *label_folder(const char *path) {
         return path[strspn(path, "./")] ? path : "the folder";

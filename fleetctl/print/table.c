@@ -16,7 +16,6 @@
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/macro.h"

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Text from units and machines, made safe to show. */
+/* Text for people. First what comes from units and machines, made safe to show. */
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 
 #include "lib/base/buf.h"
@@ -22,3 +24,34 @@ void text_print_line(FILE *stream, const char *format, ...) __attribute__((forma
 /* Append a string as text_append() does, padded or cut to exactly `n_columns` of a terminal; "~" marks
  * a cut. What the locale's LC_CTYPE cannot show appears as "?". */
 void text_append_cell(Buf *out, const char *text, size_t n_columns);
+
+/* --- date.c: points in time, for people. */
+
+enum { DATE_BYTES = 32 /* with the NUL */ };
+
+/* The present, in milliseconds or seconds since the epoch. */
+uint64_t date_now_ms(void);
+uint64_t date_now_s(void);
+
+/* Write seconds since the epoch as local time, "2026-03-01 14:05". Returns `text`, which is empty for 0. */
+const char *date_format(uint64_t at_s, char text[static DATE_BYTES]);
+
+/* The same with the seconds, "2026-03-01 14:05:09". */
+const char *date_format_exact(uint64_t at_s, char text[static DATE_BYTES]);
+
+/* As date_format(), but "today 14:05" and "yesterday 14:05". */
+const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]);
+
+/* --- label.c: how output names a machine: by its ID and address (section 2.4 of
+ * tests/compatibility.md). And a folder. */
+
+enum { LABEL_ID_SHORT = 8 }; /* characters shown of a shortened machine ID, before "..." */
+
+/* What a sentence calls the folder at `path`: the path, unless that is only dots and slashes. */
+const char *label_folder(const char *path);
+
+/* Append "0c1f1a2b..." or, with `full`, the whole ID. */
+void label_append_id(Buf *out, const char *machine_id, bool full);
+
+/* Append the ID and, if there is an address, "/ADDRESS". `address` may be NULL. */
+void label_append(Buf *out, const char *machine_id, const char *address, bool full);

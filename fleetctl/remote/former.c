@@ -6,9 +6,9 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/history.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/remote/fan.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/stays.h"

@@ -14,7 +14,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/remote/fan.h"
-#include "fleetctl/remote/way.h"
+#include "fleetctl/remote/remote.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 

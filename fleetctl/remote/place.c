@@ -10,7 +10,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"

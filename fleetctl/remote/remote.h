@@ -4,6 +4,7 @@
 /* Shared by status and journal: read from each machine of each unit. */
 
 #include "fleetctl/cli.h"
+#include "fleetctl/remote/place.h"
 #include "fleetctl/units/found.h"
 #include "lib/model/entity/logs.h"
 
@@ -28,3 +29,14 @@ int remote_fail_unknown(const Cli *cli, const char *name);
  * come in their order, with an empty line between them, up to the first named one that fails. Returns
  * the exit code. */
 int remote_run_all(Cli *cli, const LogsRequest *logs);
+
+/* --- way.c: gets a journal or status from a machine by the best available transport: its API, a local
+ * command if it is this machine, or SSH. */
+
+enum { EXIT_NO_SSH = 255 }; /* no connection to the machine (tests/compatibility.md 2.3) */
+
+/* Is the machine's API the first transport to try? */
+bool way_is_api(const Cli *cli, const Place *place);
+
+/* Print the output for `logs`, and any errors. Returns the exit code. */
+int way_read(Cli *cli, const Place *place, const LogsRequest *logs);

@@ -6,11 +6,11 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/selection.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/journals.h"
-#include "fleetctl/remote/way.h"
+#include "fleetctl/remote/remote.h"
 #include "lib/base/env.h"
 #include "lib/unit/unit-name.h"
 

@@ -3,8 +3,6 @@
 /* /etc/machine-id shows which machine this is. For SSH the words are quoted for the remote shell
  * that sshd starts. */
 
-#include "fleetctl/remote/way.h"
-
 #include <errno.h>
 #include <poll.h>
 #include <unistd.h>
@@ -12,6 +10,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/logs.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/remote/remote.h"
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/ssh/child.h"
 

@@ -12,8 +12,8 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/selection.h"
 #include "fleetctl/rollout/run-private.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"

@@ -6,7 +6,7 @@
 #include "fleetctl/rollout/rollout.h"
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/units/expand.h"
 #include "lib/unit/unit-name.h"
 

@@ -8,10 +8,10 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/history.h"
 #include "fleetctl/client/http/post.h"
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/http/server.h"
 #include "lib/model/json/out.h"

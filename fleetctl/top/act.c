@@ -8,7 +8,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/operations.h"
-#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/why/why.h"

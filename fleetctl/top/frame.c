@@ -3,16 +3,14 @@
 /* The screen of top: a summary, three tables or a page of text, a line about the selected row, and the
  * keys. It shows no running clock, so that an idle cluster causes no output once nothing is measured. */
 
-#include "fleetctl/top/frame.h"
-
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/top/view.h"
 #include "lib/base/collections/foreach.h"
 
 enum {

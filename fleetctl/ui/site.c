@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/history.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/ui/data.h"

@@ -10,8 +10,6 @@
  * Its messages quote values, which may be secret: whole or in part, unescaped, at any place in the
  * sentence. So a message about a line of a file is replaced, unless it is known to quote none. */
 
-#include "fleetctl/units/analyze.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -19,6 +17,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/ssh/child.h"
+#include "fleetctl/units/check.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/unit-name.h"

@@ -3,7 +3,12 @@
 
 /* Finds what in a unit file will not do what its author meant, as far as fleet can tell. Pure. */
 
+#include <limits.h>
+
+#include "fleetctl/folder/folder.h"
+#include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
+#include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"
 
 enum { UNIT_CHECK_MAX_FINDINGS = 100 }; /* per file; nobody reads more */
@@ -22,3 +27,46 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
 /* Append the findings of unit_check_spelling() and everything else that is wrong with a unit of this
  * name: what the server would refuse, and values in [X-Fleet] that can never apply. */
 void unit_check(const char *name, const UnitFile *file, StrList *ret_findings);
+
+/* --- analyze.c: checks unit files with systemd-analyze(1). */
+
+enum {
+        _ANALYZE_E_OK,
+        ANALYZE_E_FINDINGS, /* systemd found faults; the text describes them */
+        ANALYZE_E_ABSENT,   /* systemd-analyze is not installed */
+};
+
+/* Ends a message that replaces one which quoted a value. */
+static const char analyze_hint[] = " ('systemd-analyze verify' shows the value)";
+
+/* Is this line of the output about something that works, although systemd advises against it? */
+bool analyze_is_warning(const char *line);
+
+/* Verify the units whose files are at `paths`, and wait for the result. An instance needs no file if
+ * that of its template is in the same folder. Drop-ins are also looked for in `places`. The output is
+ * appended to `ret_text` in whole lines, without the values of options. Returns 0, one of the above, or
+ * a negative errno with a message. */
+int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Diag *diag);
+
+/* --- services.c: makes the services of Quadlet files in a private directory, as a machine would, for
+ * verify. */
+
+/* A zeroed one has none. */
+typedef struct Services {
+        char directory[PATH_MAX]; /* empty until it is needed */
+        StrList paths;            /* of the services, for systemd-analyze */
+        bool lacks_generator;     /* the services lack what podman's options would add */
+} Services;
+
+/* Make the service of a Quadlet unit of the folder; or append to `ret_findings` why there is none,
+ * without values. */
+void services_add(Services *services, const Folder *folder, const FolderUnit *unit,
+                  StrList *ret_findings);
+
+/* Append a line of analyze_units(), unless the list has it. If it is about a line of a service, it
+ * gets the Quadlet file and the name of the option instead. */
+void services_report(const Services *services, const Folder *folder, const char *line,
+                     StrList *ret_lines);
+
+/* Remove the directory. */
+void services_done(Services *services);

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/units/former.h"
-
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/expand.h"
+#include "fleetctl/units/found.h"
 #include "lib/unit/quadlet.h"
 
 /* Returns 1, 0, or a negative errno. */

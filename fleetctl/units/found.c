@@ -17,7 +17,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/expand.h"
-#include "fleetctl/units/service-name.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"

@@ -5,14 +5,13 @@
  * commands that replace the instances later. There are up to three, because instances keep their
  * desired states and each command sets a different one. */
 
-#include "fleetctl/units/offer.h"
-
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
 #include "fleetctl/units/args.h"
+#include "fleetctl/units/plan.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/job-state.h"
 

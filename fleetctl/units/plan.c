@@ -13,7 +13,7 @@
  *     template in cluster    template beside it
  *     template beside it     template in cluster
  *
- * Drop-ins next to the file belong to it (beside.h). If a template's content comes from elsewhere, only
+ * Drop-ins next to the file belong to it (folder/beside.c). If a template's content comes from elsewhere, only
  * the drop-ins with the instance's full name are added: it has the template's already.
  *
  * So --replace prefers the files that the user has here to what the cluster already has. Templates
@@ -33,7 +33,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/beside.h"
+#include "fleetctl/folder/source.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "fleetctl/units/expand.h"

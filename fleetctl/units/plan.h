@@ -84,3 +84,12 @@ void plan_done(Plan *plan);
  * first faulty unit. The caller calls plan_done(), even after an error. */
 int plan_make(Client *client, const StrList *words, const PlanOptions *options, Plan *ret_plan,
               Diag *diag);
+
+/* --- offer.c: when a template is replaced, offers to replace its instances as well. */
+
+/* Ask the user whether to replace the plan's instances as well. Returns false if there are none, if
+ * there is no terminal to ask at, or if the answer is not yes. */
+bool offer_instances(const Plan *plan);
+
+/* Report on stderr which instances keep the old content, and how to replace them. */
+void offer_print_kept(const Plan *plan);

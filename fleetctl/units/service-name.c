@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/units/service-name.h"
-
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
 enum { MISSES_MAX = 8 }; /* each costs requests, and so many come from a script */

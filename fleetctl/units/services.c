@@ -3,8 +3,6 @@
 /* This runs the code of fleet-quadlet, so the generator gets what it gets on a machine: one unit at
  * a time, with the files that it names. */
 
-#include "fleetctl/units/services.h"
-
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -12,9 +10,9 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/folder/faults.h"
-#include "fleetctl/units/analyze.h"
+#include "fleetctl/folder/folder.h"
 #include "fleetctl/units/args.h"
+#include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"

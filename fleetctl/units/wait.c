@@ -17,7 +17,6 @@
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/env.h"

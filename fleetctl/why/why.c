@@ -8,13 +8,10 @@
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/history.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/operations.h"
-#include "fleetctl/client/selection.h"
-#include "fleetctl/client/sets.h"
-#include "fleetctl/print/date.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/why/evidence.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "fleetctl/top/frame.h"
+#include "fleetctl/top/view.h"
 #include "fleetctl/ui/data.h"
 #include "tests/fuzz/fuzz.h"
 

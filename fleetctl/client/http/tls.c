@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/buf.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"

@@ -15,7 +15,7 @@
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/login.h"
 #include "fleetctl/commands/list/listing.h"
-#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"

@@ -8,7 +8,6 @@
 
 #include "fleetctl/client/access.h"
 #include "fleetctl/commands/list/listing.h"
-#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"

@@ -8,7 +8,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/list/listing.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/unit-name.h"
 

@@ -9,8 +9,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/list/listing.h"
-#include "fleetctl/print/date.h"
-#include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 
 /* "missing since 2026-02-03 04:05:06", in local time. */

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "fleetctl/client/sets.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
 #include "lib/base/collections/foreach.h"
 

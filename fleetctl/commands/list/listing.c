@@ -15,10 +15,9 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/operations.h"
-#include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/snapshot.h"
-#include "fleetctl/units/service-name.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-file.h"
 

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "fleetctl/maintenance/moves.h"
+#include "fleetctl/maintenance/maintenance.h"
 
 static OperationSpec drain_of(const Maintenance *maintenance, size_t i) {
         return (OperationSpec){ OPERATION_DRAIN, maintenance->chosen.items[i],

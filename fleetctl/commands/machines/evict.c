@@ -10,7 +10,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/units/wait.h"
 
 enum { ID_BYTES = 32 };

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/maintenance/reboot.h"
+#include "fleetctl/maintenance/maintenance.h"
 
 /* A reboot in progress comes first, so that two machines are never down at once. */
 static int rank(const RebootTurn *turn) {

@@ -18,9 +18,8 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/maintenance/moves.h"
-#include "fleetctl/maintenance/quorum.h"
-#include "fleetctl/print/label.h"
+#include "fleetctl/maintenance/maintenance.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/units/wait.h"
 
 enum { ID_BYTES = 32, LEAVE_MS = 45000, RESTART_MS = 60000, TAKE_OUT_ATTEMPTS = 5 };

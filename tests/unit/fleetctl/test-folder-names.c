@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/folder/set.h"
 #include "fleetctl/folder/tree.h"
 
 #include <errno.h>

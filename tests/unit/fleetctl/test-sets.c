@@ -2,7 +2,7 @@
 
 /* What the client makes of the replies of sets/NAME. */
 
-#include "fleetctl/client/sets.h"
+#include "fleetctl/client/client.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "fleetctl/folder/beside.h"
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/scratch-tree.h"

@@ -6,7 +6,7 @@
 
 #include "fleetctl/live/live.h"
 #include "fleetctl/top/act.h"
-#include "fleetctl/top/frame.h"
+#include "fleetctl/top/view.h"
 #include "lib/base/env.h"
 #include "tests/unit/fault.h"
 
