@@ -9,7 +9,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
-#include "fleetctl/apply/versions.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"

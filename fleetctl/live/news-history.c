@@ -3,8 +3,6 @@
 /* Words for the events of the history. A filter hides the events before each, so its own members must
  * say what has changed. */
 
-#include <stdio.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/news.h"
 #include "lib/model/machine-name.h"

@@ -9,7 +9,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 void step_done(Step *step) {

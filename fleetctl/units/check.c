@@ -16,7 +16,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/options/suggest.h"
-#include "lib/base/boolean.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"

@@ -13,7 +13,6 @@
 #include "fleetctl/client/operations.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/why/evidence.h"
-#include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"

@@ -3,7 +3,6 @@
 /* list-services: a row for each service. The server adds them up. */
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
