@@ -155,7 +155,10 @@ int login_load(const char *name, Login **ret_login, Diag *diag) {
         login->ca_file = xformat("%s/" LOGIN_CA, login->directory);
         login->cert_file = xformat("%s/" LOGIN_CERTIFICATE, login->directory);
         login->key_file = xformat("%s/" LOGIN_KEY, login->directory);
-        r = read_certificate(login, LOGIN_CERTIFICATE, &login->certificate, diag) ?: read_certificate(login, LOGIN_CA, &authority, diag) ?: read_endpoints(login, diag);
+        r = read_certificate(login, LOGIN_CERTIFICATE, &login->certificate, diag);
+        if (r == 0)
+                r = read_certificate(login, LOGIN_CA, &authority, diag)
+                            ?: read_endpoints(login, diag);
         memcpy(login->pin, authority.fingerprint, sizeof(login->pin));
         check_oom(r);
         if (r < 0)

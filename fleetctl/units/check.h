@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Finds what in a unit file will not do what its author meant, as far as fleet can tell. Pure. */
+/* Finds what in a unit file will not do what its author meant, as far as fleet can tell. The
+ * checks of check.c are pure; the others run systemd's and podman's programs. */
 
 #include <limits.h>
 

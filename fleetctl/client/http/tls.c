@@ -53,6 +53,8 @@ static int check_file(const char *path, const char *flags, const char *marker, c
 }
 
 int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag) {
+        int r;
+
         if (!endpoint->is_tls) {
                 if (!endpoint->socket_path &&
                     (is_given(options->ca_file) || is_given(options->cert_file) ||
@@ -69,9 +71,15 @@ int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag)
                                 "--cert-file and --key-file go together, and %s is missing",
                                 is_given(options->cert_file) ? "--key-file" : "--cert-file");
 
-        return check_file(options->ca_file, "--ca-file or FLEETCTL_CA_FILE", "CERTIFICATE-----", "certificate", diag)
-?: check_file(options->cert_file, "--cert-file or FLEETCTL_CERT_FILE", "CERTIFICATE-----", "certificate", diag)
-?: check_file(options->key_file, "--key-file or FLEETCTL_KEY_FILE", "PRIVATE KEY-----", "private key", diag);
+        r = check_file(options->ca_file, "--ca-file or FLEETCTL_CA_FILE", "CERTIFICATE-----",
+                       "certificate", diag);
+        if (r == 0)
+                r = check_file(options->cert_file, "--cert-file or FLEETCTL_CERT_FILE",
+                               "CERTIFICATE-----", "certificate", diag);
+        if (r == 0)
+                r = check_file(options->key_file, "--key-file or FLEETCTL_KEY_FILE",
+                               "PRIVATE KEY-----", "private key", diag);
+        return r;
 }
 
 int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {

@@ -90,7 +90,10 @@ static int check_states(const StrList *states, Diag *diag) {
 }
 
 static int init_filter(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
-        return filter_init_units(filter, options, words, diag) ?: check_states(&filter->states, diag) ?: check_states(&filter->desired, diag);
+        int r = filter_init_units(filter, options, words, diag)
+                        ?: check_states(&filter->states, diag);
+
+        return r < 0 ? r : check_states(&filter->desired, diag);
 }
 
 static void explain_copies(Unit *unit, const Page *page) {
