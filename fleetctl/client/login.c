@@ -171,7 +171,7 @@ int login_load(const char *name, Login **ret_login, Diag *diag) {
 }
 
 static int list_folder(const char *path, StrList *names, Diag *diag) {
-        DIR *folder = opendir(path);
+        _cleanup_(directory_closep) DIR *folder = opendir(path);
 
         if (!folder)
                 return errno == ENOENT
@@ -180,7 +180,6 @@ static int list_folder(const char *path, StrList *names, Diag *diag) {
         for (const struct dirent *entry; (entry = readdir(folder));)
                 if (login_name_check(entry->d_name, NULL) == 0)
                         xstrlist_add(names, entry->d_name);
-        (void)closedir(folder);
         strlist_sort(names);
         return 0;
 }

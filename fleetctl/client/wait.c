@@ -41,8 +41,7 @@ typedef struct ApiWait {
 } ApiWait;
 
 static bool outcome_is_final(const char *outcome) {
-        return streq(outcome, "reached") || streq(outcome, "failed") || streq(outcome, "timeout") ||
-               streq(outcome, "unknown-unit");
+        return STREQ_ANY(outcome, "reached", "failed", "timeout", "unknown-unit");
 }
 
 /* The same unit may be waited for on several machines. */

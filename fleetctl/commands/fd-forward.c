@@ -68,14 +68,14 @@ static int join(int socket_fd) {
 
 static int run(Cli *cli) {
         const char *path = cli->args.items[0];
-        int r, fd = unix_socket_connect(path);
+        _cleanup_(fd_closep) int fd = unix_socket_connect(path);
+        int r;
 
         if (fd < 0)
                 return cli_fail("Failed dialing remote address: %s: %s", path, strerror(-fd));
 
         (void)signal(SIGPIPE, SIG_IGN);
         r = join(fd);
-        (void)close(fd);
         if (r == 0 || r == -EPIPE || r == -ECONNRESET) /* either side may close at any time */
                 return EXIT_OK;
         return cli_fail("Error forwarding to %s: %s", path, strerror(-r));

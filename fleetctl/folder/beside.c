@@ -49,10 +49,8 @@ int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Di
 }
 
 static bool has_option(const UnitFile *file, const UnitOption *option) {
-        for (size_t i = 0; i < file->n_options; i++)
-                if (streq(file->options[i].section, option->section) &&
-                    streq(file->options[i].name, option->name) &&
-                    streq(file->options[i].value, option->value))
+        FOREACH_OPTION (other, file, option->section, option->name)
+                if (streq(other->value, option->value))
                         return true;
         return false;
 }

@@ -22,6 +22,7 @@
 #include "fleetctl/ssh/scratch.h"
 #include "fleetctl/ssh/unix-socket.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { QUESTION_MAX_BYTES = 16 * 1024 };
 
@@ -55,12 +56,10 @@ const char *ask_answer(const char *line) {
 /* The helper is a link to fleetctl in the scratch folder. fleetctl recognizes its role by the
  * name. */
 static int link_helper(void) {
-        char program[4096];
-        ssize_t n = readlink("/proc/self/exe", program, sizeof(program) - 1);
+        char program[PATH_MAX];
 
-        if (n < 0)
+        if (!file_read_link(AT_FDCWD, "/proc/self/exe", program))
                 return -errno;
-        program[n] = '\0';
         return symlink(program, scratch_path(SCRATCH_ASKPASS)) < 0 ? -errno : 0;
 }
 

@@ -104,17 +104,14 @@ static void make_folder_of(const char *path) {
 
 /* Runs ssh with all its output going to the file. Returns as child_run(). */
 static int run_into(const char *const *argv, const char *path, Diag *diag) {
-        int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        _cleanup_(fd_closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
         const ChildSpec spec = {
                 .argv = (char *const *)argv, .stdin_fd = -1, .stdout_fd = fd, .stderr_fd = fd
         };
-        int r;
 
         if (fd < 0)
                 return diag_set(diag, -errno, "unable to write %s: %s", path, strerror(errno));
-        r = child_run(&spec, NULL, diag);
-        (void)close(fd);
-        return r;
+        return child_run(&spec, NULL, diag);
 }
 
 /* Does this `ssh -G` print this user? Returns 1, 0 or a negative errno. */

@@ -93,10 +93,10 @@ static int gather(const Folder *folder, const FolderUnit *unit, Buf *out, StrLis
 /* --- the generator's messages --- */
 
 static bool is_in_a_value(const UnitFile *file, const char *word) {
-        for (size_t i = 0; i < file->n_options; i++) {
-                const char *value = file->options[i].value;
+        FOREACH_OPTION (option, file, NULL, NULL) {
+                const char *value = option->value;
 
-                if (streq(file->options[i].section, "Unit"))
+                if (streq(option->section, "Unit"))
                         continue;
                 for (const char *c = value; (c = strstr(c, word)); c++)
                         if ((c == value || !isalpha((unsigned char)c[-1])) &&

@@ -30,15 +30,14 @@ static bool is_given(const char *file) {
 static int check_file(const char *path, const char *flags, const char *marker, const char *content,
                       Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(FILE_MAX_BYTES);
-        int fd, r;
+        _cleanup_(fd_closep) int fd = -1;
+        int r;
 
         if (!is_given(path))
                 return 0;
 
         fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
         r = fd < 0 ? -errno : buf_append_fd(&text, fd);
-        if (fd >= 0)
-                (void)close(fd);
         if (r < 0)
                 return diag_set(diag, -EINVAL, "unable to read %s: %s; check %s", path,
                                 r == -ENOBUFS ? "it is too large" : strerror(-r), flags);

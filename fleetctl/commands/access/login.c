@@ -174,7 +174,8 @@ static void await_admission(const Login *login, const Options *options) {
 static int save(Attempt *attempt, const Options *options) {
         _cleanup_(freep) char *below = xformat("/clusters/%s", attempt->name), *directory = NULL;
         _cleanup_(login_freep) Login *login = NULL;
-        int lock_fd, r = login_path(below, &directory, &attempt->diag);
+        _cleanup_(fd_closep) int lock_fd = -1;
+        int r = login_path(below, &directory, &attempt->diag);
 
         if (r < 0)
                 return r;
@@ -184,8 +185,6 @@ static int save(Attempt *attempt, const Options *options) {
                 r = login_load(attempt->name, &login, &attempt->diag);
         if (r == 0)
                 await_admission(login, options);
-        if (lock_fd >= 0)
-                (void)close(lock_fd);
         return r;
 }
 
@@ -396,7 +395,8 @@ static int run_logout(Cli *cli) {
         const char *name = cli->args.n_items > 0 ? cli->args.items[0] : cli->options.cluster ?: chosen;
         _cleanup_(login_freep) Login *login = NULL;
         Diag diag = { 0 };
-        int lock_fd = -1, r;
+        _cleanup_(fd_closep) int lock_fd = -1;
+        int r;
 
         if (!name)
                 return cli_fail(
@@ -404,8 +404,6 @@ static int run_logout(Cli *cli) {
         if (login_load(name, &login, NULL) == 0)
                 lock_fd = login_lock(login->directory);
         r = login_forget(name, &diag);
-        if (lock_fd >= 0)
-                (void)close(lock_fd);
         if (r < 0)
                 return cli_fail_escaped("Cannot log out", r, &diag);
         (void)printf("The login for %s is deleted\n", name);
