@@ -16,7 +16,6 @@
 #include "api/api.h"
 #include "lib/base/diag.h"
 #include "lib/base/log.h"
-#include "lib/base/rate-limit.h"
 #include "lib/loop/cipher.h"
 #include "lib/model/level.h"
 #include "lib/registry/write.h"

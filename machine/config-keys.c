@@ -14,9 +14,9 @@
 #include <ctype.h>
 #include <math.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 #include "lib/etcd/endpoints.h"
 #include "lib/serve/serve.h"
 #include "lib/store/store.h"

@@ -5,10 +5,10 @@
 #include <errno.h>
 
 #include "api/events/query.h"
+#include "lib/base/text.h"
 #include "lib/http/server.h"
 #include "lib/model/entity/event.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/utf8.h"
 
 enum { VALUE_MAX_BYTES = 1024 };
 

@@ -8,7 +8,7 @@
 #include <wchar.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "lib/unit/utf8.h"
+#include "lib/base/text.h"
 
 /* The character of a valid UTF-8 sequence. */
 static wchar_t decode(const char *sequence, size_t n_bytes) {

@@ -19,7 +19,7 @@
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/spawn.h"
-#include "lib/unit/utf8.h"
+#include "lib/base/text.h"
 
 enum {
         READ_BYTES = 4096,

@@ -10,6 +10,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "lib/base/env.h"
+
 size_t log_format(char *ret_line, size_t n_bytes, int priority, const LogSubject *subject,
                   const char *text) {
         static const char *const names[] = {
@@ -84,4 +86,16 @@ void log_unit(int priority, const char *unit, const char *format, ...) {
         va_start(args, format);
         log_va(priority, &subject, format, args);
         va_end(args);
+}
+
+enum { RATE_PERIOD_US = 60 * US_PER_S };
+
+bool rate_limit_pass(RateLimit *limit, unsigned n_max, uint64_t now_us, unsigned *ret_n_dropped) {
+        *ret_n_dropped = 0;
+        if (limit->n_events == 0 || now_us - limit->since_us >= RATE_PERIOD_US) {
+                if (limit->n_events > n_max)
+                        *ret_n_dropped = limit->n_events - n_max;
+                *limit = (RateLimit){ .since_us = now_us };
+        }
+        return ++limit->n_events <= n_max;
 }

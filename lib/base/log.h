@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <syslog.h>
 
 /* What a line is about; each may be NULL. They become FLEET_UNIT=, FLEET_MACHINE=, FLEET_USER= and
@@ -60,3 +61,15 @@ void log_line(int priority, const char *format, ...) __attribute__((format(print
 /* Log one line about a unit. */
 void log_unit(int priority, const char *unit, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
+
+/* Limits how many lines a peer can cause in the log. */
+
+/* The events of the current minute, which begins with the first of them; zeroed is none. */
+typedef struct RateLimit {
+        uint64_t since_us;
+        unsigned n_events; /* passed or not */
+} RateLimit;
+
+/* Count an event. Returns whether it is among the first `n_max` of its minute. `ret_n_dropped` is how
+ * many did not pass since the last one that did; 0 unless this one passes. */
+bool rate_limit_pass(RateLimit *limit, unsigned n_max, uint64_t now_us, unsigned *ret_n_dropped);

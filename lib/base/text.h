@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Strings from formats, and digests of bytes. */
+/* Small operations on text: formatting, digests, booleans, and checks of UTF-8. */
 
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,3 +13,17 @@ char *text_vformat(const char *format, va_list args) __attribute__((format(print
 
 /* Continue a digest with more bytes (FNV-1a). It notices changes, but does not resist an adversary. */
 uint64_t text_digest(uint64_t digest, const void *bytes, size_t n_bytes);
+
+/* Yes or no, as systemd spells it. Returns 1 for 1, yes, y, true, t and on, 0 for their opposites, in
+ * upper or lower case, or -EINVAL for anything else. */
+int boolean_parse(const char *text);
+
+/* Checks UTF-8: unit files and JSON can hold nothing else. */
+
+/* The length of the UTF-8 sequence at `text`, of which `n_bytes` bytes can be read; 0 if it is
+ * invalid, cut off, or a NUL. Reads no byte after the first one that does not fit, so for a
+ * NUL-terminated string any `n_bytes` from 4 up will do. */
+size_t utf8_sequence_bytes(const char *text, size_t n_bytes);
+
+/* How many bytes at the end begin a character that needs more (RFC 3629, section 3). */
+uint8_t utf8_unfinished_bytes(const char *text, size_t n_bytes);

@@ -6,7 +6,7 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include "lib/base/rate-limit.h"
+#include "lib/base/log.h"
 #include "lib/grpc/server.h"
 
 typedef struct GrpcConnection GrpcConnection;

@@ -28,7 +28,6 @@
 #include "lib/host/facts.h"
 #include "lib/host/files/origin.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/utf8.h"
 
 const char *host_op_name(const HostOp *op) {
         assert(op->queue);

@@ -21,7 +21,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/unit/utf8.h"
+#include "lib/base/text.h"
 
 static const char blanks[] = " \t";
 

@@ -20,8 +20,8 @@
 #include <errno.h>
 #include <stdint.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/text.h"
 #include "lib/unit/sha1.h"
 
 /* One option's place in the canonical form. */

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "lib/base/boolean.h"
+#include "lib/base/text.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"

@@ -15,7 +15,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/collections/hash-map.h"
-#include "lib/base/rate-limit.h"
+#include "lib/base/log.h"
 #include "lib/host/bus/bus-glue.h"
 #include "lib/host/bus/bus-read.h"
 #include "lib/host/files/directory-watch.h"

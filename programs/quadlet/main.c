@@ -17,8 +17,8 @@
 #include <sys/file.h>
 
 #include "lib/base/system/file.h"
+#include "lib/base/text.h"
 #include "lib/host/files/generated.h"
-#include "lib/unit/utf8.h"
 #include "programs/quadlet/task.h"
 
 /* The task borrows `ret_sources`, which the caller frees even after an error. */

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/system/file.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/specifier.h"
 #include "machine/podman.h"

@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/text.h"
 #include "lib/host/files/secret-files.h"
 #include "programs/quadlet/env.h"

@@ -6,8 +6,8 @@
 #include <openssl/err.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 #include "lib/tls/private.h"
-#include "lib/unit/utf8.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_name(const char *name) {

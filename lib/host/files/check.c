@@ -22,7 +22,6 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
-#include "lib/unit/utf8.h"
 
 enum { PAUSES_MAX = 16, INVOCATION_BYTES = 32 };
 

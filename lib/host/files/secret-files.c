@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "lib/base/system/file.h"
+#include "lib/base/text.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/unit/utf8.h"
 
 /* An instance's drop-in of this name hides that of its template. */
 static const char drop_in_name[] = "90-fleet-secrets.conf";

@@ -19,7 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/unit/utf8.h"
+#include "lib/base/text.h"
 
 JsonOut json_out_begin(Buf *buf) {
         return (JsonOut){ .buf = buf, .start = buf->n_bytes };

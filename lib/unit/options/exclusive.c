@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 
 enum {
         SIGNAL_STAGES = 4, /* SIGTERM and SIGKILL, and both again for what is left */

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "lib/base/boolean.h"
+#include "lib/base/text.h"
 #include "lib/unit/once.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/quadlet.h"

@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/specifier.h"

@@ -24,8 +24,8 @@
 #include <stdint.h>
 #include <strings.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/data.h"
 #include "lib/unit/options/exclusive.h"

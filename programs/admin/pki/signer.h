@@ -4,7 +4,7 @@
 /* How the authority (serve.c) answers its clients, in a section for each file. */
 
 #include "lib/base/address.h"
-#include "lib/base/rate-limit.h"
+#include "lib/base/log.h"
 #include "lib/pki/token.h"
 #include "programs/admin/pki/authority.h"
 

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/boolean.h"
-
 #include <errno.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 #include "tests/unit/fault.h"
 
 /* Every spelling that systemd takes is read, in any case, and nothing else. */

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/utf8.h"
-
 #include <string.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 #include "tests/unit/fault.h"
 
 /* A text, and the length of its first sequence. */
