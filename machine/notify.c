@@ -20,7 +20,6 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <systemd/sd-daemon.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "lib/base/system/datagram.h"
@@ -132,12 +131,8 @@ void notify_stop(Notify *notify) {
 }
 
 void notify_reloading(Notify *notify) {
-        struct timespec now = { 0 };
-
-        (void)clock_gettime(CLOCK_MONOTONIC, &now);
         send_message(notify, NOTIFY_RELOADING, "RELOADING=1\nMONOTONIC_USEC=%llu",
-                     (unsigned long long)now.tv_sec * US_PER_S +
-                             (unsigned long long)now.tv_nsec / 1000);
+                     (unsigned long long)env_monotonic_us());
 }
 
 void notify_ready(Notify *notify) {

@@ -36,6 +36,10 @@ static uint64_t clock_us(clockid_t clock) {
         return (uint64_t)now.tv_sec * US_PER_S + (uint64_t)now.tv_nsec / 1000;
 }
 
+uint64_t env_monotonic_us(void) {
+        return clock_us(CLOCK_MONOTONIC);
+}
+
 static uint64_t system_now_us(Env *env) {
         (void)env;
         return clock_us(CLOCK_BOOTTIME);

@@ -40,6 +40,9 @@ void env_random_bytes(Env *env, void *bytes, size_t n_bytes);
 /* A random number below `bound`; 0 when `bound` is 0. */
 uint64_t env_random_below(Env *env, uint64_t bound);
 
+/* The kernel's CLOCK_MONOTONIC, in microseconds. Only for times that are exchanged with systemd. */
+uint64_t env_monotonic_us(void);
+
 /* The real environment: the kernel's clocks and random numbers. Never NULL, shared, not to be
  * freed. */
 Env *env_system(void);

@@ -4,7 +4,6 @@
  * (lib/host/systemd/after.c). It is a process of its own, so it may block. */
 
 #include <poll.h>
-#include <time.h>
 
 #include "lib/base/log.h"
 #include "lib/unit/active-state.h"
@@ -22,14 +21,6 @@ typedef struct Start {
         uint64_t active_us; /* since when it is active, on the monotonic clock */
         uint64_t timeout_us;
 } Start;
-
-/* The clock of systemd's timestamps. */
-static uint64_t monotonic_us(void) {
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_MONOTONIC, &now);
-        return (uint64_t)now.tv_sec * US_PER_S + (uint64_t)now.tv_nsec / 1000;
-}
 
 /* Connects each time: systemd sends all its signals to the private socket, and drops it when it executes
  * itself again. */
@@ -80,7 +71,7 @@ int after_run(const Checker *checker, const char *runtime, const char *name) {
                         break;
                 active_us = active_us ?: start.active_us;
                 if (start.state != START_UP || start.active_us != active_us ||
-                    monotonic_us() - active_us >= start.timeout_us) {
+                    env_monotonic_us() - active_us >= start.timeout_us) {
                         log_unit(LOG_ERR, name,
                                  "Its start has failed before its health check passed");
                         return AFTER_EXIT_FAILED;

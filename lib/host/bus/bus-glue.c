@@ -21,17 +21,9 @@
 #include <errno.h>
 #include <poll.h>
 #include <systemd/sd-bus.h>
-#include <time.h>
 
 /* So that a flood of signals cannot block the loop; the rest follows in the next turn. */
 enum { BUS_GLUE_MESSAGES_PER_TURN = 256 };
-
-static uint64_t monotonic_now_us(void) {
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_MONOTONIC, &now);
-        return (uint64_t)now.tv_sec * US_PER_S + (uint64_t)now.tv_nsec / 1000;
-}
 
 static void bus_glue_end(BusGlue *glue, int error) {
         bus_glue_detach(glue);
@@ -104,7 +96,7 @@ static int bus_glue_rearm_timer(BusGlue *glue) {
                 return 0;
         }
 
-        monotonic_us = monotonic_now_us();
+        monotonic_us = env_monotonic_us();
         timer_set_at(glue->loop, &glue->timer,
                      env_now_us(loop_env(glue->loop)) +
                              (deadline_us > monotonic_us ? deadline_us - monotonic_us : 0));
