@@ -7,9 +7,9 @@
 #include "agent/core/plan.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 /* What the file of a unit says of its relations. */

@@ -16,10 +16,10 @@
 
 #include <errno.h>
 
-#include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 enum {

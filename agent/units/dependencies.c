@@ -25,9 +25,9 @@
 #include "agent/moves/wait.h"
 #include "agent/units/units.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 
 enum { NEEDS_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
 

@@ -31,9 +31,9 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 
 enum {
         TIMER_SETTLE_US = 100 * US_PER_MS, /* the stamp is on the disk before its run is reported */

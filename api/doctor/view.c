@@ -13,9 +13,9 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/sorted.h"
 #include "lib/base/text.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/unit-file.h"
 
 void doctor_view_init(DoctorView *view, const char *machine, uint64_t seed) {
         *view = (DoctorView){ .machine = machine,

@@ -18,7 +18,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/text.h"
-#include "lib/unit/once.h"
+#include "lib/unit/unit-file.h"
 
 enum {
         RELEASES_PAGE = 100,

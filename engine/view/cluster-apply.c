@@ -9,7 +9,6 @@
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/data.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/memory.h"
@@ -17,6 +16,7 @@
 #include "lib/unit/options/update.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {

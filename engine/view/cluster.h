@@ -37,7 +37,7 @@ struct ClusterFile {
         uint32_t stop_s;     /* for Exclusive units: how long systemd may take to stop it */
         uint32_t healthy_ms; /* of a successor (lib/unit/options/update.h) */
         bool has_local_data; /* lib/unit/options/data.h */
-        bool runs_once;      /* lib/unit/once.h */
+        bool runs_once;      /* unit_runs_once() */
         bool has_wait_for;   /* lib/unit/options/wait-for.h */
         bool has_secrets;    /* lib/unit/options/secret.h */
         Feature feature;     /* that its content needs */

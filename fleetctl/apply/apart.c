@@ -16,7 +16,7 @@
 #include "lib/unit/options/data.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 
 typedef struct Node Node;
 

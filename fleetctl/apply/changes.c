@@ -19,11 +19,11 @@
 #include "lib/model/job-state.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 /* The comparison in progress. */

@@ -12,7 +12,7 @@
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/attached.h"
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 
 void difference_done(Difference *difference) {
         free(difference->lines);

@@ -14,10 +14,10 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 enum { ROUNDS_MAX = 64 };

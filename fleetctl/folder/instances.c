@@ -8,7 +8,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
-#include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
 const char instances_option[] = "Instances";

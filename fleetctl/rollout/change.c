@@ -9,8 +9,8 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/unit-file.h"
 
 /* --- the list --- */
 

@@ -28,7 +28,6 @@
 #include "lib/unit/options/secret.h"
 #include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
 enum {

@@ -8,8 +8,8 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/readiness.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/wait-for.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 #define REQUEST_KINDS (HISTORY_KIND(EVENT_REQUESTED) | HISTORY_KIND(EVENT_DESTROYED))

@@ -2,7 +2,7 @@
 
 #include "lib/unit/activation.h"
 
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 
 /* The types that start others, and the option that names the other. */
 static const struct {

@@ -10,7 +10,6 @@
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/names.h"
-#include "lib/unit/options/reload.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
 

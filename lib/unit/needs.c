@@ -7,7 +7,6 @@
 
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
 /* Reads the options after `option`, or all if that is NULL. */

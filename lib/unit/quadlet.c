@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 
 static const struct {
         char suffix[10];

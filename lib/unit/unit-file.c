@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/macro.h"
 #include "lib/base/text.h"
 #include "lib/unit/sha1.h"
 
@@ -298,4 +299,18 @@ bool unit_file_equals(const UnitFile *a, const UnitFile *b) {
                 if (!options_equal(ordered_a[i].option, ordered_b[i].option))
                         return false;
         return true;
+}
+
+bool unit_remains_after_exit(const UnitFile *file) {
+        return unit_file_is_true(file, "Service", "RemainAfterExit");
+}
+
+bool unit_runs_once(const UnitFile *file) {
+        return streq_optional(unit_file_get_last(file, "Service", "Type"), "oneshot") &&
+               !unit_remains_after_exit(file);
+}
+
+bool unit_is_persistent_timer(const UnitFile *file) {
+        return unit_file_get_last(file, "Timer", "OnCalendar") &&
+               unit_file_is_true(file, "Timer", "Persistent");
 }

@@ -117,3 +117,15 @@ bool unit_file_has_section(const UnitFile *file, const char *section);
 /* Do two files have the same content (equal canonical forms)? If the options come in different
  * orders, both files are sorted first; without memory for that, they count as different. */
 bool unit_file_equals(const UnitFile *a, const UnitFile *b);
+
+/* Units that do something once, as opposed to those that run or set up a state of the machine. */
+
+/* Is it a service with RemainAfterExit=yes? */
+bool unit_remains_after_exit(const UnitFile *file);
+
+/* Is it a service with Type=oneshot and without RemainAfterExit=yes? After it has succeeded,
+ * nothing of it is left on the machine. */
+bool unit_runs_once(const UnitFile *file);
+
+/* Is it a timer with OnCalendar= and Persistent=true, for which systemd catches up on a missed run? */
+bool unit_is_persistent_timer(const UnitFile *file);

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 #include "programs/quadlet/task.h"
 
 static bool is_dependency(const UnitOption *option) {

@@ -9,7 +9,7 @@
 
 #include "lib/base/system/file.h"
 #include "lib/unit/options/attached.h"
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 #include "programs/quadlet/task.h"
 
 /* The file being adapted. */

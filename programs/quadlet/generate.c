@@ -8,7 +8,7 @@
 
 #include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
 

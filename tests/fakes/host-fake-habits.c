@@ -4,9 +4,9 @@
 
 #include <errno.h>
 
-#include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/unit-file.h"
 #include "tests/fakes/host-fake-private.h"
 
 enum {

@@ -16,12 +16,12 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/data.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
+#include "lib/unit/unit-file.h"
 
 enum { PAUSES_MAX = 16, INVOCATION_BYTES = 32 };
 

@@ -17,7 +17,6 @@
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
 enum { LINKS_MAX = 64 }; /* per unit: the loop waits while they are made */

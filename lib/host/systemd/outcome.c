@@ -15,8 +15,8 @@
 
 #include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/state.h"
-#include "lib/unit/once.h"
 #include "lib/unit/sandbox.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 static const char drop_in_name[] = "50-fleet-job.conf";

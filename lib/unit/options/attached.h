@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"
 
@@ -59,3 +60,16 @@ const UnitOption *attached_find(const UnitFile *file, const char **io_name);
 /* Cut the next path of the machine out of the value of a Quadlet file's EnvironmentFile=, Volume= or
  * Mount=. NULL after the last, and for other keys. */
 const char *attached_cut_path(const char *key, char **io_rest);
+
+/* reload.c: reloadOn= in a unit file: the attached files that the service reads again when it is
+ * reloaded. change.h says what follows for an update. */
+
+/* Append the files and directories of ReloadOn=, named as on the machine. The caller frees the list in
+ * any case. Returns 0, -ENOMEM, or -EINVAL with the reason. */
+int reload_on_read(const UnitFile *file, StrList *ret_names, Diag *diag);
+
+/* Is this option a File= that is one of these names, or within one? */
+bool reload_on_covers(const StrList *names, const UnitOption *option);
+
+/* Check that a reload can deliver those files. Returns 0, -ENOMEM, or -EINVAL with the reason. */
+int reload_on_check(const UnitFile *file, Diag *diag);

@@ -6,7 +6,7 @@
 
 #include "lib/unit/options/ports.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 
 static const char blanks[] = " \t";
 

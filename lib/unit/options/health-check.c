@@ -13,13 +13,13 @@
 #include <strings.h>
 
 #include "lib/base/env.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/ports.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-file.h"
+#include "lib/unit/unit-name.h"
 
 enum {
         INTERVAL_DEFAULT_MS = 5000,

@@ -5,10 +5,10 @@
 #include <errno.h>
 
 #include "lib/base/text.h"
-#include "lib/unit/once.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
+#include "lib/unit/unit-file.h"
 
 static const char fleet_section[] = "X-Fleet";
 

@@ -14,7 +14,7 @@
 #include "lib/base/text.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
-#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
 
 enum {
         RANGES_MAX = 256, /* of a unit; the engine compares each with each of another unit */

@@ -3,13 +3,11 @@
 /* A new content is renamed over the old one. So it reaches a service that opens the path again, but
  * not one that got a copy, a descriptor or a mount of the file when it was started. */
 
-#include "lib/unit/options/reload.h"
-
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/unit/once.h"
 #include "lib/unit/options/attached.h"
+#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 static const char blanks[] = " \t\n\\";

@@ -32,11 +32,9 @@
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/memory.h"
 #include "lib/unit/options/names.h"
-#include "lib/unit/options/reload.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
 enum {

@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "lib/unit/quadlet.h"
-#include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
 static int read_names(const UnitFile *file, const char *name, size_t n_max, StrList *ret_names) {

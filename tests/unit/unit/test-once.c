@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "lib/unit/once.h"
+#include "lib/unit/unit-file.h"
 #include "tests/unit/fault.h"
 
 static const struct {
