@@ -24,7 +24,7 @@
 
 #include "agent/core/step.h"
 #include "lib/base/log.h"
-#include "lib/host/secrets.h"
+#include "lib/host/host.h"
 #include "lib/store/load.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/requirements.h"

@@ -21,7 +21,7 @@
 
 #include "agent/core/feature.h"
 #include "agent/core/step.h"
-#include "lib/host/secrets.h"
+#include "lib/host/host.h"
 #include "lib/unit/quadlet.h"
 
 enum { WORK_RECOVERED_US = 2 * US_PER_S /* a unit that runs for this long keeps running */ };

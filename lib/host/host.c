@@ -20,6 +20,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
+#include <unistd.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/pool.h"
@@ -27,6 +28,7 @@
 #include "lib/host/backend.h"
 #include "lib/host/facts.h"
 #include "lib/host/files/origin.h"
+#include "lib/host/files/secret-files.h"
 #include "lib/unit/quadlet.h"
 
 const char *host_op_name(const HostOp *op) {
@@ -632,4 +634,33 @@ Host *host_free(Host *host) {
         hash_map_done(&host->queues);
         host->vtable->free(host);
         return NULL;
+}
+
+bool host_has_secret(const Host *host, const char *name, const SecretUse *use) {
+        char path[PATH_MAX];
+        QuadletName room;
+
+        return host->vtable->files_directory &&
+               access(secret_files_path(host->vtable->files_directory(host),
+                                        quadlet_service(name, &room), use, path),
+                      F_OK) == 0;
+}
+
+int host_put_secret(const Host *host, const char *name, const SecretUse *use, const void *value,
+                    size_t n_bytes, Diag *diag) {
+        QuadletName room;
+
+        if (!host->vtable->files_directory)
+                return 0;
+        return secret_files_put(host->vtable->files_directory(host), quadlet_service(name, &room),
+                                use, value, n_bytes, diag);
+}
+
+void host_drop_secrets(const Host *host, const char *name) {
+        QuadletName room;
+        const char *service = quadlet_service(name, &room);
+
+        /* Another unit may have that service. */
+        if (host->vtable->files_directory && !host_entry_find(host, service))
+                secret_files_tidy(host->vtable->files_directory(host), service, NULL);
 }

@@ -24,7 +24,6 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/host/files/names.h"
 #include "lib/unit/options/names.h"
 
 enum {

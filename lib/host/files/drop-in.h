@@ -27,3 +27,11 @@ int drop_in_remove(const char *link_directory, const char *name, const char *fil
 
 /* Write the file, or remove it if `text` is NULL. Returns 0 or a negative errno. */
 int drop_in_set(const char *link_directory, const char *name, const char *file, const char *text);
+
+/* The files by which a service gets fleet's names; fleetd and fleet-names share them. */
+
+/* What fleet-names keeps for the services to mount (units/fleet-names.service.in). */
+#define NAMES_DIRECTORY "/run/fleet-names"
+
+/* The drop-in of such a service. */
+static const char names_drop_in[] = "50-fleet-names.conf";

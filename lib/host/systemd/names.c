@@ -18,7 +18,6 @@
 #include "lib/base/text.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/files/generated.h"
-#include "lib/host/files/names.h"
 #include "lib/host/files/origin.h"
 #include "lib/host/systemd/state.h"
 #include "lib/unit/options/names.h"

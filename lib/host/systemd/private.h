@@ -134,7 +134,7 @@ struct SystemdOp {
         SystemdOnReply on_reply;
         SystemdOnStage on_stage;
         SystemdOnJob on_job;
-        SystemdThen then; /* after probe.c or renew.c */
+        SystemdThen then; /* after probe.c */
         /* Called when the unit's states were read; NULL = not waiting for them. */
         void (*on_refreshed)(SystemdOp *op, const sd_bus_error *error);
         HashNode job;        /* in HostSystemd.jobs, by job_key */

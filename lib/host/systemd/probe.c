@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* What is there under a unit's name before a load?
+/* What is there under a unit's name before a load, and is it still current afterwards?
  *
  * The files come first: an operator's file that takes precedence over ours, or that our link would
  * replace, a mask, and aliases. Then GetUnit, which loads nothing, says whether systemd has the name
@@ -339,4 +339,38 @@ void systemd_probe_begin(SystemdOp *op, SystemdThen then) {
         op->is_probing = true;
         systemd_of_op(op)->n_probing++;
         systemd_op_ask(op, "GetUnit", on_unit_got);
+}
+
+/* Makes sure that systemd has the present file of a unit loaded.
+ *
+ * A unit that systemd did not have loaded when its file was replaced needs no reload, unless systemd
+ * loaded the old file just before, for another unit that refers to it. And a load can end between
+ * writing the file and the reload. In both cases, systemd is asked whether the loaded unit is older
+ * than its file (NeedDaemonReload). If it does not have the unit loaded, it reads the file in order
+ * to answer.
+ */
+
+static void on_need_reload(SystemdOp *op, sd_bus_message *reply) {
+        const sd_bus_error *error = sd_bus_message_get_error(reply);
+        SystemdUnit *unit = systemd_op_unit(op);
+        int is_needed;
+
+        if (systemd_error_is_timeout(error)) {
+                systemd_op_end_by_error(op, HOST_E_LOAD, "cannot check what is loaded", error);
+                return;
+        }
+        if (!systemd_read_value(reply, "b", &is_needed) || is_needed) {
+                systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, op->on_stage);
+                return;
+        }
+
+        if (unit)
+                unit->changed_at = 0;
+        op->then(op);
+}
+
+void systemd_renew(SystemdOp *op, SystemdThen if_current, SystemdOnStage on_reloaded) {
+        op->then = if_current;
+        op->on_stage = on_reloaded;
+        systemd_op_get(op, systemd_unit_interface, "NeedDaemonReload", on_need_reload);
 }

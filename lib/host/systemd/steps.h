@@ -26,8 +26,6 @@ bool systemd_probe_refuses(SystemdOp *op);
  * uses a unit of its own of this name; else sets `was_known` and `needs_reload`, and continues. */
 void systemd_probe_begin(SystemdOp *op, SystemdThen then);
 
-/* renew.c */
-
 /* Continue with `if_current` if systemd has the unit's present file loaded; else have it reload. */
 void systemd_renew(SystemdOp *op, SystemdThen if_current, SystemdOnStage on_reloaded);
 

@@ -3,7 +3,7 @@
 /* Loading and unloading.
  *
  *   load:    probe (probe.c) ─> (disable what the old file had enabled) ─> write ─> link
- *            ─> (enable) ─> (reload) ─> read the states ─> (check what is loaded: renew.c) ─> done
+ *            ─> (enable) ─> (reload) ─> read the states ─> (check what is loaded: probe.c) ─> done
  *   unload:  (reset the failed state) ─> disable ─> remove link and file ─> done
  *
  * When a unit that systemd does not have loaded is first named, systemd reads its file. So a reload

@@ -2,7 +2,7 @@
 
 /* Starting and restarting.
  *
- *   (stop a timer) ─> (check what is loaded: renew.c) ─> the job (job.c) ─┬─> (proof.c) ─> done
+ *   (stop a timer) ─> (check what is loaded: probe.c) ─> the job (job.c) ─┬─> (proof.c) ─> done
  *                                                                         └─> why.c ─> failed
  *
  * For a unit that is active early (checks.c), the wait for its check takes the place of proof.c.
