@@ -13,7 +13,7 @@
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 
 #define LOGIN_REFRESHED "refreshed" /* when the last attempt began, in seconds since the epoch */
 

@@ -12,7 +12,7 @@
 #include "fleetctl/print/text.h"
 #include "lib/base/buf.h"
 #include "lib/base/system/file.h"
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 
 #define DEFAULT_FILE "default-cluster"
 

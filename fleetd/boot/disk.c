@@ -10,7 +10,6 @@
 
 #include "agent/boot/disk.h"
 #include "fleetd/daemon-private.h"
-#include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"
 #include "lib/model/cluster-ttl.h"
 

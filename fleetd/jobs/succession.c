@@ -10,7 +10,7 @@
 
 #include "agent/restore/followers.h"
 #include "fleetd/daemon-private.h"
-#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
 #include "lib/loop/periodic.h"
 #include "programs/admin/commands.h"
 

@@ -8,7 +8,7 @@
 #include <openssl/sha.h>
 #include <unistd.h>
 
-#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/base/text.h"
 

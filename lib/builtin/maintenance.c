@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
 #include "lib/builtin/private.h"
 
 int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn, void *userdata,

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/builtin/sqlite-private.h"
 

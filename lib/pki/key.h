@@ -5,8 +5,10 @@
  * strings belong to the caller. */
 
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "lib/base/collections/strlist.h"
+#include "lib/base/diag.h"
 
 enum {
         PKI_DIGEST_BYTES = 65, /* a SHA-256 in hex, and NUL */
@@ -61,3 +63,17 @@ uint64_t pki_certificate_due_s(const PkiCertificate *certificate);
 /* Check that one of `authorities` has signed the first certificate in `text`, and that it is valid at
  * `now_s`. Returns 0, -EKEYEXPIRED, -ETIME if it is not valid yet, or -EKEYREJECTED. */
 int pki_certificate_verify(const char *text, const char *authorities, uint64_t now_s);
+
+/* Files of keys and certificates. They outlive a power cut, and are replaced in one step. */
+
+/* Read `directory`/`name`; the caller frees the text. Returns 0, or a negative errno with a message. */
+int pki_file_read(const char *directory, const char *name, char **ret_text, Diag *diag);
+
+/* Create or replace `directory`/`name`, unless it has this text already. Missing directories are made, with
+ * mode 0700. Returns 0, or a negative errno with a message. */
+int pki_file_write(const char *directory, const char *name, const char *text, mode_t mode,
+                   Diag *diag);
+
+/* Read the private key in that file; if there is no file, make a key and write it. A request that is repeated
+ * thus has the same key. Returns as pki_file_write(). */
+int pki_file_key(const char *directory, const char *name, char **ret_key, Diag *diag);

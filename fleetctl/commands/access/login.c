@@ -20,7 +20,7 @@
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/pki/client.h"
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 
 enum {
         API_PORT = 4443,

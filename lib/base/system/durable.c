@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/system/durable.h"
-
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/state.h"
 

@@ -13,7 +13,6 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/macro.h"
-#include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 

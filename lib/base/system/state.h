@@ -4,7 +4,7 @@
 /* The state directory: all that a machine keeps over a boot. It is the first entry of $STATE_DIRECTORY, or
  * /var/lib/fleet. No other code knows the names of its files; docs/recovery.md says what they hold.
  *
- * Changes are durable (durable.h). Functions that take a Diag return 0, or a negative errno with a
+ * Changes are durable (durable.c). Functions that take a Diag return 0, or a negative errno with a
  * message. */
 
 #include <limits.h>

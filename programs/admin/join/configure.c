@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/system/file.h"
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 #include "lib/serve/serve.h"
 #include "machine/store-choice.h"
 #include "programs/admin/join/setup.h"

@@ -7,7 +7,7 @@
 #include "lib/base/config-text.h"
 #include "lib/base/env.h"
 #include "lib/base/text.h"
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/pki/machine.h"
 

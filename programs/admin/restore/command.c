@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/model/machine-name.h"

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/machine.h"

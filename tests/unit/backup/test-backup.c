@@ -11,7 +11,7 @@
 #include "lib/backup/pages.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/backup/plan.h"
 #include "tests/unit/fault.h"

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/system/durable.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "tests/unit/fault.h"

@@ -12,7 +12,7 @@
 
 #include "lib/base/env.h"
 #include "lib/base/system/state.h"
-#include "lib/pki/files.h"
+#include "lib/pki/key.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
 
