@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "agent/usage.h"
-
 #include "agent/core/unit.h"
+#include "agent/features.h"
 #include "lib/host/memory-use.h"
 
 typedef struct Measuring {

@@ -2,9 +2,8 @@
 
 /* The agent: units that an unhealthy machine has not started, or cannot unload. */
 
-#include "agent/health/unstarted.h"
-
 #include "agent/core/step.h"
+#include "agent/features.h"
 #include "agent/units/units.h"
 #include "lib/host/health.h"
 

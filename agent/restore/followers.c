@@ -8,10 +8,9 @@
  * lost one. Nothing adds a record later, so the watch ends with the last one.
  */
 
-#include "agent/restore/followers.h"
-
 #include <stdio.h>
 
+#include "agent/features.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 

@@ -14,8 +14,7 @@
  * after a while.
  */
 
-#include "agent/restore/found.h"
-
+#include "agent/features.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 

@@ -8,7 +8,7 @@
 
 #include <unistd.h>
 
-#include "agent/restore/followers.h"
+#include "agent/features.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/system/file.h"
 #include "lib/loop/periodic.h"

@@ -6,8 +6,7 @@
 
 #include <stdio.h>
 
-#include "agent/health/unstarted.h"
-#include "agent/restore/found.h"
+#include "agent/features.h"
 #include "fleetd/daemon-private.h"
 #include "lib/host/health.h"
 #include "lib/model/cluster-ttl.h"

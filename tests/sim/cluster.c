@@ -9,9 +9,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/health/unstarted.h"
+#include "agent/features.h"
 #include "agent/member/lease-file.h"
-#include "agent/restore/found.h"
 #include "lib/base/log.h"
 #include "lib/host/health.h"
 #include "lib/loop/cipher.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/usage.h"
+#include "agent/features.h"
 #include "tests/unit/agent/fixture.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/scratch-tree.h"
