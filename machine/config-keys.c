@@ -20,7 +20,7 @@
 #include "lib/etcd/endpoints.h"
 #include "lib/serve/serve.h"
 #include "lib/store/store.h"
-#include "machine/duration.h"
+#include "machine/config.h"
 
 enum {
         VERBOSITY_MAX = 100,
@@ -157,7 +157,7 @@ static int parse_duration(const char *text, uint64_t least_us, const char *least
         return 0;
 }
 
-/* uint64_t: a duration (machine/duration.h) from 2 s, the shortest lease that etcd grants, to
+/* uint64_t: a duration (machine/duration.c) from 2 s, the shortest lease that etcd grants, to
  * a day; in microseconds. "auto" is 0. */
 static int config_value_ttl(const char *text, void *target, Diag *diag) {
         static_assert(STORE_LEASE_TTL_MIN_S == 2, "as the message says");

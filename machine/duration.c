@@ -4,11 +4,10 @@
  * in nanoseconds, the smallest unit that can be written.
  */
 
-#include "machine/duration.h"
-
 #include <ctype.h>
 
 #include "lib/base/macro.h"
+#include "machine/config.h"
 
 typedef struct DurationUnit {
         const char *name;

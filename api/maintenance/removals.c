@@ -6,7 +6,7 @@
  * Its locks and assignments are left to the leader: an Exclusive unit waits as for any lost machine. */
 
 #include "api/api-private.h"
-#include "lib/model/entity/removal.h"
+#include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
 
 enum { PAGE_RECORDS = 1000 };

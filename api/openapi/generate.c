@@ -14,7 +14,6 @@
 #include "lib/model/entity/event.h"
 #include "lib/model/entity/history.h"
 #include "lib/model/entity/logs.h"
-#include "lib/model/entity/removal.h"
 #include "lib/model/entity/secret.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/entity/versions.h"

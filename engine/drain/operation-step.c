@@ -8,7 +8,7 @@
 
 #include <errno.h>
 
-#include "engine/schedule/reasons.h"
+#include "engine/schedule/placement.h"
 
 enum {
         MOVED_LISTED = 2 * OPERATION_PARALLEL_MAX,

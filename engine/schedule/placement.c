@@ -37,7 +37,6 @@
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"
 #include "engine/schedule/layout.h"
-#include "engine/schedule/reasons.h"
 #include "engine/view/cluster-wanted.h"
 
 /* One round. */

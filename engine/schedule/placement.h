@@ -4,7 +4,10 @@
 /* Decides where units run: pure, deterministic functions over the view (section 6 of
  * tests/compatibility.md). */
 
+#include "engine/schedule/candidates.h"
+#include "engine/schedule/group.h"
 #include "engine/view/cluster.h"
+#include "lib/base/buf.h"
 
 /* Limits of one round; the rest waits for the next. */
 enum {
@@ -19,3 +22,17 @@ enum {
  * fit on. Changes the wanted assignments and placements accordingly. Returns 0 or -ENOMEM. Some units
  * may still be dirty afterwards: call again, at once after 0. */
 int placement_plan(Cluster *cluster);
+
+/* reasons.c: explains to people why a unit is on no machine. */
+
+enum { REASON_BYTES_MAX = 2048 }; /* longest reason */
+
+/* Append the reason: up to eight machines by name, closest match first, then how many more there
+ * are and what they lack. The text depends only on what is present and wanted, so the same situation
+ * gives the same text. `lost` is the absent machine that keeps the unit's assignment, or NULL. `out`
+ * must be empty and have room for REASON_BYTES_MAX. Returns 0 or -ENOMEM. */
+int reason_write(Candidates *candidates, const ClusterUnit *unit, const ClusterMachine *lost,
+                 Buf *out);
+
+/* The same for a group on a present machine that fits on no other. */
+int reason_write_staying(Candidates *candidates, const Group *group, Buf *out);

@@ -12,12 +12,11 @@
  * not counting the names, which leaves room for the count of the rest at the end.
  */
 
-#include "engine/schedule/reasons.h"
-
 #include <assert.h>
 #include <sys/param.h>
 
 #include "engine/schedule/fit.h"
+#include "engine/schedule/placement.h"
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
 #include "lib/unit/options/memory.h"

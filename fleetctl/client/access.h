@@ -7,7 +7,7 @@
 
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/access.h"
-#include "lib/model/entity/removal.h"
+#include "lib/model/entity/entity.h"
 #include "lib/model/record/cluster.h"
 
 /* Create a token, list those that have not expired, or revoke one. */

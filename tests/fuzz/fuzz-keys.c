@@ -7,7 +7,7 @@
 
 #include "api/keys/table.h"
 #include "lib/model/entity/access.h"
-#include "lib/model/entity/removal.h"
+#include "lib/model/entity/entity.h"
 #include "tests/fuzz/fuzz.h"
 
 typedef union Body {

@@ -9,7 +9,6 @@
 
 #include "lib/model/entity/entity.h"
 
-#include "lib/model/entity/removal.h"
 #include "lib/model/entity/secret.h"
 #include "lib/model/entity/versions.h"
 #include "lib/model/json/fields.h"

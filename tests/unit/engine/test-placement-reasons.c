@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "engine/schedule/reasons.h"
+#include "engine/schedule/placement.h"
 #include "tests/unit/engine/table.h"
 #include "tests/unit/fault.h"
 

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "machine/duration.h"
-
 #include <errno.h>
 
 #include "lib/base/macro.h"
+#include "machine/config.h"
 #include "tests/unit/fault.h"
 
 /* Every duration that Go's time.ParseDuration accepts is accepted, exact to the microsecond. */
