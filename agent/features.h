@@ -15,9 +15,9 @@ enum { AGENT_USAGES_MAX = 2048 }; /* units; with the longest names they still fi
  * or -ENOMEM. */
 int agent_usages(const Agent *agent, const char *root, bool is_user, Usages *ret_usages);
 
-/* health/unstarted.c: the units that an unhealthy machine offers to others. It starts them as soon as it can, because the
- * leader takes away only those that fit elsewhere. If it recovers while one is being taken away, that
- * is an ordinary move: the next machine waits until the unit has ended here
+/* health/unstarted.c: the units that an unhealthy machine offers to others. It starts them as soon as
+ * it can, because the leader takes away only those that fit elsewhere. If it recovers while one is
+ * being taken away, that is an ordinary move: the next machine waits until the unit has ended here
  * (agent/moves/await-predecessor.c). */
 
 /* List the units that are scheduled here and that systemd was not asked to start; none while the host
@@ -25,7 +25,8 @@ int agent_usages(const Agent *agent, const char *root, bool is_user, Usages *ret
  * the list. */
 Refusals agent_list_unstarted(const Agent *agent);
 
-/* restore/followers.c: after a restore, Exclusive units wait for the machines that may still use the former store. */
+/* restore/followers.c: after a restore, Exclusive units wait for the machines that may still use the
+ * former store. */
 
 /* What a machine with the store knows of a restore on another one. */
 typedef enum AgentSuccession {
@@ -43,7 +44,8 @@ const char *agent_why_no_exclusive(const Agent *agent);
 /* The agent is closing. */
 void agent_followers_close(Agent *agent);
 
-/* restore/found.c: units that were on this machine before a restore, and that the restored store does not have here. */
+/* restore/found.c: units that were on this machine before a restore, and that the restored store does
+ * not have here. */
 
 /* Those that the leader should place here (MachineRecord.found). Borrowed. A change is announced by
  * AgentOptions.on_refused. */

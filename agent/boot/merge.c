@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "agent/boot/merge.h"
-
 #include <errno.h>
 #include <stdio.h>
 
+#include "agent/boot/copy.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"

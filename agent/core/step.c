@@ -17,7 +17,7 @@
 
 #include "agent/core/feature.h"
 #include "lib/base/log.h"
-#include "lib/host/health.h"
+#include "lib/host/host.h"
 #include "lib/unit/active-state.h"
 #include "lib/unit/change.h"
 #include "lib/unit/options/requirements.h"

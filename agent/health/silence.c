@@ -13,7 +13,7 @@
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
-#include "lib/host/health.h"
+#include "lib/host/host.h"
 
 /* The health is as of the last check. If the ping is younger than this, systemd has answered since. */
 enum { SILENCE_MIN_US = 500 * US_PER_MS };

@@ -5,7 +5,7 @@
 #include "agent/core/step.h"
 #include "agent/features.h"
 #include "agent/units/units.h"
-#include "lib/host/health.h"
+#include "lib/host/host.h"
 
 enum { WITHHELD_US = US_PER_S /* between checks whether a withheld start may begin */ };
 

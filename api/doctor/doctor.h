@@ -12,7 +12,7 @@
 #include "lib/model/quorum.h"
 #include "lib/registry/registry.h"
 #include "lib/unit/options/requirements.h"
-#include "lib/unit/podman-version.h"
+#include "lib/unit/quadlet.h"
 
 typedef struct DoctorMachine DoctorMachine;
 

@@ -5,9 +5,9 @@
  * that takes long to end is read at polls 2, 4, 8, ..., then at every POLL_GAP_MAX-th.
  */
 
-#include "engine/gc/stopped-copies.h"
-
 #include <errno.h>
+
+#include "engine/gc/gc.h"
 
 enum {
         POLL_US = US_PER_S,

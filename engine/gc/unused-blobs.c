@@ -11,11 +11,10 @@
  * only what was there at the previous scan counts as unused.
  */
 
-#include "engine/gc/unused.h"
-
 #include <assert.h>
 #include <errno.h>
 
+#include "engine/gc/gc.h"
 #include "engine/keyed.h"
 #include "lib/base/log.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "engine/gc/unused.h"
+#include "engine/gc/gc.h"
 
 /* A machine may still have a content that the unit's record no longer names; assignments and rollouts
  * hold a reference to its hash. If a unit's record does not parse, any file may be its own. */

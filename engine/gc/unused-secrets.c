@@ -7,13 +7,12 @@
  * A version goes only if two scans in a row find it unused, so that a failed rollout can still return to
  * it. With the last version that is not current, the notice in kept/ goes, and the scans end. */
 
-#include "engine/gc/unused.h"
-
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "engine/gc/gc.h"
 #include "lib/base/log.h"
 #include "lib/unit/options/secret.h"
 

@@ -15,7 +15,7 @@ typedef enum MisfitKind {
         MISFIT_METADATA,
         MISFIT_DRAINED,
         MISFIT_LEVEL,   /* its fleetd is too old for the unit (lib/model/level.h) */
-        MISFIT_PODMAN,  /* its podman is too old (lib/unit/podman-version.h) */
+        MISFIT_PODMAN,  /* its podman is too old (lib/unit/podman-version.c) */
         MISFIT_REFUSED, /* for any other reason of the machine: `why` */
         MISFIT_UNHEALTHY,
         MISFIT_PEER,     /* `other`, named by MachineOf, is not on the machine */

@@ -25,12 +25,11 @@
  * The search changes nothing in the view but `ClusterUnit.block`, which it clears again.
  */
 
-#include "engine/schedule/layout.h"
-
 #include <errno.h>
 #include <sys/param.h>
 
 #include "engine/schedule/fit.h"
+#include "engine/schedule/placement.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/memory.h"
 #include "lib/base/collections/array.h"

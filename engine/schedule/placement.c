@@ -10,7 +10,7 @@
  * unit that fits where it is stays there, so the passes come to an end.
  *
  * A unit is placed after the units that it follows. If units follow each other, the first one finds a
- * machine for all of them, as does a unit that finds no room: see engine/schedule/layout.h. A timer,
+ * machine for all of them, as does a unit that finds no room: see engine/schedule/layout.c. A timer,
  * socket or path follows its service (engine/schedule/activation-pairs.h); if it came first, the
  * service tries its machine first.
  *
@@ -36,7 +36,6 @@
 #include "engine/schedule/candidates.h"
 #include "engine/schedule/fit.h"
 #include "engine/schedule/group.h"
-#include "engine/schedule/layout.h"
 #include "engine/view/cluster-wanted.h"
 
 /* One round. */

@@ -18,7 +18,7 @@ enum {
 /* Plan every dirty unit. A unit keeps its machine while it fits there. Otherwise it goes to the first
  * machine that it fits on, in the order of engine/schedule/ranking.h. Units are taken by name, peers
  * before the units that follow them. For a unit that finds no room, others that are not in the store
- * yet may move (engine/schedule/layout.h). Global units get an assignment on every machine that they
+ * yet may move (engine/schedule/layout.c). Global units get an assignment on every machine that they
  * fit on. Changes the wanted assignments and placements accordingly. Returns 0 or -ENOMEM. Some units
  * may still be dirty afterwards: call again, at once after 0. */
 int placement_plan(Cluster *cluster);
@@ -36,3 +36,24 @@ int reason_write(Candidates *candidates, const ClusterUnit *unit, const ClusterM
 
 /* The same for a group on a present machine that fits on no other. */
 int reason_write_staying(Candidates *candidates, const Group *group, Buf *out);
+
+/* layout.c: finds room for a unit that found none, by moving others that do not run yet. */
+
+enum {
+        LAYOUT_STEPS_MAX = 30000,        /* pairs of unit and machine that one search examines */
+        LAYOUT_ROUND_STEPS_MAX = 300000, /* the same for all searches of a round */
+};
+
+/* A unit, and the machine to put it on. */
+typedef struct LayoutMove {
+        ClusterUnit *unit;
+        ClusterMachine *machine;
+} LayoutMove;
+
+/* Find machines for the unit, for the units that must be with it, and for those that must make
+ * room. Only units whose assignment is not in the store yet are moved. `io_steps` is how many steps the
+ * round has left. `ret_moves` is an array of `ret_n_moves`, which the caller frees in any case.
+ * `ret_n_moves` is 0 if there is no way, or none was found in the steps left. Deterministic.
+ * Returns 0 or -ENOMEM. */
+int layout_find(Candidates *candidates, ClusterUnit *unit, size_t *io_steps, LayoutMove **ret_moves,
+                size_t *ret_n_moves);

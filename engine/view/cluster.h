@@ -16,7 +16,7 @@
 #include "lib/model/record/record.h"
 #include "lib/registry/registry.h"
 #include "lib/unit/options/requirements.h"
-#include "lib/unit/podman-version.h"
+#include "lib/unit/quadlet.h"
 
 /* How long failover waits for the outcome of an update. */
 enum { CLUSTER_UPDATE_WAIT_US = 10 * US_PER_S };
@@ -130,7 +130,7 @@ typedef struct ClusterUnitExtra {
         ListNode unplaced_node;  /* Cluster.unplaced */
         ListNode waiting_node;   /* Cluster.waiting */
         uint32_t n_left_polls;   /* scratch of stopped-copies.h: how often it was polled */
-        bool is_being_polled; /* scratch of engine/gc/stopped-copies.h: the read in flight is about
+        bool is_being_polled; /* scratch of engine/gc/gc.h: the read in flight is about
                                     this very object */
 } ClusterUnitExtra;
 
@@ -150,7 +150,7 @@ struct ClusterUnit {
         ClusterPlacement stored;   /* while has_stored */
         ListNode dirty_node;       /* Cluster.dirty */
         ListNode commit_node;      /* Cluster.uncommitted */
-        struct LayoutBlock *block; /* scratch of engine/schedule/layout.h; else NULL */
+        struct LayoutBlock *block; /* scratch of engine/schedule/layout.c; else NULL */
         uint64_t visit;     /* scratch of engine/schedule/fit.h: the last walk that visited it */
         uint32_t n_awaited; /* scratch of a pass: peers to be placed before it */
         uint32_t n_assignments; /* how many */
@@ -211,7 +211,7 @@ struct Cluster {
         List leaving_units;      /* units without a machine that may still be ending somewhere
                                (ClusterUnitExtra.left) */
         List unplaced;           /* units that found no machine in this round and need a reason */
-        List unused;             /* files to remove (engine/gc/unused.h) */
+        List unused;             /* files to remove (engine/gc/gc.h) */
         List moving;             /* units whose wanted placement has `from` */
         uint64_t wall_s;         /* the time, since 1970; whoever plans sets it */
         uint64_t n_work;         /* machines, assignments and pairs of units examined so far */

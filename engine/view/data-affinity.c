@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Only a stored home is binding: until the commit, engine/schedule/layout.h may still choose another
+/* Only a stored home is binding: until the commit, engine/schedule/layout.c may still choose another
  * machine. */
 
 #include "engine/view/data-affinity.h"

@@ -23,7 +23,7 @@
 #include "lib/model/machine-name.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/options/requirements.h"
-#include "lib/unit/podman-version.h"
+#include "lib/unit/quadlet.h"
 
 enum {
         FIRST_MACHINES = 2,  /* for each unit, in the first sample */

@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "lib/backup/pages.h"
+#include "lib/backup/file.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/strlist.h"

@@ -8,7 +8,7 @@
 
 #include "agent/features.h"
 #include "fleetd/daemon-private.h"
-#include "lib/host/health.h"
+#include "lib/host/host.h"
 #include "lib/model/cluster-ttl.h"
 
 /* How long the store may be unreachable after the start before the log says so. */

@@ -65,3 +65,20 @@ int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes, 
 /* Wait for the disk, read the file back as backup_read() does, and give it its name in one step. -EEXIST
  * if that is taken, unless `replaces`. */
 int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Diag *diag);
+
+/* pages.c: makes a backup from the pages of GET backup (docs/api.md), for fleetctl and fleet-admin. It
+ * blocks. */
+
+/* Where the pages come from. Functions return 0, or a negative errno with a message. */
+typedef struct BackupSource {
+        /* Replace the content of `page` by the answer to GET backup<query>. -ESTALE for the status 410. */
+        int (*get)(const char *query, Buf *page, void *userdata, Diag *diag);
+        /* Write further entries, after the records; or NULL. */
+        int (*add)(BackupWriter *writer, void *userdata, Diag *diag);
+        void *userdata;
+} BackupSource;
+
+/* Write the file, as backup_commit() does. If the store drops the revision meanwhile, it begins again, a
+ * few times. Returns 0, or a negative errno with a message. */
+int backup_from_pages(const BackupSource *source, const char *path, bool replaces,
+                      BackupHead *ret_head, Diag *diag);

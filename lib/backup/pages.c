@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/backup/pages.h"
-
+#include "lib/backup/file.h"
 #include "lib/base/text.h"
 
 enum { ATTEMPTS_MAX = 3, PAGE_MAX_BYTES = 64 * 1024 * 1024, TOKEN_MAX_BYTES = 4096 };

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Small operations on text: formatting, digests, booleans, and checks of UTF-8. */
+/* Small operations on text: formatting, digests, booleans, and checks of UTF-8, which is all that unit
+ * files and JSON can hold. */
 
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,8 +18,6 @@ uint64_t text_digest(uint64_t digest, const void *bytes, size_t n_bytes);
 /* Yes or no, as systemd spells it. Returns 1 for 1, yes, y, true, t and on, 0 for their opposites, in
  * upper or lower case, or -EINVAL for anything else. */
 int boolean_parse(const char *text);
-
-/* Checks UTF-8: unit files and JSON can hold nothing else. */
 
 /* The length of the UTF-8 sequence at `text`, of which `n_bytes` bytes can be read; 0 if it is
  * invalid, cut off, or a NUL. Reads no byte after the first one that does not fit, so for a

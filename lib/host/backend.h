@@ -9,7 +9,6 @@
  * backend only carries out operations that have begun.
  */
 
-#include "lib/host/health.h"
 #include "lib/host/host.h"
 
 typedef struct HostOp HostOp;

@@ -3,11 +3,10 @@
 /* A service manager that is not connected cannot be pinged, so that time is counted from the first
  * check that finds it disconnected. */
 
-#include "lib/host/health.h"
-
 #include <errno.h>
 
 #include "lib/host/backend.h"
+#include "lib/host/host.h"
 
 static HostHealth check(Host *host, uint64_t limit_us) {
         const uint64_t now_us = loop_now_us(host->loop);

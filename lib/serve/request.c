@@ -11,8 +11,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "lib/serve/codec.h"
 #include "lib/serve/private.h"
-#include "lib/serve/scan.h"
 
 enum { TERM = 2 }; /* as in an etcd of one member after its election */
 

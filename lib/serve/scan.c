@@ -3,12 +3,11 @@
 /* Reads just enough of the protocol buffers wire format to skip over fields
  * (https://protobuf.dev/programming-guides/encoding/). */
 
-#include "lib/serve/scan.h"
-
 #include <errno.h>
 #include <stdbool.h>
 
 #include "lib/builtin/command.h"
+#include "lib/serve/codec.h"
 
 /* Field numbers, see lib/etcd/etcd.proto. */
 enum {

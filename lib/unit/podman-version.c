@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/podman-version.h"
-
 #include <fnmatch.h>
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
  * fuzzer. Whatever is accepted is decided on, and merged into a file that must be valid. */
 
 #include "agent/boot/choose.h"
-#include "agent/boot/merge.h"
+#include "agent/boot/copy.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

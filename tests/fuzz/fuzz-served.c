@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "lib/serve/codec.h"
-#include "lib/serve/scan.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_txn(const Etcd__TxnRequest *txn, size_t max_ops);

@@ -12,7 +12,7 @@
 #include "agent/features.h"
 #include "agent/member/lease-file.h"
 #include "lib/base/log.h"
-#include "lib/host/health.h"
+#include "lib/host/host.h"
 #include "lib/loop/cipher.h"
 
 static void on_up(int64_t lease, int64_t revision, void *userdata) {

@@ -43,9 +43,9 @@ void directory_closep(DIR **stream);
 /* Trim white space at both ends, in place, and return the start of the text. */
 char *text_trim(char *text);
 
-/* durable.c: changes to files that outlive a power cut. Each happens in one step, and is on the disk when the function
- * returns. So they block: the daemon calls them only from a child, or before its loop runs. They return 0
- * or a negative errno. */
+/* durable.c: changes to files that outlive a power cut. Each happens in one step, and is on the disk
+ * when the function returns. So they block: the daemon calls them only from a child, or before its loop
+ * runs. They return 0 or a negative errno. */
 
 /* Create or replace a file. Missing directories are made, with mode 0700. The temporary file is
  * PATH.partial-PID; those that killed processes have left are removed. */

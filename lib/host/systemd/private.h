@@ -9,8 +9,8 @@
  *                signal.c    systemd's signals
  *   operations   load.c, start.c, stop.c, reload-unit.c, quadlet.c
  *                manager.c   requests that concern no unit
- *   steps        probe.c     what is there under a unit's name before a load
- *                renew.c     a reload, if systemd has an old file loaded; slices.c picks sub-slices
+ *   steps        probe.c     what is there under a unit's name, and whether it is current
+ *                slices.c    picking sub-slices
  *                stage.c     calls that operations share
  *                job.c       systemd's jobs; helper.c runs fleet-quadlet in one
  *                proof.c     whether the program of a started service runs

@@ -61,7 +61,7 @@ const UnitOption *attached_find(const UnitFile *file, const char **io_name);
  * Mount=. NULL after the last, and for other keys. */
 const char *attached_cut_path(const char *key, char **io_rest);
 
-/* reload.c: reloadOn= in a unit file: the attached files that the service reads again when it is
+/* reload.c: ReloadOn= in a unit file: the attached files that the service reads again when it is
  * reloaded. change.h says what follows for an update. */
 
 /* Append the files and directories of ReloadOn=, named as on the machine. The caller frees the list in

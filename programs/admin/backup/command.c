@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/backup/pages.h"
+#include "lib/backup/file.h"
 #include "lib/base/retry.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/access.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "agent/boot/choose.h"
-#include "agent/boot/merge.h"
+#include "agent/boot/copy.h"
 #include "tests/unit/fault.h"
 
 #define BLOB      "86f7e437faa5a7fce15d1ddcb9eaeaea377667b8"

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/backup/pages.h"
+#include "lib/backup/file.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/pki/key.h"

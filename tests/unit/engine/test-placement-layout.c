@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "engine/schedule/layout.h"
 #include "engine/schedule/placement.h"
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/engine/table.h"

@@ -2,11 +2,10 @@
 
 /* Former contents of units: which of them the leader removes, and when. */
 
-#include "engine/gc/unused.h"
-
 #include <stdio.h>
 #include <syslog.h>
 
+#include "engine/gc/gc.h"
 #include "lib/base/log.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/fault.h"

@@ -4,7 +4,7 @@
 
 #include <syslog.h>
 
-#include "engine/gc/unused.h"
+#include "engine/gc/gc.h"
 #include "lib/base/log.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/fault.h"

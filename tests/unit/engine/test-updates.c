@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "engine/gc/unused.h"
+#include "engine/gc/gc.h"
 #include "engine/view/cluster-wanted.h"
 #include "tests/unit/engine/view.h"
 #include "tests/unit/fault.h"

@@ -8,7 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/host/health.h"
+#include "lib/host/host.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/host/fake-private.h"
 #include "tests/unit/host/harness.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "lib/builtin/command.h"
-#include "lib/serve/scan.h"
+#include "lib/serve/codec.h"
 #include "tests/unit/fault.h"
 
 /* A message of at most this size. */

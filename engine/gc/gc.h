@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The leader removes from the store what nothing refers to any more. */
+/* The leader removes from the store what is no longer needed. */
 
 #include "engine/term.h"
+#include "engine/view/cluster.h"
 #include "engine/view/long-list.h"
 
 /* unused-files.c: the files that no unit uses. A file stays for UNUSED_FILE_GRACE_US, because a client
@@ -80,3 +81,54 @@ void unused_secrets_end(UnusedSecrets *secrets);
 
 /* Free everything. No request may be in flight. */
 void unused_secrets_done(UnusedSecrets *secrets);
+
+/* compact.c: compacts etcd's history while this machine leads (etcd_compact_after). Once a period it
+ * notes the store's revision and compacts up to the one noted before, so one to two periods of history
+ * remain. */
+
+/* Embed it; call compactor_init() once. It owns no memory. */
+typedef struct Compactor {
+        const Term *term; /* borrowed */
+        RegistryRead read;
+        StoreRequest request;
+        LoopTimer timer;
+        uint64_t period_us; /* 0 = off */
+        int64_t noted;      /* the revision a period ago; 0 = none */
+        int64_t compacted;  /* by the last compaction; 0 = none */
+} Compactor;
+
+/* Set up, with compaction off. It borrows `term`. */
+void compactor_init(Compactor *compactor, const Term *term);
+
+/* Set the period; 0 = off. Less than a second counts as one. */
+void compactor_set_period(Compactor *compactor, uint64_t period_us);
+
+/* Call it when a term has begun or ended. Cancels what is in flight. */
+void compactor_restart(Compactor *compactor);
+
+/* stopped-copies.c: A unit that was taken from its machine and has no new one may still be ending on
+ * the old one. PlacementRecord.left names those machines. The leader does not watch unit states; it
+ * polls these, one at a time, since a watch for each would not scale to stopping thousands of units,
+ * and removes a machine from the list once the unit has no state there. A unit that gets a new machine
+ * before that waits there by itself (ScheduleRecord.after). */
+
+/* Embed it; call stopped_copies_init() once. */
+typedef struct StoppedCopies {
+        const Term *term; /* borrowed */
+        Cluster *cluster; /* borrowed; may be rebuilt at any time */
+        RegistryRead read;
+        LoopTimer timer; /* runs between two polls, a second apart */
+        List due;        /* ClusterUnitExtra.left_due_node: units to read */
+        char *unit;      /* owned: the unit being read, or NULL */
+        char *machine;   /* owned: the machine it is read on, or NULL */
+} StoppedCopies;
+
+/* Set up. It borrows both. */
+void stopped_copies_init(StoppedCopies *copies, const Term *term, Cluster *cluster);
+
+/* Call it in every turn in which the view is complete and matches the store, i.e. no commit is in
+ * flight. */
+void stopped_copies_turn(StoppedCopies *copies);
+
+/* Stop reading: the view is no longer valid, or this machine no longer leads. */
+void stopped_copies_stop(StoppedCopies *copies);
