@@ -14,7 +14,6 @@
 
 #include "machine/address.h"
 
-#include <arpa/inet.h>
 #include <limits.h>
 #include <linux/in6.h>
 #include <net/if.h>

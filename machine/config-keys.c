@@ -20,7 +20,6 @@
 #include "lib/etcd/endpoints.h"
 #include "lib/serve/serve.h"
 #include "lib/store/store.h"
-#include "machine/config.h"
 
 enum {
         VERBOSITY_MAX = 100,

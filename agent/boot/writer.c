@@ -4,7 +4,6 @@
 
 #include <errno.h>
 
-#include "agent/boot/copy.h"
 #include "agent/core/step.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"

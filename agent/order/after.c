@@ -11,7 +11,6 @@
 #include <stdio.h>
 
 #include "agent/feature-table.h"
-#include "agent/moves/wait.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/needs.h"
 

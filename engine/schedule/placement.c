@@ -33,9 +33,7 @@
 #include <stdio.h>
 
 #include "engine/schedule/activation-pairs.h"
-#include "engine/schedule/candidates.h"
 #include "engine/schedule/fit.h"
-#include "engine/schedule/group.h"
 #include "engine/view/cluster-wanted.h"
 
 /* One round. */

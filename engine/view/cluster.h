@@ -130,7 +130,7 @@ typedef struct ClusterUnitExtra {
         ListNode unplaced_node;  /* Cluster.unplaced */
         ListNode waiting_node;   /* Cluster.waiting */
         uint32_t n_left_polls;   /* scratch of stopped-copies.h: how often it was polled */
-        bool is_being_polled; /* scratch of engine/gc/gc.h: the read in flight is about
+        bool is_being_polled;    /* scratch of engine/gc/gc.h: the read in flight is about
                                     this very object */
 } ClusterUnitExtra;
 

@@ -6,7 +6,6 @@
 #include <assert.h>
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include "agent/boot/disk.h"
 #include "fleetd/daemon-private.h"

@@ -11,7 +11,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/store/store.h"
 

@@ -19,7 +19,6 @@
 
 #include "lib/base/log.h"
 #include "lib/loop/stream-backend.h"
-#include "lib/loop/tls-engine.h"
 
 enum {
         RECORD_BYTES = 16 * 1024,      /* limit of a TLS record (RFC 8446, section 5.1) */

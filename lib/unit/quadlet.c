@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "lib/unit/unit-name.h"
-
 static const struct {
         char suffix[10];
         char section[10];

@@ -21,7 +21,6 @@
 #include <stdint.h>
 
 #include "lib/base/collections/array.h"
-#include "lib/base/macro.h"
 #include "lib/base/text.h"
 #include "lib/unit/sha1.h"
 

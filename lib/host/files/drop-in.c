@@ -3,7 +3,6 @@
 #include "lib/host/files/drop-in.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

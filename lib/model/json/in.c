@@ -18,7 +18,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <strings.h>
 
 #include "lib/base/collections/arena.h"

@@ -18,7 +18,6 @@
 #include "lib/unit/options/ports.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
-#include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 
 enum {

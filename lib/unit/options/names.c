@@ -8,7 +8,6 @@
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
-#include "lib/unit/unit-file.h"
 
 static const char fleet_section[] = "X-Fleet";
 

@@ -21,7 +21,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdint.h>
 #include <strings.h>
 
 #include "lib/base/collections/array.h"

@@ -8,7 +8,6 @@
 #include "lib/base/env.h"
 #include "lib/base/text.h"
 #include "lib/pki/key.h"
-#include "lib/pki/sign.h"
 #include "programs/admin/pki/machine.h"
 
 enum { BOOT_US = 300 * US_PER_S, HOSTS_MAX = 3 * MACHINE_ADDRESSES_MAX };

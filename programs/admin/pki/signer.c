@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "lib/base/env.h"
-#include "lib/base/log.h"
 #include "lib/base/revoked.h"
 #include "lib/model/entity/access.h"
 #include "programs/admin/backup/copies.h"

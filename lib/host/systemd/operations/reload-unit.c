@@ -16,7 +16,6 @@
  */
 
 #include <errno.h>
-#include <signal.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
