@@ -11,7 +11,6 @@
 #include "api/doctor/doctor.h"
 #include "api/list.h"
 #include "lib/base/collections/array.h"
-#include "lib/base/collections/sorted.h"
 #include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"

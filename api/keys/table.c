@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "lib/base/collections/array.h"
-#include "lib/base/collections/sorted.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-file.h"
 

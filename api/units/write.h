@@ -10,10 +10,10 @@
 #include "lib/base/diag.h"
 #include "lib/model/entity/entity.h"
 #include "lib/registry/write.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/start-order.h"
 
 /* One unit of a request. */
 typedef struct UnitWrite {

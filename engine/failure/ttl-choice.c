@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "engine/failure/ttl-choice.h"
-
 #include <sys/param.h>
 
+#include "engine/failure/missing-machines.h"
 #include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"
 

@@ -18,7 +18,7 @@
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
-#include "lib/base/collections/sorted.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/quadlet.h"
 
 enum {

@@ -3,7 +3,7 @@
 /* Wanted assignments and placements, next to the stored ones.
  *
  * Changing what is wanted changes only the view. It marks other units that are affected, to be
- * planned again, and marks this unit as uncommitted if the store must follow (engine/view/commit.h).
+ * planned again, and marks this unit as uncommitted if the store must follow (engine/view/commit.c).
  */
 
 #include <assert.h>

@@ -5,6 +5,7 @@
  * ones. */
 
 #include "engine/view/cluster.h"
+#include "lib/registry/write.h"
 
 /* Want the unit on the machine, as its record says. `assignment` is the unit's assignment there, or
  * NULL to create it. If a unit for one machine moves from machines that are still there, the new
@@ -77,3 +78,21 @@ int cluster_load_assignment(Cluster *cluster, ClusterUnit *unit, ClusterMachine 
 
 /* The same for the placement, of which none is wanted until the unit is planned. */
 int cluster_load_placement(Cluster *cluster, ClusterUnit *unit, const ClusterPlacement *placement);
+
+/* commit.c: turns the differences between the view and the store into transactions. */
+
+/* What went into a transaction. */
+typedef struct CommitCounts {
+        size_t n_assignments_put;
+        size_t n_assignments_deleted;
+        size_t n_explained; /* placements with the reason why a unit fits nowhere */
+} CommitCounts;
+
+/* Fill a transaction, which the caller has begun and fenced, with as many differences as fit. A
+ * unit's assignment and its placement go together. The view then counts them as stored. Returns 0, or
+ * -ENOMEM, after which it must be rebuilt. */
+int commit_fill(Cluster *cluster, RegistryWrite *write, CommitCounts *ret_counts);
+
+/* That transaction has ended. If it has certainly written nothing, the view takes it back, with all
+ * decisions that are not committed. Returns like commit_fill(). */
+int commit_end(Cluster *cluster, bool is_undone);

@@ -3,7 +3,7 @@
 
 /* The leader's view of the cluster: machines, units, files, and which machine is to run what. A plain
  * data structure: records are applied to it, planning (engine/schedule/placement.h) changes what is
- * wanted, and committing (engine/view/commit.h) writes the differences to the store. The work is
+ * wanted, and committing (engine/view/commit.c) writes the differences to the store. The work is
  * proportional to the changes: applying a record marks units dirty, and planning looks only at those.
  *
  * There may be a million units, each with an assignment. What only some of them need belongs in
@@ -129,7 +129,7 @@ typedef struct ClusterUnitExtra {
         ListNode replacer_node;  /* Cluster.replacers */
         ListNode unplaced_node;  /* Cluster.unplaced */
         ListNode waiting_node;   /* Cluster.waiting */
-        uint32_t n_left_polls;   /* scratch of stopped-copies.h: how often it was polled */
+        uint32_t n_left_polls;   /* scratch of stopped-copies.c: how often it was polled */
         bool is_being_polled;    /* scratch of engine/gc/gc.h: the read in flight is about
                                     this very object */
 } ClusterUnitExtra;
@@ -223,7 +223,7 @@ struct Cluster {
         int64_t corrected_revision; /* the last change of a unit that only a list has shown */
         uint16_t list_number;       /* of the current or last such list */
         bool is_comparing;          /* it is under way */
-        struct CommitUndo *undo; /* owned array: what the pending commit has replaced (commit.h) */
+        struct CommitUndo *undo; /* owned array: what the pending commit has replaced (commit.c) */
         size_t n_undo;
         bool avoids_idle_ports; /* scratch of a search: ports of stopped units count, too */
         bool explains_choices;  /* commits say why a unit has got its machine */

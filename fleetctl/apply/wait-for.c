@@ -7,8 +7,8 @@
 #include "fleetctl/folder/folder.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/readiness.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/options/wait-for.h"
-#include "lib/unit/start-order.h"
 #include "lib/unit/unit-name.h"
 
 void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,

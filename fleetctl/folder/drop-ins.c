@@ -11,7 +11,7 @@
 #include <assert.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "lib/base/collections/sorted.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"

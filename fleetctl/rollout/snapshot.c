@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lib/base/collections/sorted.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/quadlet.h"
 

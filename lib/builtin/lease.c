@@ -6,7 +6,6 @@
 #include <errno.h>
 
 #include "lib/base/collections/array.h"
-#include "lib/base/collections/sorted.h"
 #include "lib/store/backend.h"
 
 enum { SCAN_INTERVAL_US = 500 * US_PER_MS /* as in etcd */ };

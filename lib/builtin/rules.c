@@ -2,7 +2,7 @@
 
 #include "lib/builtin/rules.h"
 
-#include "lib/base/collections/sorted.h"
+#include "lib/base/collections/array.h"
 
 /* ---- keys and ranges */
 

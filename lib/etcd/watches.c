@@ -32,7 +32,6 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/collections/sorted.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 

@@ -17,7 +17,6 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/collections/sorted.h"
 #include "lib/base/system/file.h"
 
 static void metadata_entry_done(MetadataEntry *entry) {

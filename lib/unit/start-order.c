@@ -4,8 +4,6 @@
  * is breadth first, so it finds the shortest circle. It may visit a unit twice: by a path without
  * WaitFor=, and by one with it. */
 
-#include "lib/unit/start-order.h"
-
 #include <errno.h>
 
 #include "lib/base/buf.h"

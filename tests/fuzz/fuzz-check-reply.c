@@ -3,8 +3,8 @@
 /* What a service answers to a health check: the status does not depend on how the bytes arrive, and
  * what is quoted of them is one line of UTF-8. */
 
+#include "lib/base/text.h"
 #include "lib/host/files/check.h"
-#include "lib/unit/utf8.h"
 #include "programs/health/reply.h"
 #include "tests/fuzz/fuzz.h"
 

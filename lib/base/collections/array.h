@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Growing arrays. An array is a pointer from malloc(3), or NULL, and the number of its items. Its
- * capacity doubles, and is not stored: the allocator knows it. */
+/* Growing arrays, and searches in sorted ones. An array is a pointer from malloc(3), or NULL, and the
+ * number of its items. Its capacity doubles, and is not stored: the allocator knows it. */
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Make room for `n_items` in the array that `slot` points to, which may move. Returns 0, or -ENOMEM
@@ -17,3 +18,23 @@ void *array_insert(void *slot, size_t *n_items, size_t i, size_t item_bytes);
 #define ARRAY_INSERT(array, n_items, i) \
         ((__typeof__(array))array_insert(&(array), &(n_items), (i), sizeof(*(array))))
 #define ARRAY_APPEND(array, n_items) ARRAY_INSERT(array, n_items, n_items)
+
+/* Binary search that, unlike bsearch(3), also says where a missing item belongs. */
+
+/* The position of the first item of a sorted array that is not before `key`, or `n_items` if all
+ * are. `items` may be NULL if there are none. */
+static inline size_t sorted_position(const void *key, const void *items, size_t n_items,
+                                     size_t item_bytes,
+                                     bool (*is_before)(const void *item, const void *key)) {
+        size_t low = 0, high = n_items;
+
+        while (low < high) {
+                size_t middle = low + (high - low) / 2;
+
+                if (is_before((const char *)items + middle * item_bytes, key))
+                        low = middle + 1;
+                else
+                        high = middle;
+        }
+        return low;
+}

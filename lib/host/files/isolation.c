@@ -3,8 +3,6 @@
 /* The drop-in is a link to one file shared by all units, so it takes no page of memory per unit.
  * Its name sorts first, so any drop-in of an operator overrides it. */
 
-#include "lib/host/files/isolation.h"
-
 #include "lib/host/files/drop-in.h"
 #include "lib/unit/unit-name.h"
 

@@ -21,7 +21,7 @@
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
-#include "lib/host/files/isolation.h"
+#include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/state.h"
 
 enum {
@@ -254,7 +254,7 @@ static bool is_linked(const HostSystemd *host, const char *name) {
         return lstat(path, &st) >= 0;
 }
 
-/* Units loaded by the 2.0.0 preview lack the drop-in of lib/host/files/isolation.h. systemd learns of
+/* Units loaded by the 2.0.0 preview lack the drop-in of lib/host/files/isolation.c. systemd learns of
  * it with one reload for all. */
 static void adopt_isolation(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;

@@ -24,7 +24,7 @@
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
-#include "lib/host/files/isolation.h"
+#include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/steps.h"
 #include "lib/unit/unit-name.h"
 

@@ -7,7 +7,6 @@
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/collections/sorted.h"
 #include "lib/model/json/fields.h"
 #include "lib/unit/options/update.h"
 

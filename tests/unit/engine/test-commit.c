@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
-#include "engine/view/commit.h"
+#include "engine/view/cluster-wanted.h"
 #include "lib/base/log.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/engine/view.h"

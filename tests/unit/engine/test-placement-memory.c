@@ -4,7 +4,7 @@
 #include <syslog.h>
 
 #include "engine/schedule/placement.h"
-#include "engine/view/commit.h"
+#include "engine/view/cluster-wanted.h"
 #include "lib/base/log.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/engine/table.h"

@@ -2,14 +2,13 @@
 
 /* The drop-in that keeps units running when a target is isolated. */
 
-#include "lib/host/files/isolation.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/host/files/drop-in.h"
 #include "tests/unit/fault.h"
 
 static char folder[32], links[64], drop_ins[96], theirs[128];

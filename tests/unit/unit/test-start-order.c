@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "lib/unit/needs.h"
 #include "lib/unit/options/wait-for.h"
-#include "lib/unit/start-order.h"
 #include "tests/unit/fault.h"
 
 #define WAITS(names) "[X-Fleet]\nWaitFor=" names "\n"
