@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include "agent/core/unit.h"
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "lib/host/memory-use.h"
 
 typedef struct Measuring {

@@ -3,7 +3,7 @@
 /* The agent: units that an unhealthy machine has not started, or cannot unload. */
 
 #include "agent/core/step.h"
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "agent/units/units.h"
 #include "lib/host/host.h"
 

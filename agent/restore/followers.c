@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 

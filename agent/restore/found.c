@@ -14,7 +14,7 @@
  * after a while.
  */
 
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 

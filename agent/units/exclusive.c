@@ -36,8 +36,8 @@
 #include <stdio.h>
 
 #include "agent/core/step.h"
-#include "agent/features.h"
 #include "agent/moves/wait.h"
+#include "agent/queries.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/unit/options/requirements.h"

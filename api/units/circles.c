@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Refuses content that closes a circle of WaitFor= (lib/unit/start-order.h) with the other units of the
+/* Refuses content that closes a circle of WaitFor= (lib/unit/needs.h) with the other units of the
  * request and those of the cluster. Only the units that the new content leads to are read:
  *
  *   names that are not known yet --> their units --> their contents --> more names

@@ -8,7 +8,7 @@
 
 #include <unistd.h>
 
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/system/file.h"
 #include "lib/loop/periodic.h"

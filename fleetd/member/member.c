@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "fleetd/daemon-private.h"
 #include "lib/host/host.h"
 #include "lib/model/cluster-ttl.h"

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "fleetd/daemon-private.h"
 
 /* What to do if the store refuses a certificate that was installed by hand; or NULL. */

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/features.h"
 #include "agent/member/lease-file.h"
+#include "agent/queries.h"
 #include "lib/base/log.h"
 #include "lib/host/host.h"
 #include "lib/loop/cipher.h"

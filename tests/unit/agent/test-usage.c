@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/features.h"
+#include "agent/queries.h"
 #include "tests/unit/agent/fixture.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/scratch-tree.h"
