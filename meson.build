@@ -66,6 +66,5 @@ foreach directory : directories
 endforeach
 
 if get_option('tests')
-  check = dependency('check')
   subdir('tests')
 endif

@@ -1,3 +1,8 @@
+check = declare_dependency(
+  dependencies: dependency('check'),
+  link_with: static_library('quiet', 'unit/quiet.c'),
+  link_args: '-Wl,--wrap=_mark_point')
+
 # What a test program links with: Check, a main, and allocations that can be made to fail (tests/unit/fault.h).
 # There are hundreds of these programs. Their own code is not optimised, and lld links them, which saves minutes.
 unit_test = declare_dependency(
@@ -6,7 +11,7 @@ unit_test = declare_dependency(
   include_directories: root,
   compile_args: '-O0',
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=reallocarray', '-Wl,--wrap=strdup',
-              '-Wl,--wrap=strndup', '-Wl,--wrap=free', '-Wl,--wrap=_mark_point'] + cc.get_supported_link_arguments('-fuse-ld=lld'))
+              '-Wl,--wrap=strndup', '-Wl,--wrap=free'] + cc.get_supported_link_arguments('-fuse-ld=lld'))
 
 # One folder per kind of test; a folder's tests are named in its own meson.build.
 foreach directory : ['fakes', 'sim', 'unit/base', 'unit/loop', 'unit/pki', 'unit/backup', 'unit/unit', 'unit/model', 'unit/store', 'unit/grpc', 'unit/etcd',

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/collections/array.h"
+
 static const char prefix[] = "/fleet/";
 
 void rig_init(Rig *rig, uint64_t seed) {
@@ -114,8 +116,7 @@ const char *rig_get(Rig *rig, const char *key) {
         if (!memory_store_read(rig->memory, full, &value))
                 return NULL;
 
-        rig->texts = realloc(rig->texts, (rig->n_texts + 1) * sizeof(char *));
-        ck_assert_ptr_nonnull(rig->texts);
+        ck_assert_int_eq(ARRAY_RESERVE(rig->texts, rig->n_texts + 1), 0);
         rig->texts[rig->n_texts] = strndup(value.data ? value.data : "", value.n_bytes);
         ck_assert_ptr_nonnull(rig->texts[rig->n_texts]);
         return rig->texts[rig->n_texts++];

@@ -32,7 +32,6 @@ void *__wrap_reallocarray(void *memory, size_t n, size_t n_bytes);
 char *__wrap_strdup(const char *string);
 char *__wrap_strndup(const char *string, size_t n_bytes);
 void __wrap_free(void *memory);
-void __wrap__mark_point(const char *file, int line);
 
 static bool is_armed, has_failed, is_lasting;
 static size_t n_until_failure;
@@ -104,12 +103,6 @@ char *__wrap_strndup(const char *string, size_t n_bytes) {
 void __wrap_free(void *memory) {
         leaks_remove(memory);
         __real_free(memory);
-}
-
-/* Check would write the place of every assertion that holds to a file, to report it after a crash. */
-void __wrap__mark_point(const char *file, int line) {
-        (void)file;
-        (void)line;
 }
 
 size_t fault_sweep(int (*run)(void *context), void *context) {
