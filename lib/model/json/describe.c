@@ -16,9 +16,9 @@ static const char *const types[] = {
         [FIELD_TEXT] = TEXT,
         [FIELD_HASH] = "{\"type\":\"string\",\"pattern\":\"^[0-9a-f]{40}$\"}",
         [FIELD_STATE] = "{\"type\":\"string\",\"enum\":[\"inactive\",\"loaded\",\"launched\"]}",
-        [FIELD_STRINGS] = TEXTS,
+        [FIELD_STRINGS] = (TEXTS),
         [FIELD_WORD] = TEXT, /* not enumerated, since later versions add words */
-        [FIELD_METADATA] = "{\"type\":\"object\",\"additionalProperties\":" TEXT "}",
+        [FIELD_METADATA] = ("{\"type\":\"object\",\"additionalProperties\":" TEXT "}"),
 };
 
 /* The members that fields with FieldOps write, by the field's key. */
