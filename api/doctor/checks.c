@@ -393,7 +393,7 @@ static const char *remedy_for_store(bool is_closed, bool is_replicated) {
                 return "if the reason names a command, run that, or repeat it if it was interrupted. Otherwise have this machine use the store that has the records now, and run 'systemctl restart fleet' here; or, to stay with the old one, run 'fleetd store open' for it before any machine uses the new one";
         if (is_replicated)
                 return "check the way to the store's members, and systemctl status fleet-etcd on each: more than half of them must run, and one that runs without answering needs 'systemctl restart fleet-etcd'. If too many are lost for good, see \"A lost quorum\" in fleet's recovery.md; if their data is, run 'fleetd restore --replicated'";
-        return "look at etcd, or at the machine that serves the store, and at the way to it from here; this machine joins by itself once it gets there. If the store has a new address, or was restored elsewhere, run 'fleetd follow ADDRESS' here. If it is lost for good, run 'fleetd restore' on one machine that has its backups. Ask another machine's API how the rest of the cluster is";
+        return "look at etcd, or at the machine that serves the store, and at the way to it from here; this machine joins by itself once it gets there. If the store has a new address, or was restored elsewhere, run 'fleetd follow ADDRESS' here. If it is lost for good, fleet's recovery.md says how to restore it from a backup. Ask another machine's API how the rest of the cluster is";
 }
 
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
