@@ -315,7 +315,7 @@ START_TEST(test_file_is_written_while_it_is_removed) {
 }
 END_TEST
 
-/* The same, while the leader builds a new view, as it does when it begins to poll: it goes on planning. */
+/* The same, while the leader builds a new view, as it does when it begins to poll: it keeps planning. */
 START_TEST(test_list_while_a_file_is_removed) {
         static const char text[] = "[Service]\nExecStart=/bin/true\n";
         char hash[UNIT_HASH_BYTES], key[64];
