@@ -29,7 +29,6 @@ import threading
 import time
 import urllib.parse
 
-SLOW_S = 1
 
 MACHINES = [
     {"id": "0c1f1a2b3c4d5e6f708192a3b4c5d6e7", "primaryIP": "10.77.0.11", "metadata": {"zone": "z1", "disk": "ssd"}},
@@ -71,8 +70,9 @@ class Cluster:
         #   "cut"    the connection breaks before the reply or, in a wait, after the first outcome
         #   "late"   the reply to a wait breaks off when its time is up
         #   "hang"   there is no reply
-        #   "slow"   the reply comes after SLOW_S
+        #   "slow"   the reply comes after slow_s
         self.trouble = {}
+        self.slow_s = 1
 
     def add(self, name, text, desired="inactive"):
         self.units[name] = {"name": name, "options": parse(text), "desiredState": desired}
@@ -238,7 +238,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             refusal = cluster.refuse.get((self.command, path))
             trouble = (cluster.trouble.get((self.command, path)) or [None]).pop(0)
         if trouble == "slow":
-            self.server.stopping.wait(SLOW_S)
+            self.server.stopping.wait(cluster.slow_s)
         elif trouble and not (trouble in ("cut", "late") and path == "/fleet/v1/wait"):
             return self.be_in_trouble(cluster, trouble, body)
         if refusal:

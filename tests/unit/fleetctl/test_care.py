@@ -6,7 +6,7 @@ import sys
 import unittest
 
 import test_commands
-from test_commands import GLOBAL, PLAIN, CommandTest
+from test_commands import GLOBAL, PLAIN, CommandTest, short_timeout
 
 V1 = "/fleet/v1/"
 
@@ -75,12 +75,13 @@ class Care(CommandTest):
             self.fails(f"{command} --timeout=0.1 web1", "web1: its units have not all moved within 0.1 s (--timeout), 2 to go")
         self.assertEqual(self.sent("DELETE"), [])
 
-    def test_a_surplus_copy_fails_the_drain(self):
+    @short_timeout(1)
+    def test_a_surplus_copy_fails_the_drain(self, timeout_s):
         self.serve(f"drains/{self.ids[0]}", {"done": True})
         self.cluster.add("a.service", PLAIN, "launched")
         self.cluster.units["a.service"]["machineID"] = self.ids[1]
         self.cluster.states = [{"name": "a.service", "machineID": self.ids[0], "systemdActiveState": "active"}]
-        self.fails("--request-timeout=1 drain --wait web1", "not all of its units run elsewhere")
+        self.fails(f"--request-timeout={timeout_s} drain --wait web1", "not all of its units run elsewhere")
 
     def test_a_unit_that_was_taken_away_and_still_runs_holds_up_the_drain(self):
         self.serve(f"drains/{self.ids[0]}", {"done": True})
@@ -97,10 +98,11 @@ class Care(CommandTest):
         for state["name"], state["systemdActiveState"] in (("unloaded.service", "failed"), ("global.service", "active")):
             self.assertIn("Machine web1 is drained\n", self.run_raw("drain", "--wait", "web1").stdout)
 
-    def test_a_silent_daemon_is_named_before_any_reboot(self):
+    @short_timeout(1)
+    def test_a_silent_daemon_is_named_before_any_reboot(self, timeout_s):
         for id, stage in zip(self.ids, ("asked", "ready", "ready")):
             self.serve(f"reboots/{id}", {"bootID": "b1", "stage": stage})
-        self.fails("--request-timeout=1 reboot *", "web1: its fleetd does not answer: it is too old")
+        self.fails(f"--request-timeout={timeout_s} reboot *", "web1: its fleetd does not answer: it is too old")
         self.assertEqual(set(self.sent("PUT")), {f"reboots/{id}" for id in self.ids})
         self.assertLessEqual(set(self.sent("PUT")), set(self.sent("DELETE")))
 

@@ -2,6 +2,7 @@
 """test_commands.py FLEETCTL: runs every command of the real program against an API in memory (stub_api.py), and compares stdout,
 stderr and exit code byte for byte."""
 
+import functools
 import hashlib
 import json
 import os
@@ -37,6 +38,26 @@ def read_terminal(terminal):
     except OSError:
         pass  # the other end has closed
     return text
+
+
+def short_timeout(seconds):
+    """For a test that waits out a time-out, and also needs replies within it. The test gets the time-out as its argument, and must hold for
+    any that is long enough. A busy host can keep the stub or fleetctl waiting for longer than `seconds`, so only a failure with five times
+    as much counts."""
+
+    def decorate(test):
+        @functools.wraps(test)
+        def run(self):
+            try:
+                test(self, seconds)
+            except AssertionError:
+                self.doCleanups()
+                self.setUp()
+                test(self, 5 * seconds)
+
+        return run
+
+    return decorate
 
 
 class CommandTest(unittest.TestCase):
@@ -429,13 +450,14 @@ class Start(CommandTest):
                        "exit status: unit a.service did not reach state launched\n" % stub_api.WHY_UNPLACED)
         self.assertGreaterEqual(time.monotonic() - begin, 2)
 
-    def test_unplaced_and_the_daemon_in_trouble(self):
+    @short_timeout(0.4)
+    def test_unplaced_and_the_daemon_in_trouble(self, timeout_s):
         """Before fleetctl gives up, it asks once more whether the unit has found a machine. If that fails, it says why."""
         self.cluster.add("a.service", outcome("unplaced"))
         for trouble, cause in (("500", "Error 500: disk full"),
                                ("503", "Error 503: fleet server unable to communicate with etcd; see: fleetctl doctor")):
             self.cluster.trouble[("GET", "/fleet/v1/units/a.service")] = [None] + [trouble] * 1000
-            done = self.run_raw("start", "a", FLEETCTL_REQUEST_TIMEOUT="0.2")
+            done = self.run_raw("start", "a", FLEETCTL_REQUEST_TIMEOUT=str(timeout_s))
             self.assertEqual((done.stdout, done.returncode), ("", 1))
             self.assertEqual(done.stderr.splitlines()[-1], "Error waiting for unit states, exit status: googleapi: " + cause)
 

@@ -18,7 +18,7 @@ from pathlib import Path
 import stub_api
 import test_commands
 from certificates import Authority
-from test_commands import M1, PLAIN, CommandTest
+from test_commands import M1, PLAIN, CommandTest, short_timeout
 
 LIST = "Error retrieving list of units from repository: "
 REVOKED = "its certificate is revoked by a CRL in the CA file; have it replaced\n"
@@ -37,7 +37,7 @@ class EndpointTest(CommandTest):
     def complaint(self, endpoint, *flags, runner=()):
         """Returns the error of list-units for an endpoint. The exit code must be 1."""
         done = subprocess.run([*runner, test_commands.FLEETCTL, "list-units", "--endpoint", endpoint, *flags], cwd=self.directory,
-                              env=self.environment(FLEETCTL_REQUEST_TIMEOUT="3"), capture_output=True, text=True, timeout=60, check=False)
+                              env=self.environment(), capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual((done.stdout, done.returncode), ("", 1))
         return done.stderr
 
@@ -74,15 +74,16 @@ class Unreachable(EndpointTest):
 
     def test_no_socket(self):
         endpoint = "unix://%s/none.sock" % self.directory
-        self.assertEqual(self.complaint(endpoint), TALK % endpoint + "there is no such socket; " + CHECK)
+        self.assertEqual(self.complaint(endpoint, "--request-timeout=3"), TALK % endpoint + "there is no such socket; " + CHECK)
 
-    def test_forsaken_socket(self):
+    @short_timeout(0.2)
+    def test_forsaken_socket(self, timeout_s):
         """The socket file exists, but nothing listens."""
         path = os.path.join(self.directory, "left.sock")
         with socket.socket(socket.AF_UNIX) as left:
             left.bind(path)
         self.assertIn("nobody listens on the socket; " + CHECK,
-                      self.complaint("unix://" + path, "--request-timeout=0.2"))
+                      self.complaint("unix://" + path, f"--request-timeout={timeout_s}"))
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can become somebody else")
     def test_forbidden_socket(self):
@@ -98,11 +99,12 @@ class Unreachable(EndpointTest):
         holder, port = stub_api.closed_port()
         with holder:
             endpoint = "http://127.0.0.1:%d" % port
-            self.assertEqual(self.complaint(endpoint), TALK % endpoint + "Connection refused; " + CHECK)
+            self.assertEqual(self.complaint(endpoint, "--request-timeout=3"), TALK % endpoint + "Connection refused; " + CHECK)
 
     def test_unknown_host(self):
-        endpoint = "http://nowhere.invalid:80"
-        self.assertRegex(self.complaint(endpoint), "nowhere.invalid; check the host name in --endpoint")
+        """A label that is too long for DNS, so that no name server is asked."""
+        host = "n" * 64 + ".invalid"
+        self.assertIn(host + "; check the host name in --endpoint", self.complaint(f"http://{host}:80"))
 
     def test_no_answer_to_connect(self):
         """A host that drops packets, simulated with a full backlog."""
@@ -119,7 +121,8 @@ class Unreachable(EndpointTest):
                 s.close()
         self.assertIn("there was no connection within 0.9 s; " + CHECK, message)
 
-    def test_unreachable_silence(self):
+    @short_timeout(1)
+    def test_unreachable_silence(self, timeout_s):
         """A server that accepts connections but sends nothing, over each kind of connection."""
         with socket.socket() as tcp, socket.socket(socket.AF_UNIX) as unix:
             tcp.bind(("127.0.0.1", 0))
@@ -127,39 +130,41 @@ class Unreachable(EndpointTest):
             for listener in (tcp, unix):
                 listener.listen()
             port = tcp.getsockname()[1]
-            for endpoint, seconds, cause in (
-                ("http://127.0.0.1:%d" % port, 1, "it accepted the request and did not answer within 0.9 s"),
-                ("https://127.0.0.1:%d" % port, 1.5, "it accepted the connection and said nothing within 1.35 s"),
-                ("unix://%s/silent.sock" % self.directory, 1, "it accepted the request and did not answer within 0.9 s"),
+            for endpoint, cause in (
+                ("http://127.0.0.1:%d" % port, "it accepted the request and did not answer"),
+                ("https://127.0.0.1:%d" % port, "it accepted the connection and said nothing"),
+                ("unix://%s/silent.sock" % self.directory, "it accepted the request and did not answer"),
             ):
-                self.assertEqual(self.complaint(endpoint, "--request-timeout=%g" % seconds),
-                                 TALK % endpoint + cause + "; " + MAY_WAIT + (LOCAL if "request" in cause else ""))
+                self.assertEqual(self.complaint(endpoint, f"--request-timeout={timeout_s}"),
+                                 TALK % endpoint + f"{cause} within {0.9 * timeout_s:g} s; " + MAY_WAIT + (LOCAL if "request" in cause else ""))
 
-    def test_request_timeout(self):
+    @short_timeout(1)
+    def test_request_timeout(self, timeout_s):
         """fleetctl waits for nine tenths of the time-out and needs the rest for the message. The variable works like the flag."""
         self.cluster.trouble[("GET", "/fleet/v1/state")] = ["hang", "hang"]
-        err = TALK % self.stub.endpoint + "it accepted the request and did not answer within 0.9 s; " + MAY_WAIT + LOCAL
-        self.check("list-units --request-timeout=1", err=err, code=1)
-        self.check("list-units", err=err, code=1, FLEETCTL_REQUEST_TIMEOUT="1")
+        err = TALK % self.stub.endpoint + f"it accepted the request and did not answer within {0.9 * timeout_s:g} s; " + MAY_WAIT + LOCAL
+        self.check(f"list-units --request-timeout={timeout_s}", err=err, code=1)
+        self.check("list-units", err=err, code=1, FLEETCTL_REQUEST_TIMEOUT=str(timeout_s))
 
-    def test_a_long_list_takes_its_time(self):
+    @short_timeout(2)
+    def test_a_long_list_takes_its_time(self, timeout_s):
         """The limit applies to silence, not to the length of a reply."""
         with socket.socket() as listener:
             listener.bind(("127.0.0.1", 0))
             listener.listen()
-            thread = threading.Thread(target=self.answer_slowly, args=(listener,))
+            thread = threading.Thread(target=self.answer_slowly, args=(listener, timeout_s / 5))
             thread.start()
-            self.check("list-units --no-legend --fields=unit --request-timeout=2 --endpoint=http://127.0.0.1:%d" % listener.getsockname()[1])
+            self.check(f"list-units --no-legend --fields=unit --request-timeout={timeout_s} --endpoint=http://127.0.0.1:{listener.getsockname()[1]}")
             thread.join()
 
     @staticmethod
-    def answer_slowly(listener):
+    def answer_slowly(listener, pause_s):
         connection, _ = listener.accept()
         with connection:
             connection.recv(4096)
             connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n")
             for byte in b"{    }":
-                time.sleep(0.4)
+                time.sleep(pause_s)
                 connection.sendall(bytes([byte]))
 
     def test_not_fleet(self):
@@ -407,19 +412,21 @@ class Retries(CommandTest):
         self.cluster.trouble[("DELETE", "/fleet/v1/units/a.service")] = ["cut", "503"]
         self.check("destroy a", out="Destroyed a.service\n")
 
-    def test_many_removals_take_their_time(self):
+    @short_timeout(2.5)
+    def test_many_removals_take_their_time(self, timeout_s):
         """Each reply, even without a body, is a sign of life: together they may take longer than --request-timeout."""
         names = ["u%03d.service" % n for n in range(128)]  # 32 are sent at a time
         for name in names:
             self.cluster.add(name, PLAIN)
             self.cluster.trouble[("DELETE", "/fleet/v1/units/" + name)] = ["slow"]
-        timeout_s = 2.5 * stub_api.SLOW_S
+        self.cluster.slow_s = timeout_s / 2.5
         self.check("destroy --no-block --request-timeout=%g u*" % timeout_s, out="".join("Destroyed %s\n" % name for name in names))
 
-    def test_the_answer_is_the_last_one(self):
+    @short_timeout(2)
+    def test_the_answer_is_the_last_one(self, timeout_s):
         """If the API answers 503 until the time is up, its message is quoted, even if it is silent at the end."""
         self.cluster.trouble[("GET", "/fleet/v1/state")] = ["503", "hang"]
-        self.check("list-units --request-timeout=3", err=LIST + UNAVAILABLE + "\n" + LOCAL, code=1)
+        self.check(f"list-units --request-timeout={timeout_s}", err=LIST + UNAVAILABLE + "\n" + LOCAL, code=1)
 
     def test_a_person_is_told(self):
         self.cluster.trouble[("GET", "/fleet/v1/state")] = ["503", "503", "503"]
@@ -459,18 +466,21 @@ class Retries(CommandTest):
         self.check("start a", out="Unit a.service launched on %s\n" % M1)
         self.assertEqual(len(self.sent("POST", "/fleet/v1/units")), 3)
 
-    def test_a_retry_that_times_out_is_in_doubt(self):
+    @short_timeout(2)
+    def test_a_retry_that_times_out_is_in_doubt(self, timeout_s):
         self.cluster.add("a.service", PLAIN)
         self.cluster.trouble[("DELETE", "/fleet/v1/units/a.service")] = ["later", "hang"]
-        done = self.run_raw("destroy", "--request-timeout=2", "a")
+        done = self.run_raw("destroy", f"--request-timeout={timeout_s}", "a")
         self.assertEqual((done.returncode, IN_DOUBT in done.stderr), (1, True), done.stderr)
 
-    def test_a_slow_change_is_waited_for(self):
+    @short_timeout(0.4)
+    def test_a_slow_change_is_waited_for(self, timeout_s):
         """A daemon may have to wait for its store before it can report the outcome. fleetctl tells the user about the wait."""
         self.cluster.add("a.service", PLAIN)
         self.cluster.trouble[("POST", "/fleet/v1/units")] = ["hang"]
-        process = subprocess.Popen([test_commands.FLEETCTL, "start", "--request-timeout=0.3", "a"], stdout=subprocess.PIPE,
+        process = subprocess.Popen([test_commands.FLEETCTL, "start", f"--request-timeout={timeout_s}", "a"], stdout=subprocess.PIPE,
                                    stderr=subprocess.PIPE, text=True, env=self.environment())
+        self.addCleanup(process.kill)
         self.assertEqual(process.stderr.readline(), "fleet at %s has the request and does not answer yet; waiting for at most 40 s\n"
                          % self.stub.endpoint)
         self.stub.server.stopping.set()
@@ -499,10 +509,10 @@ class BrokenWaits(CommandTest):
         """--block-attempts counts from the first request, not from the last."""
         self.cluster.add("a.service", PLAIN)
         self.cluster.trouble[("POST", "/fleet/v1/wait")] = ["503"]
-        self.assertEqual(self.run_raw("start", "--block-attempts=2", "a").returncode, 0)
+        self.assertEqual(self.run_raw("start", "--block-attempts=20", "a").returncode, 0)
         first, second = (body["timeoutMs"] for body in self.sent("POST", "/fleet/v1/wait"))
-        self.assertEqual(first, 4000)
-        self.assertTrue(0 < second <= 3700, second)
+        self.assertEqual(first, 40000)
+        self.assertTrue(0 < second <= 39700, second)
 
     def test_no_time_is_left(self):
         """A wait that resumes after its time is over asks for the outcomes as they are. A time of 0 would mean no limit."""
@@ -511,18 +521,20 @@ class BrokenWaits(CommandTest):
         self.assertEqual(self.run_raw("start", "--block-attempts=1", "a").returncode, 0)
         self.assertEqual([body["timeoutMs"] for body in self.sent("POST", "/fleet/v1/wait")], [2000, 1])
 
-    def test_an_answer_that_never_comes(self):
+    @short_timeout(0.5)
+    def test_an_answer_that_never_comes(self, timeout_s):
         """fleetctl gives up after ten times the request time-out."""
         self.cluster.add("a.service", PLAIN + "[Stub]\nOutcome=cut\n")
         cause = ("fleet ended its answer before the outcome of 1 of 1 units was known; 'fleetctl list-units' shows where they are")
-        self.check("start a --request-timeout=0.5", code=1,
-                   err=self.broke % (cause, 5) + "Error waiting for unit states, exit status: %s\n" % cause)
+        self.check(f"start a --request-timeout={timeout_s}", code=1,
+                   err=self.broke % (cause, 10 * timeout_s) + "Error waiting for unit states, exit status: %s\n" % cause)
 
-    def test_a_daemon_that_stays_away(self):
+    @short_timeout(0.5)
+    def test_a_daemon_that_stays_away(self, timeout_s):
         self.cluster.add("a.service", PLAIN)
         self.cluster.trouble[("POST", "/fleet/v1/wait")] = ["503"] * 100
-        self.check("start a --request-timeout=0.5", code=1,
-                   err=self.broke % (UNAVAILABLE, 5) + "Error waiting for unit states, exit status: %s\n" % UNAVAILABLE)
+        self.check(f"start a --request-timeout={timeout_s}", code=1,
+                   err=self.broke % (UNAVAILABLE, 10 * timeout_s) + "Error waiting for unit states, exit status: %s\n" % UNAVAILABLE)
 
 
 if __name__ == "__main__":

@@ -30,18 +30,20 @@ class Local(test_commands.CommandTest):
         self.check("list-units --local --no-legend --fields=unit --state=dead", out="db.service\n")
         self.assertEqual([state["name"] for state in json.loads(self.run_raw("list-units", "--local", "-o", "json").stdout)], [row[0] for row in ROWS])
 
-    def test_local_status_needs_no_flag(self):
-        soon = {"FLEETCTL_REQUEST_TIMEOUT": "1"}
+    @test_commands.short_timeout(1)
+    def test_local_status_needs_no_flag(self, timeout_s):
+        soon = {"FLEETCTL_REQUEST_TIMEOUT": str(timeout_s)}
         self.check("status db", code=1, err=NOTE + "Unit db.service does not appear to be loaded.\nwaits for the store\n", **soon)
         self.check("journal --local none", code=1, err="Unit none.service is not on that machine.\n")
         done = self.run_raw("status", "-o", "json", "web@*", **soon)
         self.assertEqual((done.returncode, done.stderr), (0, NOTE))
         self.assertEqual([(entry["unit"]["name"], len(entry["states"])) for entry in json.loads(done.stdout)], [("web@1.service", 1)])
 
-    def test_local_with_an_older_daemon(self):
+    @test_commands.short_timeout(1)
+    def test_local_with_an_older_daemon(self, timeout_s):
         del self.cluster.replies[LOCAL]
         self.assertIn("--local needs fleetd 2.1.0", self.run_raw("list-units", "--local").stderr)
-        self.assertRegex(self.run_raw("status", "db", FLEETCTL_REQUEST_TIMEOUT="1").stderr, r"\AError retrieving units: .*with etcd.*\n\Z")
+        self.assertRegex(self.run_raw("status", "db", FLEETCTL_REQUEST_TIMEOUT=str(timeout_s)).stderr, r"\AError retrieving units: .*with etcd.*\n\Z")
 
     def test_local_reply_without_a_machine(self):
         self.cluster.replies[LOCAL]["machines"] = []

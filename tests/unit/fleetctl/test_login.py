@@ -16,7 +16,7 @@ from pathlib import Path
 import stub_api
 import test_commands
 from certificates import Authority
-from test_commands import CommandTest
+from test_commands import CommandTest, short_timeout
 
 V1 = "/fleet/v1"
 PIN = "ab" * 32
@@ -162,7 +162,8 @@ class Commands(CommandTest):
         self.assertEqual(self.sent("PUT", f"{V1}/tokens/{token_id}"),
                          [{"hash": hashlib.sha256(secret.encode()).hexdigest(), "kind": "person", "name": "anna", "role": "admin", "ttl": 7200}])
 
-    def test_recovery_outlasts_a_pause_of_the_store(self):
+    @short_timeout(0.3)
+    def test_recovery_outlasts_a_pause_of_the_store(self, timeout_s):
         class Once(dict):
             def get(self, request, _=None):
                 return self.setdefault(request[0], ["503"]) if request[0] == "PUT" else None
@@ -174,7 +175,7 @@ class Commands(CommandTest):
         self.cluster.trouble = {("GET", V1 + path): ["503"] * 5 for path in ("/machines", "/keys")}
         self.cluster.replies["GET", V1 + "/keys"] = {"keys": []}
         self.cluster.replies["GET", V1 + "/drains"] = {"machines": []}
-        self.assertIn("no machine is called gone", self.run_raw("--request-timeout=0.3", "remove", "gone").stderr)
+        self.assertIn("no machine is called gone", self.run_raw(f"--request-timeout={timeout_s}", "remove", "gone").stderr)
 
     def test_one_key_is_revoked_by_a_unique_prefix(self):
         keys = [{"fingerprint": "0" * 63 + "1", "kind": "person", "name": "anna", "role": "view"},

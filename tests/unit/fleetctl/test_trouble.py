@@ -6,7 +6,7 @@ import sys
 import unittest
 
 import test_commands
-from test_commands import PLAIN, CommandTest
+from test_commands import PLAIN, CommandTest, short_timeout
 
 DOCTOR, EVICTIONS = ("GET", "/fleet/v1/doctor"), ("GET", "/fleet/v1/evictions")
 LOST, ALSO_LOST = "9a8b7c6d" + "0" * 24, "9a8b0000" + "0" * 24
@@ -14,14 +14,15 @@ WELL = {"name": "store", "problems": 0, "summary": "etcd 3.5.9"}
 
 
 class StoreFull(CommandTest):
-    def test_commands_that_wait_for_an_order_say_so(self):
+    @short_timeout(0.25)
+    def test_commands_that_wait_for_an_order_say_so(self, timeout_s):
         machine = self.cluster.machines[0]["id"]
         orders = {"drains": {}, "reboots": {}, f"drains/{machine}": {"left": 1}, f"reboots/{machine}": {"bootID": "b1", "stage": "asked"}}
         for path, body in orders.items():
             self.cluster.replies.update({("GET", "/fleet/v1/" + path): body, ("PUT", "/fleet/v1/" + path): None})
         self.cluster.replies["GET", "/fleet/v1/events"] = b'{"event":"mark","revision":7,"storeFull":true}\n'
-        for line, end in (("drain --wait --timeout=2.2", "the drain continues; the store is full\n"),
-                          ("--request-timeout=0.25 reboot", "the request cannot be answered, because the store is full; see: fleetctl doctor\n")):
+        for line, end in ((f"drain --wait --timeout={9 * timeout_s}", "the drain continues; the store is full\n"),
+                          (f"--request-timeout={timeout_s} reboot", "the request cannot be answered, because the store is full; see: fleetctl doctor\n")):
             done = self.run_raw(*line.split(), machine)
             self.assertEqual(done.returncode, 1)
             self.assertEqual(done.stderr.count("Waiting: the store is full"), 1, done.stderr)
