@@ -298,7 +298,7 @@ class Machine(Station):
 
     def fleetctl(self, *arguments, timeout_s=60):
         """Run fleetctl like an admin on this machine, in the folder with the unit files of put_unit()."""
-        return self.exec("sh", "-c", 'mkdir -p /root/units && cd /root/units && exec fleetctl "$@"', "fleetctl", *arguments, timeout_s=timeout_s)
+        return self.exec("sh", "-c", '[ -d /root/units ] || mkdir -p /root/units; cd /root/units && exec fleetctl "$@"', "fleetctl", *arguments, timeout_s=timeout_s)
 
     def put_unit(self, name, text):
         folder = self.root / "root/units"

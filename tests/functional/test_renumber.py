@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Machines get new addresses, as in docs/recovery.md. One cluster goes through all cases, since each needs the store of the one before."""
+"""Machines get new addresses, as in docs/recovery.md. The members of a replicated store take minutes: see tests/soak/test_renumber_members.py."""
 
 import itertools
 import json
@@ -8,9 +8,8 @@ import unittest
 from contextlib import contextmanager
 
 from harness import ClusterTest, keep_journals_if_failed, service, wait_for
-from joined import PKI, JoinedCluster, join_arguments, store_arguments
+from joined import PKI, JoinedCluster, join_arguments
 
-WAITED = 5
 LONG_TTL_S = 90  # no step, on any host, takes half as long
 
 
@@ -37,7 +36,7 @@ def etcdctl(machine, *arguments, port=4379):
     return machine.exec("etcdctl", f"--endpoints=https://127.0.0.1:{port}", "--command-timeout=2s", *files, *arguments)
 
 
-class Renumber(unittest.TestCase):
+class RenumberTest(unittest.TestCase):
     @contextmanager
     def no_write_is_lost(self, machine, port=4379):
         """Write before, during and after the block."""
@@ -73,6 +72,19 @@ class Renumber(unittest.TestCase):
                                   [[f"https://{m.address}:4380", f"https://{m.address}:4379"] for m in members])
         self.assertEqual([m.active_services(self.units) for m in machines], self.pids)
 
+    def setUp(self):
+        self.cluster = cluster = JoinedCluster(ClusterTest.install_root, 3, ttl_s=LONG_TTL_S)
+        self.addCleanup(cluster.down)
+        self.addCleanup(keep_journals_if_failed, self, cluster)
+        self.addCleanup(lambda: self.assertEqual(cluster.new_sanitizer_reports(), []))
+        machines = cluster.machines
+        self.units = {f"on-{m.name}.service": service(fleet_lines=[f"MachineID={m.id}"]) for m in machines}
+        cluster.start(self.units).ok()
+        self.pids = [m.active_services(self.units) for m in machines]
+        self.numbers = itertools.count()
+
+
+class Renumber(RenumberTest):
     def built_in_store(self, m1, m2, m3):
         m1.exec("sh", "-c", f"echo store_listen=127.0.0.1:2379,{m1.address}:2379 >>/etc/fleet/fleet.conf && systemctl restart fleet").ok()
         with self.no_write_is_lost(m1, 2379):
@@ -90,55 +102,8 @@ class Renumber(unittest.TestCase):
         self.assert_whole()
         wait_for(lambda: f"IP Address:{machine.address}" in machine.exec("openssl", "x509", "-noout", "-text", "-in", f"{PKI}/machine.pem").ok(), 60)
 
-    def only_member(self, m1, m2, m3):
-        with self.no_write_is_lost(m1):
-            former = renumber(m1)
-            self.assertIn("give --address", fleetd(m1, "init").err)
-            fleetd(m1, "init", "--address", m1.address).ok()
-            for machine in m2, m3:
-                fleetd(machine, "follow", m1.address).ok()
-        self.assertNotIn(former, m1.exec("cat", f"{PKI}/authorities").ok())
-        self.assertIn("Unchanged:", fleetd(m1, "init").ok())
-        self.assert_whole(m1)
-
-    def one_of_three(self, m1, m2, m3):
-        with self.no_write_is_lost(m1):
-            renumber(m2)
-            self.assertEqual(join_arguments(fleetd(m2, "init").ok())[0], m2.address)
-        self.assert_whole(m1, m2, m3)
-
-    def all_three(self, *members):
-        with self.no_write_is_lost(members[0]):
-            formers = [renumber(machine) for machine in members]
-            refusal = fleetd(members[1], "init", "--timeout", "1s")
-            self.assertEqual(refusal.rc, WAITED, str(refusal))
-            self.assertIn("make the former ones reachable", refusal.err)
-            for machine, former in zip(members, formers):
-                ip(machine, "add", f"{former}/16")
-            for machine in members:
-                fleetd(machine, "init", "--address", machine.address).ok()
-            for machine, former in zip(members, formers):
-                ip(machine, "delete", f"{former}/16")
-        self.assert_whole(*members)
-
-    def test_every_machine_and_store_can_be_renumbered(self):
-        self.cluster = cluster = JoinedCluster(ClusterTest.install_root, 3, ttl_s=LONG_TTL_S)
-        self.addCleanup(cluster.down)
-        self.addCleanup(keep_journals_if_failed, self, cluster)
-        self.addCleanup(lambda: self.assertEqual(cluster.new_sanitizer_reports(), []))
-        m1, m2, m3 = machines = cluster.machines
-        self.units = {f"on-{m.name}.service": service(fleet_lines=[f"MachineID={m.id}"]) for m in machines}
-        cluster.start(self.units).ok()
-        self.pids = [m.active_services(self.units) for m in machines]
-        self.numbers = itertools.count()
-
+    def test_a_machine_and_the_built_in_store_can_be_renumbered(self):
+        machines = self.cluster.machines
         self.built_in_store(*machines)
-        self.ordinary_machine(m3)
-        _, token = store_arguments(fleetd(m1, "init", "--replicated").ok())
-        self.assert_whole(m1)
-        self.only_member(*machines)
-        for machine in m2, m3:
-            fleetd(machine, "join", "--store", m1.address, token).ok()
-        self.one_of_three(*machines)
-        self.all_three(*machines)
-        wait_for(lambda: m1.fleetctl("doctor").ok(), 30)
+        self.ordinary_machine(machines[2])
+        wait_for(lambda: machines[0].fleetctl("doctor").ok(), 30)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three servers of this host, from their packaged unit files. tests/soak/servers tries all of packaged.py."""
+"""A server of this host, from its packaged unit file. tests/soak/servers tries all of packaged.py."""
 
 import re
 import unittest
@@ -12,9 +12,9 @@ class Servers(ClusterTest):
     options = OPTIONS
     ttl_s = TTL_S
 
-    def test_haproxy_postgresql_and_prometheus(self):
-        servers = [server for server in SERVERS if server.name in ("haproxy", "postgresql", "prometheus")]
-        self.assertEqual(len(servers), 3)
+    def test_haproxy(self):
+        servers = [server for server in SERVERS if server.name == "haproxy"]
+        self.assertEqual(len(servers), 1)
         faults = try_servers(self.cluster, servers, lambda line: None)
         self.assertFalse(faults, "\n".join(faults))
 
