@@ -5,26 +5,14 @@
  * `node`, and the last is an array for the key. */
 
 #include <assert.h>
-#include <sys/param.h>
 
 #include "lib/base/collections/foreach.h"
 
-/* For KEYED_ADD(). */
-static inline void *keyed_add(HashMap *map, const char *key, size_t n_bytes, size_t key_offset) {
-        const size_t n_key_bytes = strlen(key) + 1;
-        void *object = calloc(1, MAX(n_bytes, key_offset + n_key_bytes));
-
-        if (object &&
-            hash_map_put(map, object, memcpy((char *)object + key_offset, key, n_key_bytes)) < 0)
-                free(TAKE(object));
-        return object;
-}
-
 /* Add a zeroed object with a copy of `key`, which must be new, in `member`. NULL if out of memory. */
-#define KEYED_ADD(map, Type, member, key)                                          \
-        ({                                                                         \
-                static_assert(offsetof(Type, node) == 0, "the node comes first");  \
-                (Type *)keyed_add(map, key, sizeof(Type), offsetof(Type, member)); \
+#define KEYED_ADD(map, Type, member, key)                                         \
+        ({                                                                        \
+                static_assert(offsetof(Type, node) == 0, "the node comes first"); \
+                (Type *)hash_map_put_new(map, key, offsetof(Type, member));       \
         })
 
 /* The object with this key, or NULL. */

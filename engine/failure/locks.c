@@ -19,6 +19,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "engine/keyed.h"
 #include "lib/base/log.h"

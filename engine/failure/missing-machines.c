@@ -6,6 +6,7 @@
 #include "engine/failure/missing-machines.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/keyed.h"
 

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "engine/keyed.h"
 #include "engine/schedule/fit.h"

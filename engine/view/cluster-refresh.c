@@ -14,6 +14,7 @@
 #include "engine/view/cluster-refresh.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/keyed.h"
 #include "engine/view/cluster-private.h"

@@ -3,6 +3,7 @@
 #include "engine/view/records.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/keyed.h"
 #include "lib/base/buf.h"

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 #include "lib/base/collections/pool.h"
 
@@ -116,7 +117,8 @@ int hash_map_put(HashMap *map, HashNode *node, const char *key) {
 
 void *hash_map_put_new(HashMap *map, const char *key, size_t object_bytes) {
         const size_t key_bytes = strlen(key) + 1;
-        HashNode *node = calloc(1, object_bytes + key_bytes);
+        /* A type that ends in an array for the key may have padding beyond a short one. */
+        HashNode *node = calloc(1, roundup(object_bytes + key_bytes, sizeof(uint64_t)));
 
         if (node &&
             hash_map_put(map, node, memcpy((char *)node + object_bytes, key, key_bytes)) < 0)
