@@ -749,7 +749,10 @@ START_TEST(test_long_list_gets_more_time) {
                 store_status(f.rig.stores[0], &other, STORE_LIST_TIMEOUT_US, on_other_answer), 0);
         rig_run_ms(&f.rig, 2000);
         start_units(&f);
-        rig_run_ms(&f.rig, 8000);
+        /* The slow answer extends the deadline, too (store_timeout_us()), but a fast one would not. */
+        rig_run_ms(&f.rig, STORE_CALL_TIMEOUT_US / US_PER_MS + 1);
+        ck_assert_uint_eq(f.follow->timeout_us, 2 * STORE_CALL_TIMEOUT_US);
+        rig_run_ms(&f.rig, 5000);
         expect(&f, "reset synced");
         stop(&f);
 }
