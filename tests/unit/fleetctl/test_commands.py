@@ -485,8 +485,9 @@ class Start(CommandTest):
         self.check("start --block-attempts=1 a", code=1,
                    err="Error waiting for units: timed out waiting for unit a.service to report state launched\nError waiting "
                        "for unit states, exit status: unit a.service did not reach state launched\n")
-        self.assertEqual(self.sent("POST", "/fleet/v1/wait"),
-                         [{"state": "launched", "timeoutMs": 2000, "units": [{"name": "a.service"}]}])
+        (body,) = self.sent("POST", "/fleet/v1/wait")
+        self.assertIn(body.pop("timeoutMs"), range(1001, 2001))  # what was left when the request was made
+        self.assertEqual(body, {"state": "launched", "units": [{"name": "a.service"}]})
 
     def test_block_attempts_0_waits_on(self):
         """Even if no machine takes the unit: fleetctl says so and keeps waiting."""

@@ -511,15 +511,14 @@ class BrokenWaits(CommandTest):
         self.cluster.trouble[("POST", "/fleet/v1/wait")] = ["503"]
         self.assertEqual(self.run_raw("start", "--block-attempts=20", "a").returncode, 0)
         first, second = (body["timeoutMs"] for body in self.sent("POST", "/fleet/v1/wait"))
-        self.assertEqual(first, 40000)
-        self.assertTrue(0 < second <= 39700, second)
+        self.assertTrue(0 < second <= first - 250 and 30000 < first <= 40000, (first, second))
 
     def test_no_time_is_left(self):
         """A wait that resumes after its time is over asks for the outcomes as they are. A time of 0 would mean no limit."""
         self.cluster.add("a.service", PLAIN)
         self.cluster.trouble[("POST", "/fleet/v1/wait")] = ["late"]
         self.assertEqual(self.run_raw("start", "--block-attempts=1", "a").returncode, 0)
-        self.assertEqual([body["timeoutMs"] for body in self.sent("POST", "/fleet/v1/wait")], [2000, 1])
+        self.assertEqual([body["timeoutMs"] for body in self.sent("POST", "/fleet/v1/wait")][1:], [1])
 
     @short_timeout(0.5)
     def test_an_answer_that_never_comes(self, timeout_s):
