@@ -32,7 +32,8 @@ BUSY = 3  # everything may take this many times longer than on an idle host
 PREFIX = "/fleet/"
 STORE = "etcd"  # the default store of a cluster; or "served"
 
-MACHINE_ENV = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "TERM": "dumb"}
+MACHINE_ENV = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "TERM": "dumb",
+               "ASAN_OPTIONS": "malloc_context_size=8:quarantine_size_mb=32"}
 SANITIZER_REPORT = re.compile(r"ERROR: (Address|Leak)Sanitizer|runtime error:")
 
 _PR_SET_CHILD_SUBREAPER = 36
@@ -58,12 +59,13 @@ def _is_sanitized(root):
     return any(b"__asan_init" in path.read_bytes() for path in Path(root).rglob("fleetd") if path.is_file())
 
 
-def wait_for(condition, timeout_s=10, what=None):
+def wait_for(condition, timeout_s=10, what=None, pause_s=None):
     """Call `condition` until its result is true, and return that. After the time-out, raise AssertionError with the last exception.
-    `timeout_s` is for an idle host. A condition that runs programs pauses for twice as long as it took, to leave the processor to what it
-    waits for."""
+    `timeout_s` is for an idle host. To leave the processor to what it waits for, it pauses for `pause_s`; by default for twice as long as the
+    condition took, and longer as the wait goes on."""
     timeout_s *= BUSY
-    deadline = time.monotonic() + timeout_s
+    started = time.monotonic()
+    deadline = started + timeout_s
     error = None
     while True:
         began = time.monotonic()
@@ -78,7 +80,7 @@ def wait_for(condition, timeout_s=10, what=None):
         if now > deadline:
             name = what or getattr(condition, "__name__", "the condition")
             raise AssertionError(f"not within {timeout_s} s: {name}" + (f" ({error})" if error else "")) from error
-        time.sleep(min(max(0.02, 2 * (now - began)), 0.4))
+        time.sleep(pause_s or min(max(0.02, 2 * (now - began), min((now - started) / 4, 0.25)), 0.4))
 
 
 def let_pass(seconds):
@@ -606,7 +608,7 @@ class Cluster:
         self.wait_for_machines(self.machines)
         wait_for(self._no_unit_is_left, 30, "no unit is left in the cluster")
         wait_for(lambda: not any(machine.unit_files() for machine in self.machines), 20, "no unit file is left on a machine")
-        wait_for(self._nothing_is_left, 20, "no record of a unit is left in the store")
+        wait_for(self._nothing_is_left, 20, "no record of a unit is left in the store", pause_s=1)  # as often as the engine looks
 
     def _no_unit_is_left(self):
         # A store that has just come back may still be electing a leader, and refuse requests, so these are repeated.

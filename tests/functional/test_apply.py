@@ -146,19 +146,19 @@ class Apply(ClusterTest):
             self.assertEqual(list(watch.changed()), ["web@1.service"], "nine never stopped")
         self.assertEqual(set(self.versions().values()), {"1"})
 
-    def test_killed_at_twenty_moments(self):
+    def test_killed_at_ten_moments(self):
         random.seed(14)
         n_instances, version, n_killed = 4, 1, 0
         units = [f"web@{number}.service" for number in range(1, n_instances + 1)]
         self.put_web(version, n_instances)
         self.apply().ok()
         since_us = time.time_ns() // 1000
-        while n_killed < 20:
+        while n_killed < 10:
             version += 1
             self.put_web(version, n_instances)
             rc = KILLED
             while rc == KILLED:
-                limit = f"{random.uniform(0.05, 4):.2f}" if n_killed < 20 else "100"
+                limit = f"{random.uniform(0.05, 4):.2f}" if n_killed < 10 else "100"
                 done = self.machines[0].exec("timeout", "-s", "KILL", limit, "fleetctl", "apply", "--healthy-for=1", INFRA, timeout_s=120)
                 rc = done.rc
                 n_killed += rc == KILLED

@@ -9,7 +9,6 @@ import unittest
 from pathlib import Path
 
 import examples
-import harness
 from harness import LAB, ClusterTest, needs_etcd
 
 
@@ -134,12 +133,17 @@ class OnThisHost(unittest.TestCase):
             self.assertEqual(done.stderr, "", str(example))
 
     def test_the_demo(self):
+        self.check_demo()
+
+    @needs_etcd("it brings its own etcd, so once is enough")
+    def test_the_demo_with_etcd(self):
+        self.check_demo("--etcd")
+
+    def check_demo(self, *options):
         environment = {**os.environ, "LAB_NAME": f"test-{os.getpid()}-demo"}
         demo = str(examples.TOP / "scripts/demo")
         self.addCleanup(subprocess.run, [demo, "down"], env=environment, capture_output=True, check=True)
-        # Each stage of scripts/test uses one of the two stores.
-        words = [demo] if harness.STORE == "served" else [demo, "--etcd"]
-        done = subprocess.run(words, env=environment, capture_output=True, text=True, check=False, timeout=120)
+        done = subprocess.run([demo, *options], env=environment, capture_output=True, text=True, check=False, timeout=120)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"== it answers elsewhere after \d+\.\d s")
         self.assertIn("== the site survived: apply failed, 2 of 3 replicas never stopped", done.stdout)

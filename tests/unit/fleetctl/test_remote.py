@@ -26,7 +26,7 @@ QUESTION = ("The authenticity of host '%s' can't be established.\nED25519 key fi
 ASKED = ("The authenticity of host '%s' can't be established.\nED25519 key fingerprint is SHA256:abc.\n"
          "Are you sure you want to continue connecting (yes/no)? ")
 
-FAKE_SSH = r'''#!/usr/bin/python3
+FAKE_SSH = r'''#!/usr/bin/python3 -IS
 import json, os, pwd, signal, subprocess, sys, time
 argv = sys.argv[1:]
 split = argv.index("--")
