@@ -136,10 +136,12 @@ class Lab:
         self._to_give_back.discard(arguments)
         if arguments[0] in OPPOSITES:
             self._to_give_back.add((OPPOSITES[arguments[0]], *arguments[1:]))
+        if arguments[0] == "delay" and arguments[2] != "0":
+            self._to_give_back.add((*arguments[:2], "0"))
         return _run([LAB, *arguments], stdin=stdin, timeout_s=timeout_s, env={**os.environ, "LAB_NAME": self.name, **(env or {})})
 
     def give_back(self):
-        """Plug in all cables, and let everything go on that is paused."""
+        """Plug in all cables, end all delays, and let everything go on that is paused."""
         for command in sorted(self._to_give_back):
             self.call(*command)
 

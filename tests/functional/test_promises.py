@@ -140,7 +140,8 @@ class Store(PromiseTest):
         watch = self.start_units()
         self.delay_all(250)
         let_pass(TTL_S)
-        self.cluster.start({"meanwhile.service": service()}).ok()
+        # The sudden change may cost a daemon its connection, and a new one takes seconds.
+        wait_for(lambda: self.cluster.start({"meanwhile.service": service()}).rc == 0, 10, "a unit is started")
         self.delay_all(0)
         self.wait_whole()
         self.assert_nothing_stopped(watch)
