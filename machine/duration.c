@@ -80,7 +80,8 @@ static int read_term(const char **text, uint64_t *sum_ns) {
         if (__builtin_mul_overflow(whole, unit->ns, &ns) ||
             __builtin_add_overflow(*sum_ns, ns, sum_ns))
                 return -ERANGE;
-        ns = (uint64_t)((unsigned __int128)fraction * unit->ns / scale);
+        /* In two parts, since the product may need more than 64 bits. */
+        ns = fraction * (unit->ns / scale) + fraction * (unit->ns % scale) / scale;
         return __builtin_add_overflow(*sum_ns, ns, sum_ns) ? -ERANGE : 0;
 }
 

@@ -181,8 +181,8 @@ typedef struct Cost {
 static bool is_cheaper(Cost a, Cost b) {
         if (a.excess_mib != b.excess_mib)
                 return a.excess_mib < b.excess_mib;
-        if (a.density != b.density)
-                return a.density < b.density;
+        if (!uint128_equals(a.density, b.density))
+                return uint128_is_less(a.density, b.density);
         if (a.pressure != b.pressure)
                 return a.pressure < b.pressure;
         return a.n_units < b.n_units;
@@ -234,7 +234,7 @@ TargetFloor target_floor(const Cluster *cluster) {
 
 bool target_may_gain(const Group *group, Aim aim, TargetFloor floor) {
         const ClusterFamily *family = group->units[0]->family;
-        const Cost cost = cost_on(group, group->machine, 0);
+        const Cost cost = cost_on(group, group->machine, (RankingDensity){ 0 });
 
         if (aim == AIM_SPREAD)
                 return family && family->n_units > 1;

@@ -18,7 +18,7 @@
 #include <assert.h>
 #include <sys/param.h>
 
-typedef __uint128_t Score;
+typedef Uint128 Score;
 
 enum {
         /* Two million instances of one template; beyond that the spread is uneven. */
@@ -61,16 +61,23 @@ typedef struct Entrant {
 } Entrant;
 
 static Score in_field(size_t number, size_t field) {
-        return (Score)number << (field * FIELD_BITS);
+        return uint128_shift_left(number, (unsigned)field * FIELD_BITS);
 }
 
 static Score machine_score(const ClusterMachine *machine) {
-        return (Score)machine->is_overdue << OVERDUE_BIT | in_field(machine->n_wanted, FIELD_LOAD) |
-               machine->rank;
+        Score score = uint128_shift_left(machine->is_overdue, OVERDUE_BIT);
+
+        score.low = in_field(machine->n_wanted, FIELD_LOAD).low | machine->rank;
+        return score;
+}
+
+/* Adds the instances below a node. */
+static Score with_instances(Score score, const Node *node) {
+        return uint128_add(score, uint128_scale(node->weight, node->n_instances));
 }
 
 static ClusterMachine *score_machine(const Ranking *ranking, Score score) {
-        return ranking->cluster->by_id[(size_t)(score % in_field(1, FIELD_LOAD))];
+        return ranking->cluster->by_id[(size_t)(score.low % in_field(1, FIELD_LOAD).low)];
 }
 
 /* Building */
@@ -100,7 +107,8 @@ static void join(Ranking *ranking, Entrant *entrants, size_t n) {
                 for (size_t i = 0; i + step < n; i += 2 * step) {
                         uint32_t a = entrants[i].node, b = entrants[i + step].node;
 
-                        entrants[i].node = add_node(ranking, MIN(nodes[a].best, nodes[b].best));
+                        entrants[i].node = add_node(ranking,
+                                                    uint128_min(nodes[a].best, nodes[b].best));
                         nodes[a].parent = nodes[b].parent = entrants[i].node;
                         nodes[a].sibling = b;
                         nodes[b].sibling = a;
@@ -113,11 +121,13 @@ static size_t join_domains(Ranking *ranking, Entrant *entrants, size_t n, size_t
         size_t n_domains = 0;
 
         for (size_t first = 0, end = 0; first < n; first = end) {
+                Node *root;
+
                 while (end < n && compare_values(&entrants[first], &entrants[end], n_keys) == 0)
                         end++;
                 join(ranking, entrants + first, end - first);
-                ranking->nodes[entrants[first].node].weight += in_field(1, FIELD_FIRST_KEY + 1 -
-                                                                                   n_keys);
+                root = &ranking->nodes[entrants[first].node];
+                root->weight = uint128_add(root->weight, in_field(1, FIELD_FIRST_KEY + 1 - n_keys));
                 entrants[n_domains++] = entrants[first];
         }
         return n_domains;
@@ -178,8 +188,8 @@ static void replay(Ranking *ranking, uint32_t leaf, Score score, int n_more) {
                 Node *node = &ranking->nodes[i];
 
                 node->n_instances += (uint32_t)n_more;
-                node->best = score + node->n_instances * node->weight;
-                score = MIN(node->best, ranking->nodes[node->sibling].best);
+                node->best = with_instances(score, node);
+                score = uint128_min(node->best, ranking->nodes[node->sibling].best);
         }
 }
 
@@ -214,9 +224,10 @@ static void play_all(Ranking *ranking) {
 
                 if (i <= n_leaves)
                         node->best = machine_score(score_machine(ranking, node->best));
-                node->best += node->n_instances * node->weight;
+                node->best = with_instances(node->best, node);
                 if (node->parent != NO_NODE && node->sibling < i) {
-                        nodes[node->parent].best = MIN(node->best, nodes[node->sibling].best);
+                        nodes[node->parent].best = uint128_min(node->best,
+                                                               nodes[node->sibling].best);
                         nodes[node->parent].n_instances = node->n_instances +
                                                           nodes[node->sibling].n_instances;
                 }
@@ -257,9 +268,9 @@ ClusterMachine *ranking_first(Ranking *ranking) {
                 uint32_t leaf = ranking->leaves[machine->rank];
                 const Node *node = &ranking->nodes[leaf];
 
-                if (best >> SKIPPED_BIT)
+                if (!uint128_is_less(best, uint128_shift_left(1, SKIPPED_BIT)))
                         return NULL;
-                if (node->best == machine_score(machine) + node->n_instances * node->weight)
+                if (uint128_equals(node->best, with_instances(machine_score(machine), node)))
                         return machine;
                 replay(ranking, leaf, machine_score(machine), 0);
         }
@@ -270,17 +281,17 @@ void ranking_adjust(Ranking *ranking, const ClusterMachine *machine, int n_more)
 }
 
 RankingDensity ranking_density(const Ranking *ranking, const ClusterMachine *machine) {
-        RankingDensity density = 0;
+        RankingDensity density = { 0 };
 
         for (uint32_t i = ranking->leaves[machine->rank]; i != NO_NODE;
              i = ranking->nodes[i].parent)
-                density += ranking->nodes[i].n_instances * ranking->nodes[i].weight;
+                density = with_instances(density, &ranking->nodes[i]);
         return density;
 }
 
 void ranking_drop(Ranking *ranking, const ClusterMachine *machine) {
         replay(ranking, ranking->leaves[machine->rank],
-               (Score)1 << SKIPPED_BIT | machine_score(machine), 0);
+               uint128_add(uint128_shift_left(1, SKIPPED_BIT), machine_score(machine)), 0);
 }
 
 void ranking_skip(Ranking *ranking, const ClusterMachine *machine) {

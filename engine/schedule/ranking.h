@@ -16,6 +16,7 @@
  */
 
 #include "engine/view/cluster.h"
+#include "lib/base/uint128.h"
 
 typedef struct Ranking Ranking;
 
@@ -47,5 +48,5 @@ void ranking_adjust(Ranking *ranking, const ClusterMachine *machine, int n_more)
 
 /* The instances in a present machine's domains and on itself, as one number that orders machines as
  * above. */
-typedef __uint128_t RankingDensity;
+typedef Uint128 RankingDensity;
 RankingDensity ranking_density(const Ranking *ranking, const ClusterMachine *machine);

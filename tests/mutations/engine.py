@@ -94,7 +94,7 @@ MUTATIONS = [
      "build(ranking, entrants, n_machines, n_keys);", "build(ranking, entrants, n_machines, 0);",
      "tests/sim/simulate", "instances are spread over the values of a key"),
     ("spread-ignores-machines", "engine/schedule/ranking.c",
-     "weight = in_field(1, FIELD_MACHINE);", "weight = 0;",
+     "weight = in_field(1, FIELD_MACHINE);", "weight = (Score){ 0 };",
      "tests/sim/simulate", "instances are spread over machines before the load counts"),
     ("spread-counts-twice", "engine/schedule/ranking.c",
      "1))\n                        ranking->counted = node;", "1))\n                        continue;",

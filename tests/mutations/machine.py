@@ -3,8 +3,8 @@
 
 MUTATIONS = [
     ("duration-fraction-overflows", "machine/duration.c",
-     "(unsigned __int128)fraction * unit->ns",
-     "fraction * unit->ns",
+     "fraction * (unit->ns / scale) + fraction * (unit->ns % scale) / scale",
+     "fraction * unit->ns / scale",
      "tests/unit/fleetd/test-duration", "0.33333333h is 20 minutes"),
     ("hostname-change-untold", "machine/identity.c",
      "identity->hostname = copy;\n        return 1;",

@@ -13,13 +13,14 @@
 #include <sys/param.h>
 
 #include "lib/base/collections/pool.h"
+#include "lib/base/uint128.h"
 
 enum { HASH_MAP_FIRST_BUCKETS = 16 };
 
 static uint64_t fold(uint64_t a, uint64_t b) {
-        __uint128_t product = (__uint128_t)a * b;
+        const Uint128 product = uint128_multiply(a, b);
 
-        return (uint64_t)product ^ (uint64_t)(product >> 64);
+        return product.low ^ product.high;
 }
 
 static uint64_t hash_string(uint64_t seed, const char *key) {
