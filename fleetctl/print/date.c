@@ -12,7 +12,7 @@ static const char *format(uint64_t at_s, bool has_seconds, char text[static DATE
         time_t at = (time_t)at_s;
         struct tm local;
 
-        if (at_s == 0 || !localtime_r(&at, &local) ||
+        if (at_s == 0 || (uint64_t)at != at_s || !localtime_r(&at, &local) ||
             strftime(text, DATE_BYTES, has_seconds ? "%F %T" : "%F %H:%M", &local) == 0)
                 text[0] = '\0';
         return text;

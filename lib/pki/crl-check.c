@@ -10,6 +10,7 @@
 #include <openssl/pem.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/utc.h"
 #include "lib/pki/private.h"
 
 #define BEGIN_CERTIFICATE "-----BEGIN CERTIFICATE-----"
@@ -42,8 +43,8 @@ static int crls_add(Crls *crls, const char *pem) {
         crls->lists[crls->n_lists++] = crl;
 
         until = X509_CRL_get0_nextUpdate(crl);
-        if (until && ASN1_TIME_to_tm(until, &utc) && timegm(&utc) < crls->until_s)
-                crls->until_s = timegm(&utc);
+        if (until && ASN1_TIME_to_tm(until, &utc) && utc_seconds(&utc) < crls->until_s)
+                crls->until_s = utc_seconds(&utc);
         return 0;
 }
 

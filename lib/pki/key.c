@@ -13,6 +13,7 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/base/text.h"
+#include "lib/base/utc.h"
 #include "lib/pki/private.h"
 
 /* A named curve and an uncompressed point. Other encodings would give one key several fingerprints. */
@@ -101,7 +102,7 @@ int pki_key_fingerprint(const char *key, char ret_fingerprint[static PKI_DIGEST_
 
 static uint64_t seconds_of(const ASN1_TIME *when) {
         struct tm tm;
-        time_t at = ASN1_TIME_to_tm(when, &tm) == 1 ? timegm(&tm) : 0;
+        int64_t at = ASN1_TIME_to_tm(when, &tm) == 1 ? utc_seconds(&tm) : 0;
 
         return at > 0 ? (uint64_t)at : 0;
 }

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/utc.h"
 #include "lib/tls/private.h"
 
 static bool name_is_valid(const unsigned char *utf8, int n_bytes) {
@@ -63,7 +64,8 @@ int tls_holder_read(const X509_NAME *subject, TlsHolder *ret_holder, Diag *diag)
 
 uint64_t tls_expires_s(const X509 *certificate) {
         struct tm tm;
-        time_t at = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1 ? timegm(&tm) : 0;
+        int64_t at = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1 ? utc_seconds(&tm)
+                                                                                : 0;
 
         return at > 0 ? (uint64_t)at : 0;
 }
