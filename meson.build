@@ -55,6 +55,11 @@ await_args = '-DFLEET_AWAIT="@0@"'.format(guard_dir / 'fleet-await')
 unitdir = get_option('prefix') / 'lib' / 'systemd' / 'system'
 user_unitdir = get_option('prefix') / 'lib' / 'systemd' / 'user'
 
+# etcd 3.4 refuses to run on all but x86-64 and ppc64le unless this names its architecture, as Go does. That is the architecture of the
+# programs, and not the kernel's: a Raspberry Pi often runs 32-bit programs on a 64-bit kernel.
+go_architectures = {'aarch64': 'arm64', 'x86': '386', 'x86_64': 'amd64'}
+etcd_architecture = 'ETCD_UNSUPPORTED_ARCH=' + go_architectures.get(host_machine.cpu_family(), host_machine.cpu_family())
+
 if get_option('daemon')
   directories = ['lib/base', 'lib/loop', 'lib/tls', 'lib/pki', 'lib/backup', 'lib/unit', 'lib/model', 'lib/store', 'lib/grpc', 'lib/etcd', 'lib/builtin', 'lib/serve',
                  'lib/registry', 'lib/host', 'lib/http', 'agent', 'engine', 'api', 'machine', 'programs', 'fleetd', 'fleetctl', 'units', 'docs']

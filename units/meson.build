@@ -45,6 +45,8 @@ install_data('isolation.conf', install_dir: guard_dir)
 install_data('fleet.socket', 'fleet-authority.socket', 'fleet-boot.service', 'fleet-networks.service', install_dir: unitdir)
 configure_file(input: 'fleet-names.service.in', output: 'fleet-names.service', configuration: { 'names': guard_dir / 'fleet-names' },
   install: true, install_dir: unitdir)
-install_data('fleet-host-names.service', 'fleet-etcd.service', install_dir: unitdir)
+install_data('fleet-host-names.service', install_dir: unitdir)
+configure_file(input: 'fleet-etcd.service.in', output: 'fleet-etcd.service', configuration: { 'architecture': etcd_architecture },
+  install: true, install_dir: unitdir)
 configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true, install_dir: unitdir)

@@ -11,4 +11,5 @@ pki_parts = static_library('pki-parts',
   'serve.c',
   'signer.c',
   'source.c',
+  c_args: '-DETCD_ARCHITECTURE="@0@"'.format(etcd_architecture),
   link_with: [pki, model, unit, base], include_directories: root)

@@ -123,7 +123,7 @@ bool peer_version_parse(const char *text, char ret_version[static PEER_VERSION_B
 int peer_version(char ret_version[static PEER_VERSION_BYTES], Diag *diag) {
         static const char label[] = "etcd Version: ";
         char *const words[] = { (char *)"etcd", (char *)"--version", NULL };
-        char *const variables[] = { (char *)"ETCD_UNSUPPORTED_ARCH=arm64", NULL }; /* for 3.4 */
+        char *const variables[] = { (char *)ETCD_ARCHITECTURE, NULL };
         _cleanup_(buf_done) Buf out = buf_make(OUTPUT_MAX_BYTES);
         const int r = spawn_run(words, variables, &out, (uint64_t)30 * US_PER_S);
         const char *found;
