@@ -5,10 +5,12 @@
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 logs=$top/build/logs # the output of each step; .gitignore covers build/
 
-build_packages=(gcc libc6-dev meson ninja-build pkg-config libsystemd-dev libevent-dev libjansson-dev libnghttp2-dev
-        libprotobuf-c-dev protobuf-c-compiler libsqlite3-dev libssl-dev libcurl4-openssl-dev)
+build_tool_packages=(gcc meson ninja-build pkg-config protobuf-c-compiler)
+library_packages=(libc6-dev libcurl4-openssl-dev libevent-dev libjansson-dev libnghttp2-dev libprotobuf-c-dev libsqlite3-dev libssl-dev
+        libsystemd-dev)
+build_packages=("${build_tool_packages[@]}" "${library_packages[@]/%/${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}}") # see scripts/cross
 deb_packages=(build-essential debhelper)
-tar_packages=(cmake dpkg-dev)
+tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
 quick_packages=(python3 check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
 test_packages=("${quick_packages[@]}" git eslint clang lld clang-tidy libclang-rt-14-dev chromium musl-tools prometheus haproxy tmux

@@ -16,6 +16,7 @@
  */
 
 #include <assert.h>
+#include <inttypes.h>
 
 #include "agent/boot/boot.h"
 #include "agent/core/step.h"
@@ -37,7 +38,7 @@ void agent_leave_now(Agent *agent) {
                 return;
 
         if (agent->stats.n_leaving > 0)
-                log_line(LOG_NOTICE, "%zu units run nowhere else and are stopped here",
+                log_line(LOG_NOTICE, "%" PRIu64 " units run nowhere else and are stopped here",
                          agent->stats.n_leaving);
         agent->stay = AGENT_EMPTIES;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {

@@ -10,11 +10,12 @@ executable('fleet-quadlet', 'main.c',
   install: true,
   install_dir: guard_dir)
 
-# Runs in containers, whatever their C library.
+# Runs in containers, whatever their C library. On 32-bit ARM, glibc has no static programs that are position-independent.
+static = host_machine.cpu_family() == 'arm' ? '-static' : '-static-pie'
 executable('fleet-env', 'env.c',
   include_directories: root,
   pie: false,
   c_args: ['-fPIE', '-fno-sanitize=all'],
-  link_args: ['-static-pie', '-fno-sanitize=all'],
+  link_args: [static, '-fno-sanitize=all'],
   install: true,
   install_dir: guard_dir)

@@ -101,7 +101,7 @@ static void on_write(unsigned from, const StoreKv *kv, bool is_deletion, void *u
 static void on_unit(const char *name, bool is_active, void *userdata) {
         const SimMachine *machine = userdata;
         const Scene *scene = container_of(machine->sim, Scene, sim);
-        char who[8];
+        char who[16];
 
         (void)snprintf(who, sizeof(who), "m%d", (int)(machine - machine->sim->machines));
         begin_line(scene, who);

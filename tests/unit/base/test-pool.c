@@ -17,7 +17,8 @@ enum { N_OBJECTS = 500 };
 static bool is_mapped(char *object) {
         const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
 
-        return msync(object - (uintptr_t)object % page_bytes, 1, MS_ASYNC) == 0 || errno != ENOMEM;
+        return mincore(object - (uintptr_t)object % page_bytes, 1, &(unsigned char){ 0 }) == 0 ||
+               errno != ENOMEM;
 }
 
 static bool holds_only(const char *object, size_t n_bytes, char byte) {

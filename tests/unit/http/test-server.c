@@ -4,9 +4,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/vm_sockets.h>
 #include <stdio.h>
+#include <sys/socket.h>
 #include <unistd.h>
+/* needs sys/socket.h first */
+#include <linux/vm_sockets.h>
 
 #include "tests/unit/http/fixture.h"
 
