@@ -43,7 +43,7 @@ class RenumberMembers(RenumberTest):
 
     def test_one_member_and_all_can_be_renumbered(self):
         m1, m2, m3 = machines = self.cluster.machines
-        _, token = store_arguments(fleetd(m1, "init", "--replicated").ok())
+        _, token = store_arguments(fleetd(m1, "init", "--replicated", "--address", m1.address).ok())
         self.assert_whole(m1)
         self.only_member(*machines)
         for machine in m2, m3:
