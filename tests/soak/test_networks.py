@@ -199,7 +199,9 @@ class Nat(Story, unittest.TestCase):
         self.fleetd(m2, "join", "--store", self.address(m1), token, *self.flags(m2))
         self.assertCountEqual([member["url"] for member in m1.api("GET", "/fleet/v1/cluster").body["members"]],
                               [f"https://{self.address(machine)}:4379" for machine in (m1, m2)])
-        self.assertIn("run 'fleetd init --address 198.51.100.9'", m2.exec("fleetd", "join", "--store", self.address(m1), token, "--address=198.51.100.9").err)
+        for force in ((), ("--force",)):
+            refused = m2.exec("fleetd", "join", "--store", *force, self.address(m1), token, "--address=198.51.100.9")
+            self.assertIn("run 'fleetd init --address 198.51.100.9'", refused.err)
 
 
 class Ipv6Only(Story, unittest.TestCase):

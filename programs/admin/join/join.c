@@ -516,23 +516,24 @@ static int join_store(Setup *setup, const Join *join, Diag *diag) {
         return r ?: learner_join(setup, address, join->version, diag);
 }
 
-/* Only `fleetd init` moves a member of the store. */
-static int check_member_address(const Setup *setup, Diag *diag) {
+/* Only `fleetd init` moves a member of the store. --force is for one that was removed meanwhile. */
+static int check_member_address(const Setup *setup, const Join *join, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         char host[CLUSTER_HOST_BYTES];
 
         if (!*setup->options.address || !etcd_has_data() || !peer_own_host(host) ||
             streq(host, setup->options.address) || cluster_record_load(&cluster, NULL) < 0 ||
-            !cluster_record_member(&cluster, setup->identity.machine) || setup->options.is_forced)
+            !cluster_record_member(&cluster, setup->identity.machine) ||
+            (setup->options.is_forced && check_key(setup, join, &(Diag){ 0 }) < 0))
                 return 0;
         return diag_set(
-                diag, -EALREADY,
+                diag, -EINVAL,
                 "this machine is a member of the store at %s. To move that, run 'fleetd init --address %s' here",
                 host, setup->options.address);
 }
 
 static int prepare_store(const Setup *setup, Join *join, Diag *diag) {
-        int r = etcd_check_machine(join->version, diag) ?: check_member_address(setup, diag);
+        int r = etcd_check_machine(join->version, diag) ?: check_member_address(setup, join, diag);
 
         if (r == 0 && authority_is_here() && !join->has_member &&
             join->credentials >= CREDENTIALS_UNUSABLE)
