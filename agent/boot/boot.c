@@ -27,6 +27,7 @@
 #include "agent/core/step.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"
+#include "lib/store/space.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -81,6 +82,13 @@ static void set_phase(Boot *boot, BootPhase phase) {
 static void wait_for_store(Boot *boot, uint64_t us) {
         set_phase(boot, BOOT_WAITING);
         timer_set_in(boot->writer.agent->loop, &boot->timer, us);
+}
+
+static const char *store_trouble(const Agent *agent) {
+        const Store *store = registry_store(agent->registry);
+
+        return store_is_connected(store) && store_space(store).is_full ? "is full"
+                                                                       : "cannot be reached";
 }
 
 /* RUNNING */
@@ -181,10 +189,10 @@ static int take_units(Boot *boot, const BootChoice *choice, uint64_t age_s) {
                                     &choice->units[i]);
         log_line(
                 LOG_WARNING,
-                "The store cannot be reached: starting %zu of %zu units from the schedule on disk, which was current %" PRIu64
+                "The store %s: starting %zu of %zu units from the schedule on disk, which was current %" PRIu64
                 " h %" PRIu64
                 " min ago. Units that were stopped or moved since then run until the store is back",
-                n_used, choice->n_units, age_s / 3600, age_s / 60 % 60);
+                store_trouble(agent), n_used, choice->n_units, age_s / 3600, age_s / 60 % 60);
 
         boot->phase = BOOT_RUNNING;
         agent->recall = recall;
@@ -250,10 +258,9 @@ static void task_done(AgentDiskTask *task, int status, const char *answer, size_
         if (r == -ENOMEM) {
                 wait_for_store(boot, BOOT_RETRY_US);
         } else if (r < 0) {
-                log_line(
-                        LOG_WARNING,
-                        "The store cannot be reached, and no unit starts from the schedule on disk: %s",
-                        why_ignored(r));
+                log_line(LOG_WARNING,
+                         "The store %s, and no unit starts from the schedule on disk: %s",
+                         store_trouble(boot->writer.agent), why_ignored(r));
                 set_phase(boot, BOOT_OVER);
                 notify(boot, AGENT_COPY_IGNORED, "");
         }
@@ -262,12 +269,13 @@ static void task_done(AgentDiskTask *task, int status, const char *answer, size_
 /* WAITING */
 
 /* Begins to read the schedule on disk when the wait is over. Not if a connected store has listed the
- * schedule: the machine then either joins in a moment, or is kept out on purpose. */
+ * schedule: the machine then either joins in a moment, or is kept out on purpose. But a full store grants no lease. */
 static void check_store(Boot *boot) {
         const Agent *agent = boot->writer.agent;
+        const Store *store = registry_store(agent->registry);
 
         if (timer_is_set(&boot->timer) || !host_is_ready(agent->host) ||
-            (agent->was_synced && store_is_connected(registry_store(agent->registry))))
+            (agent->was_synced && store_is_connected(store) && !store_space(store).is_full))
                 return;
         boot->task = (AgentDiskTask){ task_run, task_done, COPY_MAX_BYTES };
         if (boot->writer.disk->begin(boot->writer.disk, &boot->task) < 0)

@@ -63,6 +63,29 @@ START_TEST(test_requests_made_meanwhile_follow_a_boot_without_the_store) {
 }
 END_TEST
 
+/* It lists the schedule, and grants no lease. */
+START_TEST(test_a_full_store_keeps_no_unit_down) {
+        Sim sim;
+
+        set_up_with_disk(&sim);
+        set_row(&sim, "gone.service", text, JOB_STATE_LAUNCHED, 1);
+        rig_run_ms(&sim.rig, WRITE_MS);
+        sim_power_off(&sim, 0);
+        sim_remove_row(&sim, 0, "gone.service");
+        memory_store_set_full(sim.rig.memory, true);
+        sim_start(&sim, 0);
+        rig_run_ms(&sim.rig, BOOT_MS);
+        ck_assert(is_active(&sim, "a.service"));
+        ck_assert(!is_active(&sim, "gone.service"));
+
+        memory_store_set_full(sim.rig.memory, false);
+        rig_run_ms(&sim.rig, BACK_MS);
+        ck_assert_uint_eq(n_starts(&sim, "a.service"), 1);
+        ck_assert_ptr_nonnull(strstr(sim_state(&sim, 0, "a.service"), "\"active\":\"active\""));
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_wait_for_another_machine_ends_without_the_store) {
         Sim sim;
 
@@ -194,6 +217,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_requests_made_meanwhile_follow_a_boot_without_the_store,
+                test_a_full_store_keeps_no_unit_down,
                 test_wait_for_another_machine_ends_without_the_store,
                 test_after_does_not_wait_for_a_job_without_the_store,
                 test_a_unit_stays_on_disk_until_it_is_handed_over,
