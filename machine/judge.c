@@ -62,7 +62,9 @@ static StateVerdict judge_store(const StateFacts *facts) {
 
 StateJudgement state_judge(const StateFacts *facts) {
         StateJudgement judgement = { .file = STATE_SECRETS_KEY,
-                                     .has_authority = facts->has_authority };
+                                     .has_authority = facts->has_authority,
+                                     .lacks_config = facts->has_builtin &&
+                                                     facts->has_joined_other };
 
         judgement.verdict = judge_keys(facts, &judgement.file);
         if (judgement.verdict == VERDICT_SOUND)
@@ -119,10 +121,17 @@ static const struct Explanation {
                                              "run 'fleetd replace-authorities --finish' here, which names the machines that have yet to join" },
 };
 
+static const struct Explanation lost_config = {
+        "it has joined a cluster, but its fleet.conf no longer names the store",
+        "bring that file back and restart fleet; or run 'fleetctl create-token' on a member, and here the 'fleetd join' command that it prints"
+};
+
 const char *state_explain(StateJudgement judgement, char ret_why[static STATE_WHY_BYTES]) {
         const StateVerdict verdict = judgement.verdict < VERDICT_SOUND ? judgement.verdict
                                                                        : VERDICT_SOUND;
-        const struct Explanation *found = &explanations[verdict];
+        const struct Explanation *found = verdict == VERDICT_STORE_LOST && judgement.lacks_config
+                                                  ? &lost_config
+                                                  : &explanations[verdict];
         const char *cause = found->cause ?: "";
 
         (void)snprintf(ret_why, STATE_WHY_BYTES, "%.160s%s",

@@ -59,6 +59,7 @@ typedef struct StateFacts {
         /* The built-in store on this machine. */
         bool has_builtin;
         bool has_backups;
+        bool has_joined_other; /* it has joined a store elsewhere, which its configuration does not name */
         int64_t file, revision; /* as in Witness; 0 if it is missing or empty */
 
         /* The member of the replicated store on this machine. */
@@ -81,6 +82,7 @@ typedef struct StateJudgement {
         StateVerdict verdict;
         StateFile file; /* the damaged one */
         bool has_authority;
+        bool lacks_config; /* with VERDICT_STORE_LOST: it looks for the store in the wrong place */
 } StateJudgement;
 
 enum { STATE_WHY_BYTES = 256 /* for state_explain() */ };

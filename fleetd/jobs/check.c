@@ -133,6 +133,8 @@ int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
         read_witness(state);
         state->facts.has_builtin = true;
         state->facts.has_backups = position.identity == 0 && has_backups();
+        state->facts.has_joined_other = position.identity == 0 && state_has(STATE_JOIN_SETTINGS) &&
+                                        !state_has(STATE_AUTHORITY);
         state->facts.file = position.identity;
         state->facts.revision = position.revision;
         remedy = state_explain(state_judge(&state->facts), state->why);
