@@ -51,7 +51,7 @@ class Firewalls(unittest.TestCase):
         fleetd(m2, "join", address, token).ok()
 
         address, token = store_arguments(fleetd(m1, "init", "--replicated").ok())
-        self.assertRegex(fleetd(m2, "join", "--store", address, token, "--timeout=20s").err, r"does not reach TCP port 4380 of m2")
+        self.assert_says(fleetd(m2, "join", "--store", address, token, "--timeout=20s"), 5, r"does not reach TCP port 4380 of m2")
         sh(m2, "ufw allow fleet; ufw allow fleet-store")
         for machine in m2, m3:
             self.assertNotIn("Warning", fleetd(machine, "join", "--store", address, token).err)

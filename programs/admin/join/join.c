@@ -255,7 +255,7 @@ static void report_other_address(const Join *join) {
         else if (port && !streq(join->grant.host, join->host))
                 (void)fprintf(
                         stderr,
-                        "Warning: this machine will not use %s, which the store's certificate lacks, but %s. To change that, run 'fleetd init --name %s' there, and 'fleetd follow %s' here\n",
+                        "Warning: this machine will not use %s, which the store's certificate lacks, but %s. To change that, run 'fleetd init --name %s' there, and 'fleetd follow %s' here; if that machine has a new address, give it with --address instead\n",
                         join->host, join->grant.host, join->host, join->host);
 }
 

@@ -223,8 +223,13 @@ int ports_list_closed(const Setup *setup, StrList *messages) {
 
 void ports_print_closed(const Setup *setup, const char *prefix) {
         _cleanup_(strlist_done) StrList messages = { 0 };
+        const Retry retry = retry_for(2 * WAIT_US, 25 * POLL_MS);
 
-        (void)ports_list_closed(setup, &messages);
+        /* A member restarts after a revocation, and refuses connections for a moment. */
+        do {
+                strlist_done(&messages);
+                (void)ports_list_closed(setup, &messages);
+        } while (messages.n_items > 0 && retry_pause(&retry));
         for (size_t i = 0; i < messages.n_items; i++)
                 (void)fprintf(stderr, "%s: %s; %s\n", prefix, messages.items[i], ports_remedy);
 }
