@@ -8,7 +8,7 @@
  * only delay it. A unit that keeps changing by itself, such as a service that systemd restarts
  * whenever it dies, is reported once a second with its latest state. Answers to requests, and the
  * first and last report of a unit, never wait for that. After a report that the store was slow to
- * answer, all states wait for a while.
+ * answer, all states wait for a while (StorePace).
  *
  * Facts go with the state. If only they differ, as when a crash loop is back in the state that was
  * reported, the report waits a few seconds for a change of state.
@@ -28,7 +28,6 @@
 
 #include "agent/core/feature.h"
 #include "agent/core/step.h"
-#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/host/facts.h"
@@ -47,10 +46,8 @@ enum {
         STATE_LATE_US = 5 * US_PER_S,       /* a report that has waited this long is late */
         STATE_FILES_US = 2 * US_PER_S,      /* how long a report waits for further files */
         STATE_RETRY_US = 400 * US_PER_MS,   /* after the first failed report */
-        STATE_REST_ANSWERS =
-                4, /* after a slow report, the next waits up to this many times as long */
-        AGENT_CLOSE_GRACE_US = US_PER_S, /* for the last report */
-        AGENT_REPAIR_US = US_PER_S,      /* delay that gathers changes by others to the states */
+        AGENT_CLOSE_GRACE_US = US_PER_S,    /* for the last report */
+        AGENT_REPAIR_US = US_PER_S,         /* delay that gathers changes by others to the states */
 
         /* For this many steps in progress, a start gets STATE_TIMEOUT_US more, up to this often. */
         STATE_BUSY_UNITS = 40,
@@ -378,10 +375,14 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
  * due. */
 static uint64_t states_fill(Agent *agent) {
         uint64_t now_us = loop_now_us(agent->loop), next_us = UINT64_MAX;
+        const size_t n_ops_max = agent->is_closing ? STATE_OPS_MAX
+                                                   : store_pace_ops(&agent->store_pace,
+                                                                    registry_store(agent->registry),
+                                                                    STATE_OPS_MAX);
         List later = { 0 };
         ListNode *node;
 
-        while (registry_write_size(&agent->write) < STATE_OPS_MAX &&
+        while (registry_write_size(&agent->write) < n_ops_max &&
                (node = list_pop(&agent->states_due))) {
                 AgentUnit *unit = container_of(node, AgentUnit, state_node);
                 uint64_t due_us = unit_due_us(unit);
@@ -438,17 +439,6 @@ static void flush_end(LoopTimer *grace) {
         agent->flushed(agent);
 }
 
-/* A store that is slow gets fewer and larger reports. */
-static void states_rest(Agent *agent, uint64_t took_us) {
-        unsigned n_failures = 0;
-
-        if (took_us >= STORE_SLOW_US)
-                agent->rest_until_us = loop_now_us(agent->loop) +
-                                       backoff_next_us(&n_failures, loop_env(agent->loop),
-                                                       STATE_REST_ANSWERS * took_us,
-                                                       STORE_RETRY_MAX_US);
-}
-
 /* Files that arrive one by one would cause a report each. */
 static uint64_t states_rest_until_us(const Agent *agent) {
         const AgentUnit *first = FOREACH_FIRST(list, AgentUnit, &agent->states_due, state_node);
@@ -456,7 +446,7 @@ static uint64_t states_rest_until_us(const Agent *agent) {
                                           ? first->state_since_us + STATE_FILES_US
                                           : 0;
 
-        return files_us > agent->rest_until_us ? files_us : agent->rest_until_us;
+        return files_us > agent->store_pace.until_us ? files_us : agent->store_pace.until_us;
 }
 
 /* The earliest time of the next report. If a unit has lost its assignment before its first report,
@@ -475,6 +465,7 @@ static uint64_t states_due_us(const Agent *agent) {
 static void on_states_written(RegistryWrite *write, int status, int64_t revision) {
         Agent *agent = container_of(write, Agent, write);
         const uint64_t took_us = loop_now_us(agent->loop) - write->request.started_us;
+        const Store *store = registry_store(agent->registry);
         uint64_t retry_us;
         ListNode *node;
 
@@ -493,10 +484,11 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
                 return;
         }
 
-        if (status == 0) {
-                states_rest(agent, took_us);
+        if (status == 0 || store_allowance_us(store) > 0)
+                store_pace_note(&agent->store_pace, store, took_us,
+                                !list_is_empty(&agent->states_due));
+        if (status == 0)
                 return;
-        }
         log_line(LOG_DEBUG, "Cannot report states: %s", registry_outcome_to_string(status));
         retry_us = loop_now_us(agent->loop) + registry_retry_us(agent->registry, STATE_RETRY_US);
         agent->pace.due_us = retry_us + agent->report_interval_us;

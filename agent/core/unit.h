@@ -13,6 +13,7 @@
 #include "lib/registry/follow.h"
 #include "lib/registry/own-writes.h"
 #include "lib/registry/write.h"
+#include "lib/store/load.h"
 #include "lib/store/scope.h"
 
 typedef struct AgentUnit AgentUnit;
@@ -208,9 +209,9 @@ struct Agent {
         LoopTimer repair;      /* when set, the states are listed again on expiry */
         LoopTimer state_timer; /* when set, reports wait for it */
         uint64_t report_interval_us;
-        uint64_t rest_until_us; /* states gather until then, because the last report was slow */
-        Pace pace;              /* of reports */
-        LoopTimer grace;        /* bounds the last report */
+        StorePace store_pace; /* of reports, by how long they take... */
+        Pace pace;            /* ...and by their interval */
+        LoopTimer grace;      /* bounds the last report */
         void (*flushed)(Agent *agent);
 
         /* Leaving the cluster, and closing */

@@ -17,6 +17,7 @@
 #include <sys/param.h>
 
 #include "lib/base/log.h"
+#include "lib/store/load.h"
 
 enum {
         PAUSE_NAMES_MAX = 8,              /* machines that one log line names */
@@ -83,10 +84,12 @@ static void on_probe(LeaseProbe *probe) {
         size_t n_others = missing_set->n_present > 0 ? missing_set->n_present - 1 : 0;
         size_t n_silent = probe->n_others > 0 ? howmany(probe->n_silent * n_others, probe->n_others)
                                               : 0;
+        const int64_t overload_s =
+                (int64_t)(store_overload_us(registry_store(pause->term->registry)) / US_PER_S);
         bool is_mass = missing_set->n_missing + n_silent > missing_limit(missing_set);
 
         FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node) {
-                int64_t left_s = probe_result(probe, machine->lease).left_s;
+                int64_t left_s = MAX(probe_result(probe, machine->lease).left_s, overload_s);
                 uint64_t until_us;
 
                 if (!machine->awaits_probe || machine->probe_us > pause->probe_us)

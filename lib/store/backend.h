@@ -43,6 +43,8 @@ typedef struct StoreLoad {
         uint64_t since_us;  /* when the connection was made or lost */
         uint64_t took_us;   /* the time of the slowest request, less a quarter for each later one */
         uint64_t failed_us; /* requests from this time on are a new round; see `n_failures` */
+        /* Beginning and end of a series of writes and renewals that took a second or more. */
+        uint64_t behind_from_us, behind_until_us;
         int64_t lease_ttl_s;                 /* of the lease that was granted or renewed last */
         uint8_t n_failures[_STORE_KIND_MAX]; /* rounds of requests that have failed in a row */
 } StoreLoad;

@@ -13,11 +13,34 @@ enum {
         SLOW_ANSWERS = 3,  /* a timeout allows for answers this many times as slow as the last */
         TIMEOUTS_MAX = 4,  /* and grows to this many times its usual value */
         SPREAD_SHARE = 16, /* of the additional time */
+
+        BEHIND_US = US_PER_S, /* as in etcd's rule for renewals */
+
+        /* A writer rests for up to this many times as long as a slow write took. */
+        REST_ANSWERS = 4,
+        /* In a large cluster it also does, by what a write takes beyond this, once for each such part of the
+         * additional lease time: 30 times with 60 s. */
+        QUICK_WRITE_US = 50 * US_PER_MS,
+        REST_TTL_US = 1500 * US_PER_MS,
+        FIRST_OPS = 8,
+        DOUBLINGS_MAX = 8,
 };
 
 void store_load_reset(Store *store) {
         store->load = (StoreLoad){ .since_us = loop_now_us(store->loop),
+                                   .behind_from_us = store->load.behind_from_us,
+                                   .behind_until_us = store->load.behind_until_us,
                                    .lease_ttl_s = store->load.lease_ttl_s };
+}
+
+static uint64_t load_ttl_us(const StoreLoad *load) {
+        return (uint64_t)load->lease_ttl_s * US_PER_S;
+}
+
+/* An idle machine only renews, so one renewal in time does not end the series. */
+static bool load_is_behind(const StoreLoad *load, uint64_t now_us) {
+        return load->behind_until_us > 0 &&
+               now_us - load->behind_until_us < load_ttl_us(load) * 3 / 4;
 }
 
 void store_load_note_end(Store *store, const StoreRequest *request, int status,
@@ -35,6 +58,11 @@ void store_load_note_end(Store *store, const StoreRequest *request, int status,
             request->kind == STORE_KIND_STATUS || request->kind == STORE_KIND_COMPACT)
                 return;
 
+        if (request->kind != STORE_KIND_RANGE && now_us - request->started_us >= BEHIND_US) {
+                if (!load_is_behind(load, now_us))
+                        load->behind_from_us = request->started_us;
+                load->behind_until_us = now_us;
+        }
         load->took_us = MAX(now_us - request->started_us, load->took_us - load->took_us / 4);
         /* A store that cannot write may still read, and renew leases. */
         if (!has_failed)
@@ -85,4 +113,38 @@ uint64_t store_retry_us(const Store *store, uint64_t first_us) {
 uint64_t store_spread_us(const Store *store) {
         return (store_timeout_us(store, STORE_CALL_TIMEOUT_US) - STORE_CALL_TIMEOUT_US) /
                SPREAD_SHARE;
+}
+
+uint64_t store_overload_us(const Store *store) {
+        const StoreLoad *load = &store->load;
+        const bool has_lasted = load->behind_until_us - load->behind_from_us >=
+                                load_ttl_us(load) / 3;
+
+        return load->lease_ttl_s > SMALL_TTL_S && has_lasted &&
+                               load_is_behind(load, loop_now_us(store->loop))
+                       ? load_ttl_us(load)
+                       : 0;
+}
+
+size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_max) {
+        return store->load.lease_ttl_s > SMALL_TTL_S
+                       ? MIN((size_t)FIRST_OPS << pace->n_doublings, n_max)
+                       : n_max;
+}
+
+void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more) {
+        const uint64_t more_ttl_us = store_ttl_share_us(store->load.lease_ttl_s,
+                                                        STORE_SHARE_TIMEOUT);
+        const bool is_slow = took_us >= STORE_SLOW_US;
+        uint64_t rest_us = is_slow ? REST_ANSWERS * took_us : 0;
+        unsigned n_failures = 0;
+
+        if (took_us > QUICK_WRITE_US)
+                rest_us += (took_us - QUICK_WRITE_US) *
+                           (more_ttl_us * STORE_SHARE_TIMEOUT / REST_TTL_US);
+        if (rest_us > 0)
+                pace->until_us = loop_now_us(store->loop) +
+                                 backoff_next_us(&n_failures, loop_env(store->loop), rest_us,
+                                                 STORE_RETRY_MAX_US + more_ttl_us);
+        pace->n_doublings = has_more && !is_slow ? MIN(pace->n_doublings + 1, DOUBLINGS_MAX) : 0;
 }

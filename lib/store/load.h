@@ -50,3 +50,22 @@ uint64_t store_retry_us(const Store *store, uint64_t first_us);
 /* Over how much time machines should spread a request that all of them make for the same event; 0 while
  * a small cluster's store answers quickly. */
 uint64_t store_spread_us(const Store *store);
+
+/* If the store of a large cluster has been behind with writes and renewals for so long that leases of healthy
+ * machines may have ended, the time that these need to return; otherwise 0. */
+uint64_t store_overload_us(const Store *store);
+
+/* The pace of a writer that every machine has. etcd refuses renewals while it is a second behind with its
+ * writes, so together they must leave it time. Each rests in proportion to how long its last write took. In a
+ * large cluster it also begins with few operations, and writes more at once only while that goes quickly.
+ * Zeroed, it may write. */
+typedef struct StorePace {
+        uint64_t until_us; /* no write before this */
+        uint8_t n_doublings;
+} StorePace;
+
+/* How many operations the next write may have: at most `n_max`. */
+size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_max);
+
+/* A write has ended, with or without an answer. `has_more` says that further operations are waiting. */
+void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more);

@@ -282,18 +282,23 @@ static void memory_call_reply(MemoryCall *call) {
         memory_call_travel(call, delay_us);
 }
 
+static uint64_t memory_call_cost_us(const MemoryCall *call) {
+        const MemoryCosts *costs = &call->memory->costs;
+        const StoreTxn *txn = &call->arguments.txn;
+
+        return costs->request_us + costs->write_us * txn->n_ops +
+               costs->key_us * (call->answer.reply.n_kvs + txn->n_compares + txn->n_ops);
+}
+
 static void memory_call_carry_out(MemoryCall *call) {
         MemoryStore *memory = call->memory;
-        const StoreTxn *txn = &call->arguments.txn;
         uint64_t sequence = memory_data_next_sequence(&memory->data);
         int status;
 
         call->state = CALL_WAITING;
         status = memory_call_dispatch(call);
         call->answer.reply.revision = memory->data.revision;
-        memory_store_charge(memory, memory->costs.request_us +
-                                            memory->costs.key_us * (call->answer.reply.n_kvs +
-                                                                    txn->n_compares + txn->n_ops));
+        memory_store_charge(memory, memory_call_cost_us(call));
         memory_store_notify(memory, sequence, call->from);
 
         if (!call->request) {
@@ -375,12 +380,39 @@ MemoryLoad memory_store_load(const MemoryStore *memory) {
         return memory->load;
 }
 
+static bool memory_store_is_behind(const MemoryStore *memory) {
+        uint64_t done_us = memory->busy_until_us;
+
+        for (ListNode *n = list_first(&memory->queue); n; n = list_next(&memory->queue, n)) {
+                const MemoryCall *call = container_of(n, MemoryCall, queue_node);
+
+                done_us += memory_call_cost_us(call);
+                if (!memory_call_reads(call) && done_us > loop_now_us(memory->loop) + US_PER_S)
+                        return true;
+        }
+        return false;
+}
+
+static void memory_call_renew(MemoryCall *call) {
+        if (!call->request || call->is_ending || !memory_store_is_behind(call->memory)) {
+                memory_call_carry_out(call);
+                return;
+        }
+        call->status = STORE_E_UNREACHABLE;
+        call->state = CALL_REPLYING;
+        memory_call_travel(call, US_PER_S);
+}
+
 static void memory_call_arrive(MemoryCall *call) {
         if (call->client && call->client->faults.is_cut && !call->is_late) {
                 memory_call_lose(call);
                 if (!call->request && call->state == CALL_WAITING)
                         memory_call_free(call);
-        } else if (call->memory->costs.request_us > 0)
+        } else if (call->memory->costs.refuses_renewals &&
+                   (call->arguments.kind == STORE_KIND_LEASE_KEEP_ALIVE ||
+                    call->arguments.kind == STORE_KIND_LEASE_QUERY))
+                memory_call_renew(call);
+        else if (call->memory->costs.request_us > 0)
                 memory_call_enqueue(call);
         else
                 memory_call_carry_out(call);

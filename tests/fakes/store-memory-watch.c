@@ -90,10 +90,14 @@ static bool memory_watch_wants(const MemoryWatch *w, const MemoryVersion *versio
 /* Starts a delivery, which leaves the store at `from_us`. */
 static void memory_watch_schedule(MemoryWatch *w, uint64_t from_us) {
         Loop *loop = w->client->store.loop;
+        const char *lagging = w->client->faults.lagging;
         uint64_t due_us;
 
         w->is_pending = true;
         w->latency_us = store_memory_draw_latency_us(w->client);
+        if (lagging && w->key.n_bytes >= strlen(lagging) &&
+            memcmp(w->key.data, lagging, strlen(lagging)) == 0)
+                w->latency_us += US_PER_S;
         due_us = from_us + w->latency_us;
 
         if (due_us <= loop_now_us(loop))

@@ -34,6 +34,8 @@ typedef struct StoreFaults {
         uint32_t late_apply_ppm;    /* a lost write is carried out `late_apply_us` later */
         uint64_t late_apply_us;
         uint32_t unreachable_ppm; /* the request is refused at once with STORE_E_UNREACHABLE */
+        const char
+                *lagging; /* static, or NULL: watches whose key begins like this lag by a second */
 } StoreFaults;
 
 /* Set the faults of one client; healing a cut resumes its watches. */
@@ -44,6 +46,9 @@ typedef struct MemoryCosts {
         uint64_t request_us; /* each request, and each start of a watch */
         uint64_t key_us;     /* each key that is read, compared, written or reported to a watch */
         uint64_t report_us;  /* each report to a watch */
+        uint64_t write_us;   /* more for each key that is written */
+        /* As in etcd, renewals and queries of leases do not queue, and are refused if a write will wait for a second more. */
+        bool refuses_renewals;
 } MemoryCosts;
 
 /* Give the store a finite capacity: it works on one request at a time, in the order of their arrival.

@@ -24,6 +24,8 @@ enum {
         LARGE_TTL_S = 60,                 /* the lease time of thousands of machines */
         REQUEST_TIMEOUT_US = 2500 * 1000, /* the default of etcd_request_timeout */
         RECOVERY_S = 60,
+        COUNT_S = 60, /* of a foreign client */
+        START_MS = 30 * 1000,
         QUEUE_MAX = 8 * N_MACHINES, /* at any time */
         CALM_WAIT_MS = 1000,        /* for an answer, after the recovery */
 };
@@ -50,6 +52,8 @@ typedef struct Overload {
         uint64_t seed;
         LoopTimer wave;
         unsigned n_waves;
+        unsigned n_units;
+        unsigned start_ms;    /* how long each unit takes at least */
         unsigned n_lost;      /* machines */
         unsigned n_withdrawn; /* assignments */
         unsigned n_elections;
@@ -65,11 +69,11 @@ static void on_wave(LoopTimer *timer) {
         Overload *o = container_of(timer, Overload, wave);
         char name[32], text[96];
 
-        for (unsigned i = o->n_waves; i < N_UNITS; i += N_WAVES) {
+        for (unsigned i = o->n_waves; i < o->n_units; i += N_WAVES) {
                 name_unit(i, name);
                 (void)snprintf(text, sizeof(text),
                                "[Service]\nExecStart=/bin/p\n[X-Fake]\nStartDelayMs=%u\n",
-                               100 * (i / N_WAVES % N_CONTENTS));
+                               o->start_ms + 100 * (i / N_WAVES % N_CONTENTS));
                 sim_submit(&o->sim, name, text, JOB_STATE_LAUNCHED);
         }
         if (++o->n_waves < N_WAVES)
@@ -125,7 +129,7 @@ static void make_trouble(Overload *o, uint64_t for_ms) {
                       __VA_ARGS__)
 
 static void check_units(Overload *o) {
-        for (unsigned i = 0; i < N_UNITS; i++) {
+        for (unsigned i = 0; i < o->n_units; i++) {
                 unsigned n_starts = 0, n_reported = 0;
                 char name[32];
 
@@ -183,7 +187,7 @@ static void tear_down(Overload *o) {
 
 /* Returns the work that the story has caused. */
 static MemoryLoad play(const Plot *plot, uint64_t seed, bool has_trouble) {
-        Overload o = { .plot = plot, .seed = seed, .wave.fn = on_wave };
+        Overload o = { .plot = plot, .seed = seed, .n_units = N_UNITS, .wave.fn = on_wave };
         Rig *rig = &o.sim.rig;
         uint64_t after_ms, for_ms, n_before;
         MemoryLoad load;
@@ -222,11 +226,14 @@ static MemoryLoad play(const Plot *plot, uint64_t seed, bool has_trouble) {
         return load;
 }
 
-static void play_seeds(const Plot *plot) {
+static uint64_t count_seeds(void) {
         const char *text = getenv("OVERLOAD_SEEDS");
-        const uint64_t n_seeds = text ? strtoull(text, NULL, 10) : N_SEEDS;
 
-        for (uint64_t seed = 0; seed < n_seeds; seed++) {
+        return text ? strtoull(text, NULL, 10) : N_SEEDS;
+}
+
+static void play_seeds(const Plot *plot) {
+        for (uint64_t seed = 0; seed < count_seeds(); seed++) {
                 const uint64_t n_usual = play(plot, seed, false).n_requests;
                 const uint64_t n_requests = play(plot, seed, true).n_requests;
 
@@ -253,6 +260,80 @@ START_TEST(test_cluster_recovers_from_a_slow_store) {
         play_seeds(&(Plot){ "small, slowed", TROUBLE_SLOWDOWN, SIM_TTL_S, 30, 60, 2, 160, false });
         play_seeds(
                 &(Plot){ "large, slowed", TROUBLE_SLOWDOWN, LARGE_TTL_S, 60, 120, 8, 160, true });
+}
+END_TEST
+
+/* Each count holds up all writes for `count_ms`. Returns how many leases were lost. */
+static unsigned play_counted(uint64_t seed, uint64_t count_ms) {
+        Overload o = { .plot = &(Plot){ .name = "counted", .ttl_s = LARGE_TTL_S },
+                       .seed = seed,
+                       .n_units = 4 * N_UNITS,
+                       .wave.fn = on_wave };
+        Rig *rig = &o.sim.rig;
+        unsigned n_lost;
+
+        set_up(&o);
+        /* The units take a while to start, and are all reported at once. */
+        o.start_ms = START_MS;
+        memory_store_set_costs(rig->memory, (MemoryCosts){ 0 });
+        on_wave(&o.wave);
+        rig_run_ms(rig, START_MS - 1000);
+        memory_store_set_costs(
+                rig->memory, (MemoryCosts){ usual.request_us, usual.key_us, usual.report_us,
+                                            .write_us = 25 * US_PER_MS, .refuses_renewals = true });
+        for (uint64_t ms = 0; ms < (uint64_t)COUNT_S * 1000; ms += count_ms + 500) {
+                memory_store_freeze(rig->memory, count_ms * US_PER_MS);
+                rig_run_ms(rig, count_ms + 500);
+        }
+        rig_run_ms(rig, (uint64_t)2 * RECOVERY_S * 1000);
+        if (getenv("OVERLOAD_SEEDS"))
+                (void)printf(
+                        "counted for %u ms, seed %u: %u leases lost, %u reports, %u elections\n",
+                        (unsigned)count_ms, (unsigned)seed, o.n_lost, o.n_reports, o.n_elections);
+
+        n_lost = o.n_lost;
+        o.n_lost = 0;
+        check_recovered(&o);
+        tear_down(&o);
+        return n_lost;
+}
+
+/* A foreign client counts all keys twice a second, or as often as it can. Writers leave renewals room while there
+ * is any. Beyond that leases are lost, and still no unit moves. */
+START_TEST(test_overload_by_a_foreign_client_ends) {
+        unsigned n_lost = 0;
+
+        for (uint64_t seed = 0; seed < count_seeds(); seed++) {
+                ck_assert_uint_eq(play_counted(seed, 700), 0);
+                n_lost += play_counted(seed, 3000);
+        }
+        ck_assert_uint_gt(n_lost, 0);
+}
+END_TEST
+
+/* The leader cannot tell whether the store has refused the machine's renewals, or it has sent none. */
+START_TEST(test_overload_delays_a_failover_by_one_lease_time) {
+        for (unsigned is_slow = 0; is_slow < 2; is_slow++) {
+                Overload o = { .plot = &(Plot){ .name = "failover", .ttl_s = LARGE_TTL_S },
+                               .n_units = N_UNITS,
+                               .wave.fn = on_wave };
+                Rig *rig = &o.sim.rig;
+
+                set_up(&o);
+                memory_store_set_costs(rig->memory, (MemoryCosts){ 0 });
+                on_wave(&o.wave);
+                rig_run_ms(rig, (uint64_t)RECOVERY_S * 1000);
+                store_memory_set_faults(
+                        rig->stores[o.sim.machines[0].client],
+                        &(StoreFaults){ .latency_us = (uint64_t)is_slow * 600 * US_PER_MS });
+                sim_power_off(&o.sim, 1);
+                rig_run_ms(rig, (uint64_t)(LARGE_TTL_S + 20) * 1000);
+                ck_assert_uint_eq(o.n_lost, 1);
+                ck_assert_uint_eq(o.n_withdrawn, is_slow ? 0 : N_UNITS / N_MACHINES);
+                rig_run_ms(rig, (uint64_t)LARGE_TTL_S * 1000);
+                ck_assert_uint_eq(o.n_withdrawn, N_UNITS / N_MACHINES);
+                tear_down(&o);
+        }
 }
 END_TEST
 
@@ -306,6 +387,8 @@ int main(void) {
         const TTest *const tests[] = { test_cluster_recovers_from_a_frozen_store,
                                        test_cluster_recovers_from_a_restarted_store,
                                        test_cluster_recovers_from_a_slow_store,
+                                       test_overload_by_a_foreign_client_ends,
+                                       test_overload_delays_a_failover_by_one_lease_time,
                                        test_few_of_many_candidates_write,
                                        test_daemon_ends_in_time_while_the_store_is_frozen };
 

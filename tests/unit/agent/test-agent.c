@@ -542,7 +542,8 @@ START_TEST(test_files_in_turns_cause_few_reports) {
                 rig_run_ms(&sim.rig, 3000);
                 ck_assert_uint_ge(agent_stats(sim.machines[0].agent).n_reports, 1);
                 if (k == 0)
-                        ck_assert_uint_le(agent_stats(sim.machines[0].agent).n_reports, 2);
+                        ck_assert_uint_le(agent_stats(sim.machines[0].agent).n_reports,
+                                          3); /* the first is small */
                 rig_run_ms(&sim.rig, 10000);
                 expect_state(&sim, "u00.service", "\"active\":\"active\"");
                 expect_state(&sim, "u24.service", "\"active\":\"active\"");
