@@ -34,9 +34,11 @@ static const char derivations[] = "TLS1 HKDF: ";
 static const char macs[] = "HMAC ";
 static const char generators[] = "HASH-DRBG SEED-SRC ";
 static const char unused[] =
-        "BLAKE KECCAK SM2 SM3 RIPEMD MD5 NULL SHA2-512/ DHX SIPHASH POLY1305 CMAC SCRYPT HKDF TLS1-PRF ";
+        "BLAKE KECCAK SM2 SM3 RIPEMD MD5 NULL SHA2-512/ DHX SIPHASH POLY1305 CMAC SCRYPT HKDF TLS1-PRF SLH-DSA ";
 /* Keys that cannot sign, and so are in no certificate or key file of TLS. */
-static const char agreements[] = "DH: X25519 X448 ";
+static const char agreements[] = "DH: X25519 X448 ML-KEM ";
+/* Signatures with a fixed digest, and variants of EdDSA: TLS and X.509 ask for the plain algorithms. */
+static const char variants[] = "RSA- DSA- ECDSA- ED25519p ED25519c ED448p ";
 
 /* The groups up to this number are the curves that RFC 8422 deprecates. libssl enables none of them
  * by default, but would keep an entry for each of their names in every context. */
@@ -81,6 +83,8 @@ static bool is_offered(int operation, const OSSL_ALGORITHM *algorithm) {
                 return is_listed(macs, names);
         case OSSL_OP_RAND:
                 return is_listed(generators, names);
+        case OSSL_OP_SIGNATURE:
+                return !is_listed(unused, names) && !is_listed(variants, names);
         case OSSL_OP_DECODER:
                 return !is_listed(unused, names) && !is_listed(agreements, names) &&
                        !is_foreign_format(algorithm->property_definition);
