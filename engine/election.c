@@ -17,6 +17,8 @@
  *
  * Every daemon watches the record, so it also carries the cluster's TTL. A new leader repeats the last
  * one that it has seen. A record without one, as older leaders write it, changes nothing.
+ *
+ * The record may also name a standby (engine/standby.h). That stands at once, and the others later.
  */
 
 #include "engine/election.h"
@@ -33,6 +35,7 @@ enum {
         /* Candidates wait up to this long, and longer if they are many, so that most of them hear of
          * the winner before they write. */
         ELECTION_SPREAD_US = 30 * US_PER_MS,
+        ELECTION_STANDBY_US = US_PER_S,      /* how much longer they wait if there is a standby */
         ELECTION_RETRY_US = 600 * US_PER_MS, /* delay after the first failed attempt */
 };
 
@@ -45,12 +48,30 @@ static Loop *election_loop(const Election *election) {
         return registry_loop(election->registry);
 }
 
+static bool election_is_named(const Election *election) {
+        return streq_optional(election->standby, election->machine) && election->fence == 0 &&
+               !election->is_disabled && !election->is_closing;
+}
+
 static void election_set_leading(Election *election, int64_t fence) {
         if (election->fence == fence)
                 return;
 
         election->fence = fence;
+        election->is_standby = election_is_named(election);
         election->fn(election);
+}
+
+static void election_check_standby(Election *election) {
+        if (election->is_standby == election_is_named(election))
+                return;
+        election->is_standby = !election->is_standby;
+        election->fn(election);
+}
+
+static void set_text(char **text, const char *value) {
+        free(*text);
+        *text = value ? strdup(value) : NULL;
 }
 
 static void election_stand_soon(Election *election) {
@@ -58,7 +79,12 @@ static void election_stand_soon(Election *election) {
         uint64_t spread_us = ELECTION_SPREAD_US +
                              store_spread_us(registry_store(election->registry));
 
-        timer_set_in(loop, &election->timer, env_random_below(loop_env(loop), spread_us));
+        if (election->is_standby)
+                timer_set_in(loop, &election->timer, 0);
+        else
+                timer_set_in(loop, &election->timer,
+                             env_random_below(loop_env(loop), spread_us) +
+                                     (election->standby ? ELECTION_STANDBY_US : 0));
 }
 
 static void election_retry_later(Election *election) {
@@ -123,7 +149,8 @@ static void on_removed(RegistryWrite *write, int status, int64_t revision) {
 static void election_put(Election *election, RegistryWriteDone done) {
         const LeaderRecord record = { .machine = election->machine,
                                       .epoch = election->epoch,
-                                      .ttl_s = election->wanted_ttl_s };
+                                      .ttl_s = election->wanted_ttl_s,
+                                      .standby = election->wanted_standby };
 
         registry_write_put(
                 &election->write,
@@ -137,6 +164,8 @@ static void election_create(Election *election) {
 
         election->epoch = (uint64_t)(registry_base(election->registry) + known) + 1;
         election->wanted_ttl_s = election->ttl_s;
+        set_text(&election->wanted_standby,
+                 streq_optional(election->standby, election->machine) ? NULL : election->standby);
         election->fence_lease = election->lease;
         registry_write_begin(&election->write, election->registry);
         registry_write_if_open(&election->write);
@@ -196,6 +225,8 @@ static void on_closing(LoopDeferred *deferred) {
         registry_write_clear(&election->write);
         free(TAKE(election->leader));
         free(TAKE(election->predecessor));
+        free(TAKE(election->standby));
+        free(TAKE(election->wanted_standby));
         election->closed(election);
 }
 
@@ -219,8 +250,10 @@ static void election_reconsider(Election *election) {
          * keep alive, and would keep everybody else from leading. */
         if (election_has_stale_record(election))
                 election_remove(election);
-        else if (election->fence > 0 && (election->lease != election->fence_lease ||
-                                         election->wanted_ttl_s != election->ttl_s))
+        else if (election->fence > 0 &&
+                 (election->lease != election->fence_lease ||
+                  election->wanted_ttl_s != election->ttl_s ||
+                  !streq_optional(election->wanted_standby, election->standby)))
                 election_rewrite(election);
         else if (election->leader_created == 0 && !election->is_disabled)
                 election_stand_soon(election);
@@ -263,11 +296,14 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 election->fence_lease = record->lease;
         if (!record->is_deleted && cluster_ttl_is_valid(record->leader.ttl_s))
                 election->ttl_s = record->leader.ttl_s;
-        if (!record->is_deleted && !record->is_bad)
+        if (!record->is_deleted && !record->is_bad) {
                 election->leader = strdup(record->leader.machine);
+                set_text(&election->standby, record->leader.standby);
+        }
+        /* The standby may see its own record before the answer to its write, and needs its view then. */
         if (election->leader && !streq(election->leader, election->machine)) {
-                free(election->predecessor);
-                election->predecessor = strdup(election->leader);
+                set_text(&election->predecessor, election->leader);
+                election_check_standby(election);
         }
         if (election->is_synced)
                 election_reconsider(election);
@@ -310,6 +346,7 @@ void election_set_disabled(Election *election, bool is_disabled) {
                 return;
 
         election->is_disabled = is_disabled;
+        election_check_standby(election);
         if (is_disabled && election->fence > 0)
                 election_resign(election);
         else
@@ -333,6 +370,14 @@ void election_set_ttl(Election *election, uint32_t ttl_s) {
         election_reconsider(election);
 }
 
+void election_set_standby(Election *election, const char *machine) {
+        if (streq_optional(election->wanted_standby, machine))
+                return;
+
+        set_text(&election->wanted_standby, machine);
+        election_reconsider(election);
+}
+
 void election_resign(Election *election) {
         election_set_leading(election, 0);
         timer_clear(&election->timer);
@@ -353,6 +398,7 @@ void election_close(Election *election, void (*closed)(Election *election)) {
         election->is_closing = true;
         election->closed = closed;
         election_set_leading(election, 0);
+        election_check_standby(election);
         timer_clear(&election->timer);
         if (registry_write_is_pending(&election->write))
                 timer_set_in(election_loop(election), &election->grace,

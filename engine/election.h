@@ -8,7 +8,8 @@
 
 typedef struct Election Election;
 
-/* Called from the loop when leading began (election->fence is set) or ended (it is 0). */
+/* Called from the loop when leading began (election->fence is set) or ended (it is 0), and when
+ * election->is_standby has changed. */
 typedef void (*ElectionFn)(Election *election);
 
 /* A candidate; embed it, zero it before the first use. */
@@ -21,6 +22,8 @@ struct Election {
         LoopTimer timer;        /* spreads the candidates, and delays retries */
         char *leader;           /* owned: ID of the leader's machine, or NULL if unknown */
         char *predecessor;      /* owned: ID of the last leader other than this machine, or NULL */
+        char *standby;          /* owned: whom the last record has named, or NULL */
+        char *wanted_standby;   /* owned: whom our record is to name, or NULL */
         int64_t leader_created; /* create revision of the leader's record; 0 = there is none */
         int64_t seen;   /* revision of the last change known of that record, its absence included */
         int64_t listed; /* revision of the last complete list */
@@ -33,6 +36,7 @@ struct Election {
         unsigned n_failures;   /* attempts that have failed since the record last changed */
         bool is_bad;           /* the leader's record does not parse */
         bool is_disabled;      /* never stand */
+        bool is_standby;       /* another leader has named this machine, which has not led since */
         bool is_synced;        /* leader_created matches the store */
         bool was_listed;       /* the current list contained the record */
         bool is_closing;
@@ -54,6 +58,9 @@ void election_set_lease(Election *election, int64_t lease);
 
 /* While leading, publish this as the cluster's TTL. election->ttl_s has it once it is written. */
 void election_set_ttl(Election *election, uint32_t ttl_s);
+
+/* While leading, name this machine as the standby; NULL = none. Without memory, none is named. */
+void election_set_standby(Election *election, const char *machine);
 
 /* Stop leading now, remove our record, and stand again. For a write whose outcome is unknown: a
  * copy of it that arrives late is then refused. */

@@ -24,6 +24,12 @@
  * The view stays meanwhile. Planning waits only for the list of the few records (machines, files, locks);
  * units, placements and assignments are compared beside it (engine/reread.h). Only a new leader builds
  * a view, one that was out of memory, and one that polls.
+ *
+ * A standby follows the same records, with all that the leader writes, and has none of its duties. Once
+ * elected, it must have seen its predecessor's last commit before it plans:
+ *
+ *   NONE --named--> STANDBY --elected--> SUCCESSOR --its watches report the marks that it writes--> LEADER
+ *     +------------------------------------elected-------------------------------------------------^
  */
 
 #include "engine/engine.h"
@@ -44,19 +50,29 @@
 #include "engine/reread.h"
 #include "engine/schedule/placement.h"
 #include "engine/set-index.h"
+#include "engine/standby.h"
 #include "engine/term.h"
 #include "engine/view/cluster-refresh.h"
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"
 #include "lib/registry/own-writes.h"
+#include "lib/store/load.h"
 
 enum {
         ENGINE_RELIST_US = 600 * US_PER_S, /* read everything again */
         ENGINE_GC_US = 60 * US_PER_S,      /* scan for unused files and lost machines */
         ENGINE_REPAIR_US = US_PER_S,       /* delay after others changed our records */
         ENGINE_RETRY_US = 2 * US_PER_S,    /* longest delay after the first failed commit */
+        ENGINE_REPORTED_UNITS = 20,
 };
+
+typedef enum EngineRole {
+        ENGINE_NONE,
+        ENGINE_STANDBY,
+        ENGINE_SUCCESSOR,
+        ENGINE_LEADER,
+} EngineRole;
 
 /* How far the view can be trusted. */
 typedef enum ViewState {
@@ -72,6 +88,7 @@ typedef enum CommitKind {
         COMMIT_PAUSE,    /* the eviction pause's records */
         COMMIT_PROGRESS, /* of an operation */
         COMMIT_FILES,    /* the removal of unused ones */
+        COMMIT_MARKS,    /* of a successor */
 } CommitKind;
 
 struct Engine {
@@ -91,11 +108,15 @@ struct Engine {
         Operations operations;
         Recorder *recorder;    /* owned; NULL until it is first needed */
         SetIndex *sets;        /* likewise */
-        RegistryFollow follow; /* the whole view, while leading */
+        RegistryFollow follow; /* the whole view, unless the role is ENGINE_NONE */
         LongList list;         /* for `reread`, `sets` and `blobs` */
         Reread reread;
-        int64_t units_revision; /* up to which the watch of units has reported */
-        int64_t begun_revision; /* units_revision when the last list began */
+        int64_t units_revision;    /* up to which the watch of units has reported */
+        int64_t begun_revision;    /* units_revision when the last list began */
+        int64_t marked_revision;   /* of a successor's marks; 0 until they are written */
+        uint64_t n_rereads_needed; /* a mirror lacks changes until Reread.n_done is this */
+        uint64_t choice_us;        /* when the leader next chooses its standby */
+        size_t n_standby_units;
         RegistryWrite commit;
         StoppedCopies stopped;
         LoopHook hook; /* plans once a turn */
@@ -108,6 +129,7 @@ struct Engine {
         EngineStats stats;
         CommitCounts in_flight; /* what the commit changes */
         CommitKind commit_kind;
+        EngineRole role;
         ViewState view;
         bool keeps_history;
         void (*closed)(Engine *engine, void *userdata);
@@ -188,6 +210,8 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
         Engine *engine = container_of(write, Engine, commit);
 
         operations_committed(&engine->operations, status == 0);
+        if (engine->commit_kind == COMMIT_MARKS)
+                engine->marked_revision = revision;
         if (own_writes_ended(&engine->own, revision))
                 engine_repair_later(engine);
         if (status != 0 && engine->commit_kind == COMMIT_PAUSE)
@@ -307,6 +331,60 @@ static bool engine_run_operations(Engine *engine) {
         return r == 0;
 }
 
+/* The standby */
+
+/* A new standby reads everything, which a slow store could not bear. */
+static void engine_choose_standby(Engine *engine) {
+        const char *named = engine->election.wanted_standby, *chosen;
+
+        if (loop_now_us(engine->loop) < engine->choice_us ||
+            store_slowness_us(registry_store(engine->term.registry)) > 0)
+                return;
+
+        engine->choice_us = loop_now_us(engine->loop) + STANDBY_CHOICE_US;
+        chosen = standby_choose(&engine->cluster, engine->machine, named, engine->n_standby_units);
+        if (chosen && !streq_optional(chosen, named))
+                log_about(LOG_INFO, &(LogSubject){ .machine = chosen }, "Machine %s is the standby",
+                          cluster_name_of(&engine->cluster, chosen).text);
+        election_set_standby(&engine->election, chosen);
+}
+
+static void engine_end_mirror(Engine *engine) {
+        engine->role = ENGINE_LEADER;
+        registry_follow_mirror(&engine->follow, false);
+        cluster_mirror_end(&engine->cluster);
+}
+
+static bool engine_mirror_is_complete(const Engine *engine) {
+        return engine->reread.n_done >= engine->n_rereads_needed;
+}
+
+static void engine_mirror_turn(Engine *engine) {
+        const bool was_complete = engine_mirror_is_complete(engine);
+
+        cluster_mirror_collect(&engine->cluster);
+        reread_begin_if_due(&engine->reread);
+        reread_turn(&engine->reread);
+        if (engine->view != VIEW_COMPLETE || !engine_mirror_is_complete(engine))
+                return;
+        if (!was_complete && engine->role == ENGINE_STANDBY)
+                log_line(LOG_INFO, "This machine is ready to lead: it has read %zu units",
+                         engine->cluster.n_known);
+        if (engine->role != ENGINE_SUCCESSOR || registry_write_is_pending(&engine->commit))
+                return;
+
+        if (engine->marked_revision == 0) {
+                engine_begin_commit(engine, COMMIT_MARKS);
+                registry_follow_put_marks(&engine->follow, &engine->commit, engine->election.lease);
+                if (engine_send_commit(engine) < 0)
+                        engine_read_again_later(engine);
+        } else if (registry_follow_has_reached(&engine->follow, engine->marked_revision)) {
+                engine_end_mirror(engine);
+                /* The duties learn of the machines, locks and operations from that list. */
+                engine_read_again(engine);
+        }
+}
+
 /* Runs before every wait. */
 static void on_turn(LoopHook *hook) {
         Engine *engine = container_of(hook, Engine, hook);
@@ -314,8 +392,12 @@ static void on_turn(LoopHook *hook) {
         uint64_t begin_us;
         bool plans;
 
-        if (engine->view != VIEW_COMPLETE || !engine_is_leading(engine))
+        if (engine->view != VIEW_COMPLETE || engine->role == ENGINE_NONE)
                 return;
+        if (engine->role != ENGINE_LEADER) {
+                engine_mirror_turn(engine);
+                return;
+        }
         locks_turn(&engine->locks);
         set_index_turn(&engine->sets, &engine->term, &engine->list);
         if (registry_write_is_pending(&engine->commit))
@@ -329,6 +411,7 @@ static void on_turn(LoopHook *hook) {
         election_set_ttl(&engine->election,
                          ttl_choose(&engine->ttl, &engine->pause.missing_set,
                                     engine->election.ttl_s, loop_now_us(engine->loop)));
+        engine_choose_standby(engine);
         failover_turn(&engine->failover, engine->loop, &engine->pause.missing_set,
                       &engine->cluster);
         plans = !list_is_empty(&engine->cluster.dirty);
@@ -354,7 +437,7 @@ static void on_gc(LoopTimer *timer) {
         Engine *engine = container_of(timer, Engine, gc);
         uint64_t now_us = loop_now_us(engine->loop);
 
-        if (engine->view == VIEW_COMPLETE) {
+        if (engine->view == VIEW_COMPLETE && engine->role == ENGINE_LEADER) {
                 /* The unit that names a file may be one that is yet to be read. */
                 if (!reread_is_pending(&engine->reread))
                         unused_files_scan(&engine->cluster, now_us);
@@ -362,10 +445,11 @@ static void on_gc(LoopTimer *timer) {
                 if (engine->blobs.has_secret_notice)
                         unused_secrets_scan(&engine->secrets, &engine->cluster);
                 engine->blobs.has_secret_notice = false;
-                /* A list has shown a change that the watch has still not reported. */
-                if (engine->cluster.corrected_revision > engine->units_revision)
-                        registry_follow_restart(&engine->follow);
         }
+        /* A list has shown a change that the watch has still not reported. */
+        if (engine->view == VIEW_COMPLETE &&
+            engine->cluster.corrected_revision > engine->units_revision)
+                registry_follow_restart(&engine->follow);
         timer_set_in(engine->loop, &engine->gc, ENGINE_GC_US);
 }
 
@@ -388,11 +472,17 @@ static void on_reset(RegistryFollow *follow) {
         if (engine->view != VIEW_REFRESHING) {
                 engine_give_up_view(engine);
                 cluster_done(&engine->cluster);
+                if (engine->role == ENGINE_SUCCESSOR)
+                        engine_end_mirror(engine);
+                engine->cluster.is_mirror = engine->role == ENGINE_STANDBY;
+                engine->n_rereads_needed = 0;
                 return;
         }
 
-        if (scope == FOLLOW_LISTS_SHORT_AFTER_GAP)
+        if (scope == FOLLOW_LISTS_SHORT_AFTER_GAP) {
                 reread_stop(&engine->reread, true);
+                engine->n_rereads_needed = engine->reread.n_done + 1;
+        }
         engine->begun_revision = engine->units_revision;
         cluster_refresh_begin(&engine->cluster);
 }
@@ -414,6 +504,9 @@ static void engine_note_machine(Engine *engine, const Record *record) {
 }
 
 static int engine_apply(Engine *engine, const Record *record) {
+        if (engine->cluster.is_mirror &&
+            (record->key.kind == RECORD_PLACEMENT || record->key.kind == RECORD_SCHEDULE))
+                return cluster_mirror(&engine->cluster, record);
         if (record->key.kind != RECORD_UNIT)
                 return engine->view == VIEW_REFRESHING ? cluster_refresh(&engine->cluster, record)
                                                        : cluster_apply(&engine->cluster, record);
@@ -428,11 +521,16 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Engine *engine = container_of(follow, Engine, follow);
         int r;
 
+        catch_up_on_record(&engine->catch_up, record);
+        if (engine->role != ENGINE_LEADER) {
+                if (engine_apply(engine, record) < 0)
+                        engine_rebuild(engine);
+                return;
+        }
         if (engine->view == VIEW_COMPLETE && record->key.kind == RECORD_MACHINE)
                 engine_note_machine(engine, record);
 
         set_index_on_record(engine->sets, record);
-        catch_up_on_record(&engine->catch_up, record);
         r = engine_apply(engine, record);
         r = r ?: locks_apply(&engine->locks, record);
         r = r ?: operations_apply(&engine->operations, record);
@@ -450,6 +548,8 @@ static void on_caught_up(CatchUp *catch_up) {
         Engine *engine = container_of(catch_up, Engine, catch_up);
 
         engine->view = VIEW_COMPLETE;
+        if (engine->role != ENGINE_LEADER)
+                return;
         engine->cluster.is_settled = registry_follow_scope(&engine->follow) == FOLLOW_LISTS_ALL;
         engine->failover.is_due = true;
         operations_synced(&engine->operations);
@@ -534,14 +634,41 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_SCHEDULE }, .is_long = true, .is_noticed = true },
 };
 
-static void engine_begin(Engine *engine) {
+/* Returns 0 or -ENOMEM. */
+static int engine_follow(Engine *engine) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
                                                .on_noticed = on_noticed,
                                                .on_synced = on_synced };
+        const int r = registry_follow_start(engine->term.registry, &engine->follow, followed,
+                                            ELEMENTSOF(followed), &fns);
+
+        if (r < 0)
+                return r;
+        timer_set_in(engine->loop, &engine->relist, ENGINE_RELIST_US);
+        timer_set_in(engine->loop, &engine->gc, ENGINE_GC_US);
+        return 0;
+}
+
+/* It claims to have the units, so that they are read beside the leader's commits, as after a gap. */
+static void engine_stand_by(Engine *engine) {
+        if (engine_follow(engine) < 0)
+                return;
+
+        log_line(LOG_INFO, "This machine is the standby of the leader, and reads all units");
+        engine->role = ENGINE_STANDBY;
+        engine->cluster.is_mirror = true;
+        registry_follow_mirror(&engine->follow, true);
+        registry_follow_keep(&engine->follow, true);
+}
+
+static void engine_begin(Engine *engine) {
         int r;
 
         log_line(LOG_NOTICE, "This machine leads the cluster");
+        engine->role = engine->role == ENGINE_STANDBY ? ENGINE_SUCCESSOR : ENGINE_LEADER;
+        engine->marked_revision = 0;
+        engine->choice_us = loop_now_us(engine->loop) + STANDBY_CHOICE_US;
         pause_begin(&engine->pause, engine->election.predecessor);
         engine->ttl = (TtlChoice){ .n_small = engine->ttl.n_small };
         unused_blobs_begin(&engine->blobs);
@@ -549,19 +676,19 @@ static void engine_begin(Engine *engine) {
         recorder_set_running(&engine->recorder, &engine->term, engine->keeps_history, true);
         engine->stats.n_elections++;
         engine->stats.leader_since_us = env_wall_us(loop_env(engine->loop));
-        r = registry_follow_start(engine->term.registry, &engine->follow, followed,
-                                  ELEMENTSOF(followed), &fns);
+        r = engine->role == ENGINE_LEADER ? engine_follow(engine) : 0;
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot lead: %s", strerror(-r));
                 election_resign(&engine->election);
-                return;
         }
-        timer_set_in(engine->loop, &engine->relist, ENGINE_RELIST_US);
-        timer_set_in(engine->loop, &engine->gc, ENGINE_GC_US);
 }
 
 static void engine_end(Engine *engine) {
-        log_line(LOG_NOTICE, "This machine no longer leads the cluster");
+        if (engine->role == ENGINE_STANDBY)
+                log_line(LOG_INFO, "This machine is no longer the standby");
+        else
+                log_line(LOG_NOTICE, "This machine no longer leads the cluster");
+        engine->role = ENGINE_NONE;
         engine->stats.leader_since_us = 0;
         engine_give_up_view(engine);
         registry_follow_stop(&engine->follow);
@@ -588,10 +715,14 @@ static void on_leading(Election *election) {
         Engine *engine = container_of(election, Engine, election);
 
         engine->term.fence = election->fence;
-        if (engine_is_leading(engine))
+        if (engine_is_leading(engine)) {
                 engine_begin(engine);
-        else
+                return;
+        }
+        if (engine->role != ENGINE_NONE)
                 engine_end(engine);
+        if (election->is_standby)
+                engine_stand_by(engine);
 }
 
 /* Public */
@@ -640,6 +771,7 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
         unused_secrets_init(&engine->secrets, &engine->term);
         compactor_init(&engine->compactor, &engine->term);
         engine->ttl.n_small = options->n_small ?: CLUSTER_TTL_SMALL_MACHINES;
+        engine->n_standby_units = options->n_standby_units ?: STANDBY_UNITS;
         engine_set_evictions(engine, options->eviction_limit, options->ttl_us);
         loop_hook_add(engine->loop, &engine->hook);
         *ret_engine = engine;
@@ -682,21 +814,36 @@ bool engine_is_leading(const Engine *engine) {
 }
 
 size_t engine_n_machines(const Engine *engine) {
-        return engine->cluster.n_present;
+        return engine_is_leading(engine) ? engine->cluster.n_present : 0;
+}
+
+void engine_report(const Engine *engine, ReportRecord *report) {
+        report->has_view = engine->role == ENGINE_LEADER && engine->pause.is_synced;
+        if (!report->has_view)
+                return;
+
+        report->n_known = engine->cluster.n_known;
+        report->n_unplaced = engine->cluster.n_explained;
+        FOREACH_IN_LIST (const ClusterUnitExtra, extra, &engine->cluster.waiting, waiting_node)
+                if (extra->unit->wanted->why && report->unplaced.n_items < ENGINE_REPORTED_UNITS)
+                        (void)strlist_addf(&report->unplaced, "%s %s", extra->unit->name,
+                                           extra->unit->wanted->why);
 }
 
 EngineStats engine_stats(const Engine *engine) {
         EngineStats stats = engine->stats;
 
         stats.is_leader = engine_is_leading(engine);
-        stats.n_machines = engine->cluster.n_present;
+        stats.is_standby = engine->role == ENGINE_STANDBY && engine->view == VIEW_COMPLETE &&
+                           engine_mirror_is_complete(engine);
+        stats.n_machines = engine_n_machines(engine);
         locks_count(&engine->locks, &stats.n_locks, &stats.n_locks_lost);
         stats.n_locks_removed = engine->locks.n_removed;
         stats.n_missing = engine->pause.missing_set.n_missing;
         stats.n_retained = pause_n_retained(&engine->pause);
         stats.is_retaining = engine->pause.missing_set.is_retaining;
         stats.n_rereads = engine->reread.n_done;
-        stats.n_units = engine->cluster.n_known;
+        stats.n_units = stats.is_leader ? engine->cluster.n_known : 0;
         stats.n_unplaced = engine->cluster.n_explained;
         return stats;
 }

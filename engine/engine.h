@@ -7,7 +7,8 @@
  * The leader is the machine that created engine/leader, on its own lease. It keeps a view of the
  * whole cluster (engine/view/cluster.h) from one list and one watch, decides with pure functions over
  * that view (engine/schedule/placement.h), and commits the differences. Each transaction requires its
- * engine/leader to be there still, so a deposed leader cannot write.
+ * engine/leader to be there still, so a deposed leader cannot write. In a large cluster one other machine,
+ * the standby, keeps such a view, too.
  */
 
 #include "engine/failure/eviction-rule.h"
@@ -25,11 +26,13 @@ typedef struct EngineOptions {
         uint64_t ttl_us; /* agent_ttl, 0 for auto; "at once" means within twice this time, or twice
                                      the longest TTL that a machine has */
         size_t n_small;  /* for tests: in place of CLUSTER_TTL_SMALL_MACHINES, unless 0 */
+        size_t n_standby_units; /* likewise, of STANDBY_UNITS */
 } EngineOptions;
 
 /* Numbers for /metrics. */
 typedef struct EngineStats {
         bool is_leader;
+        bool is_standby;               /* and its view is complete */
         uint64_t leader_since_us;      /* env_wall_us() of the election, 0 when not leading */
         uint64_t n_elections;          /* won so far */
         uint64_t n_rereads;            /* how often all units were read again beside placement */
@@ -89,6 +92,10 @@ bool engine_is_leading(const Engine *engine);
 
 /* How many machines are present; 0 unless this one leads. */
 size_t engine_n_machines(const Engine *engine);
+
+/* Fill in the leader's part of a report, if this machine leads and has its view. The caller frees
+ * `report->unplaced`, which is shorter if memory is out. */
+void engine_report(const Engine *engine, ReportRecord *report);
 
 /* Read the numbers. */
 EngineStats engine_stats(const Engine *engine);

@@ -32,6 +32,7 @@ engine = static_library('engine', [
     'engine.c',
     'reread.c',
     'set-index.c',
+    'standby.c',
     'drain/balance.c',
     'drain/moves.c',
     'drain/operation-step.c',

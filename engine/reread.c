@@ -6,13 +6,9 @@
 
 #include "engine/view/cluster-refresh.h"
 
-static void end_list(Reread *reread, int64_t revision) {
-        if (long_list_stop(reread->list, reread))
-                cluster_compare_end(reread->cluster, revision);
-}
-
 void reread_stop(Reread *reread, bool is_due) {
-        end_list(reread, 0);
+        (void)long_list_stop(reread->list, reread);
+        cluster_compare_end(reread->cluster, 0);
         reread->state = REREAD_IDLE;
         reread->is_due = is_due;
 }
@@ -24,30 +20,40 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 reread->failed(reread);
 }
 
+static void on_synced(RegistryFollow *follow, int64_t revision);
+
+static int begin_list(Reread *reread, RereadState state) {
+        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
+        static const RecordKind kinds[] = { RECORD_UNIT, RECORD_PLACEMENT, RECORD_SCHEDULE };
+        const size_t first = state == REREAD_LISTING_ASSIGNMENTS ? ELEMENTSOF(kinds) - 1 : 0;
+        const size_t end = ELEMENTSOF(kinds) - (reread->state == REREAD_LISTING_ASSIGNMENTS);
+        const int r = long_list_start(reread->list, kinds + first, end - first, &fns, reread);
+
+        if (r == 0)
+                reread->state = state;
+        else if (r != -EBUSY)
+                reread->failed(reread);
+        return r;
+}
+
 static void on_synced(RegistryFollow *follow, int64_t revision) {
         Reread *reread = long_list_owner(follow);
 
-        end_list(reread, revision);
+        (void)long_list_stop(reread->list, reread);
+        if (reread->state == REREAD_LISTING_ASSIGNMENTS) {
+                (void)begin_list(reread, REREAD_LISTING);
+                return;
+        }
+        cluster_compare_end(reread->cluster, revision);
         reread->state = REREAD_SWEEPING;
         reread->cursor = 0;
 }
 
 void reread_begin_if_due(Reread *reread) {
-        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
-        static const RecordKind kinds[] = { RECORD_UNIT, RECORD_PLACEMENT, RECORD_SCHEDULE };
-        int r;
-
-        if (!reread->is_due || reread->state != REREAD_IDLE)
+        if (!reread->is_due || reread->state != REREAD_IDLE ||
+            begin_list(reread, reread->cluster->is_mirror ? REREAD_LISTING_ASSIGNMENTS
+                                                          : REREAD_LISTING) < 0)
                 return;
-
-        r = long_list_start(reread->list, kinds, ELEMENTSOF(kinds), &fns, reread);
-        if (r == -EBUSY)
-                return;
-        if (r < 0) {
-                reread->failed(reread);
-                return;
-        }
-        reread->state = REREAD_LISTING;
         reread->is_due = false;
         cluster_compare_begin(reread->cluster);
 }

@@ -5,13 +5,17 @@
  * (engine/view/cluster-refresh.h). The leader continues placing meanwhile: a page of the list, or a part of
  * the sweep, takes one turn of the loop.
  *
- *   IDLE --due, and no commit is pending--> LISTING --complete--> SWEEPING --all units--> IDLE */
+ *   IDLE --due, and no commit is pending--> LISTING --complete--> SWEEPING --all units--> IDLE
+ *
+ * A standby fills its empty view in this way. It lists the assignments first, whose range can be split at the
+ * machines, to learn the names at which the others can. */
 
 #include "engine/view/long-list.h"
 
 /* Where it stands. */
 typedef enum RereadState {
         REREAD_IDLE,
+        REREAD_LISTING_ASSIGNMENTS,
         REREAD_LISTING,
         REREAD_SWEEPING,
 } RereadState;

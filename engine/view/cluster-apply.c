@@ -301,7 +301,8 @@ static int cluster_apply_unit(Cluster *cluster, const Record *record) {
                 cluster_mark_waiting_dirty(cluster);
         cluster->n_known += (size_t)!record->is_deleted - unit->is_known;
         unit->is_known = !record->is_deleted;
-        if (record->is_deleted)
+        /* A mirror may have the placement of a later unit of this name already. */
+        if (record->is_deleted && !cluster->is_mirror)
                 affinity_forget(unit);
         if (unit_take_record(cluster, unit,
                              record->is_deleted ? &(UnitRecord){ 0 } : &record->unit) < 0)
@@ -324,6 +325,7 @@ static int machine_take_record(Cluster *cluster, ClusterMachine *machine,
         _cleanup_(metadata_done) Metadata facts = { 0 };
 
         machine->level = record->level;
+        machine->declines_standby = record->declines_standby;
         if (machine_record_facts(record, &facts) < 0 ||
             metadata_merge(&facts, &record->metadata, &machine->configured) < 0 ||
             refusals_copy(&record->refused, &machine->refused) < 0 ||

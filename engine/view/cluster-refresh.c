@@ -178,15 +178,21 @@ bool cluster_is_ahead_of(const Cluster *cluster, const Record *record) {
                (unit && record->mod_revision <= unit->revision);
 }
 
-int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment) {
+static int note_removed(Cluster *cluster, const char *machine, const char *unit) {
         _cleanup_(freep) char *key = NULL;
         const char *shared;
 
-        assignment->list_number = cluster->list_number;
-        if (assignment->is_wanted || !cluster->is_comparing)
+        if (!cluster->is_comparing)
                 return 0;
-        key = text_format("%s/%s", assignment->machine->id, assignment->unit->name);
+        key = text_format("%s/%s", machine, unit);
         return key ? shared_text_get(&cluster->removed, key, &shared) : -ENOMEM;
+}
+
+int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment) {
+        assignment->list_number = cluster->list_number;
+        return assignment->is_wanted
+                       ? 0
+                       : note_removed(cluster, assignment->machine->id, assignment->unit->name);
 }
 
 /* Says no of any record with a rollout or with restarts, which are rare. */
@@ -317,4 +323,45 @@ int cluster_compare_sweep(Cluster *cluster, size_t *io_cursor) {
                         if (sweep_unit(cluster, container_of(node, ClusterUnit, node)) < 0)
                                 return -ENOMEM;
         return *io_cursor < units->n_buckets;
+}
+
+/* A standby's mirror. What its watches report counts like the leader's own writes. If that is older than the
+ * list, the watch brings the rest, too. */
+
+int cluster_mirror(Cluster *cluster, const Record *record) {
+        ClusterUnit *unit = cluster_unit(cluster, record->key.unit);
+        ClusterMachine *machine;
+
+        if (!unit)
+                return -ENOMEM;
+        if (record->key.kind == RECORD_PLACEMENT) {
+                unit->list_number = cluster->list_number;
+                return record->is_deleted ? cluster_load_placement(cluster, unit, NULL)
+                                          : cluster_apply(cluster, record);
+        }
+
+        machine = cluster_machine(cluster, record->key.machine);
+        if (machine && record->is_deleted)
+                return cluster_load_assignment(cluster, unit, machine, NULL)
+                               ?: note_removed(cluster, machine->id, unit->name);
+        if (!machine || cluster_apply(cluster, record) < 0)
+                return -ENOMEM;
+        return cluster_note_written(cluster, cluster_find_assignment(unit, machine));
+}
+
+void cluster_mirror_collect(Cluster *cluster) {
+        for (ListNode *node; (node = list_pop(&cluster->dirty));) {
+                ClusterUnit *unit = container_of(node, ClusterUnit, dirty_node);
+
+                cluster_trim_unit(unit);
+                cluster_collect_unit(cluster, unit);
+        }
+}
+
+void cluster_mirror_end(Cluster *cluster) {
+        cluster->is_mirror = false;
+        FOREACH_IN_MAP (ClusterUnit, unit, &cluster->units, node) {
+                unit->is_paired = false;
+                cluster_mark_dirty(cluster, unit);
+        }
 }

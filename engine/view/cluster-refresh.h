@@ -40,5 +40,17 @@ bool cluster_is_ahead_of(const Cluster *cluster, const Record *record);
  * Returns 0 or -ENOMEM. */
 int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment);
 
+/* A standby's view is a mirror (Cluster.is_mirror): watches bring it what the leader writes, and nothing is
+ * planned. */
+
+/* Take a placement or an assignment that a watch reports, or its deletion. Returns 0 or -ENOMEM. */
+int cluster_mirror(Cluster *cluster, const Record *record);
+
+/* Free the dirty units that nothing refers to, and forget that the others are dirty. */
+void cluster_mirror_collect(Cluster *cluster);
+
+/* Make it the view of a new leader, with all units to plan. */
+void cluster_mirror_end(Cluster *cluster);
+
 /* Drop all decisions that are not committed, and plan their units again. Returns 0 or -ENOMEM. */
 int cluster_revert(Cluster *cluster);

@@ -82,6 +82,7 @@ struct ClusterMachine {
         uint64_t memory_mib;     /* what it has, by its metadata; 0 = unknown */
         uint64_t set_aside_mib;  /* for these assignments */
         uint64_t asked_mib;      /* by their units: Requirements.memory_hint_mib */
+        bool declines_standby;   /* by its last readable record */
         bool is_drained;         /* it gets no more units, except global ones */
         bool is_retained; /* missing, but keeps its units for now (engine/failure/eviction-pause.h) */
         bool is_just_lost; /* less than CLUSTER_UPDATE_WAIT_US ago (engine/failure/failover.h) */
@@ -227,6 +228,7 @@ struct Cluster {
         size_t n_undo;
         bool avoids_idle_ports; /* scratch of a search: ports of stopped units count, too */
         bool explains_choices;  /* commits say why a unit has got its machine */
+        bool is_mirror;         /* another machine leads: see engine/view/cluster-refresh.h */
         bool is_sorted;         /* by_id is in order */
         bool has_new_chains; /* a Replaces or MachineOf was added or removed since the last round */
         bool is_settled;     /* no record arrived since a list was complete: a missing file is

@@ -8,7 +8,8 @@
 enum {
         /* Two pages are in memory beside the whole view; but etcd needs longer for many small ones. */
         PAGE_BYTES_PER_UNIT = 8,
-        UNITS_PER_SPLIT = 2048, /* on average; the longest range has about six times as many */
+        UNITS_PER_SPLIT = 2048,  /* on average; the longest range has about six times as many */
+        MACHINES_PER_SPLIT = 16, /* if the view has no units yet */
 };
 
 struct LongListRun {
@@ -47,6 +48,9 @@ int long_list_start(LongList *list, const RecordKind *kinds, size_t n_kinds,
                     const RegistryFollowFns *fns, void *owner) {
         const Cluster *cluster = list->cluster;
         const size_t n_splits = cluster->units.n_nodes / UNITS_PER_SPLIT;
+        const size_t n_machine_splits = n_splits > 0 || !cluster->is_mirror
+                                                ? n_splits
+                                                : cluster->machines.n_nodes / MACHINES_PER_SPLIT;
         RegistryFollowKey keys[LONG_LIST_KINDS_MAX];
         LongListRun *run;
         int r;
@@ -64,7 +68,7 @@ int long_list_start(LongList *list, const RecordKind *kinds, size_t n_kinds,
                                                .splits = splits_of(run, kinds[i]),
                                                .is_list_only = true };
         r = take_sample(&cluster->units, n_splits, &run->units)
-                ?: take_sample(&cluster->machines, n_splits, &run->machines)
+                ?: take_sample(&cluster->machines, n_machine_splits, &run->machines)
                 ?: registry_follow_start(list->registry, &run->follow, keys, n_kinds, fns);
         if (r < 0) {
                 run_free(run);

@@ -152,6 +152,8 @@ static MachineRecord machine_record(const Daemon *daemon, char url[static API_UR
                 .is_leaving = daemon->leave.stage >= LEAVE_HANDS_OVER,
                 .has_store = daemon->sqlite,
                 .has_authority = daemon_has_authority(daemon),
+                .declines_standby = daemon->config->disable_engine ||
+                                    daemon->config->disable_watches,
                 .level = LEVEL_CURRENT,
         };
 }

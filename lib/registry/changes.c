@@ -12,10 +12,11 @@
 static_assert(_RECORD_KIND_MAX <= 64, "RegistryChangesFns.kinds has a bit for each");
 
 static bool changes_wants(const RegistryChanges *changes, StoreBytes key) {
-        for (uint64_t kinds = changes->fns->kinds; kinds != 0; kinds &= kinds - 1)
+        for (uint64_t kinds = changes->fns->kinds ?: UINT64_MAX >> (64 - _RECORD_KIND_MAX);
+             kinds != 0; kinds &= kinds - 1)
                 if (record_key_has_word(changes->registry, key, (RecordKind)__builtin_ctzll(kinds)))
                         return true;
-        return changes->fns->kinds == 0;
+        return false;
 }
 
 static int changes_report(RegistryChanges *changes, const StoreEvent *event) {

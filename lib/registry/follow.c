@@ -119,13 +119,26 @@ static void follow_retry_later(RegistryFollow *follow) {
                                      FOLLOW_BACKOFF_MAX_US + 4 * spread_us));
 }
 
-/* Reports each revision once. */
-static void follow_notice(RegistryFollow *follow, const StoreWatchReport *report) {
-        const StoreEvent *events = report->events;
+/* The key "unit." for "unit/": it lies just before the records, where nobody else reads. */
+static StoreBytes part_mark(const RegistryFollowPart *part, char ret_key[REGISTRY_KEY_MAX_BYTES]) {
+        memcpy(ret_key, part->key.data, part->key.n_bytes);
+        ret_key[part->key.n_bytes - 1]--;
+        return (StoreBytes){ ret_key, part->key.n_bytes };
+}
 
-        for (size_t i = 0; i < report->n_events; i++)
-                if (i == 0 || events[i].kv.mod_revision != events[i - 1].kv.mod_revision)
-                        follow->fns->on_noticed(follow, events[i].kv.mod_revision);
+static bool part_is_marked_by(const RegistryFollowPart *part, const StoreEvent *event) {
+        return part->is_long && ((const char *)event->kv.key.data)[part->key.n_bytes - 1] != '/';
+}
+
+/* Reports each revision once. */
+static void follow_notice(const RegistryFollowPart *part, const StoreWatchReport *report) {
+        int64_t noticed = 0;
+
+        FOREACH_IN_ARRAY (const StoreEvent, event, report->events, report->n_events)
+                if (event->kv.mod_revision != noticed && !part_is_marked_by(part, event)) {
+                        noticed = event->kv.mod_revision;
+                        part->follow->fns->on_noticed(part->follow, noticed);
+                }
 }
 
 /* Takes note of the last change that the store has reported (restore-detect.c), and of the number of
@@ -160,12 +173,13 @@ static void on_watch(StoreWatch *watch, const StoreWatchReport *report) {
         follow->is_denied = false;
         follow_note_change(follow, report);
 
-        if (part->is_noticed) {
-                follow_notice(follow, report);
+        if (part->is_noticed && !follow->is_mirror) {
+                follow_notice(part, report);
                 return;
         }
         for (size_t i = 0; i < report->n_events; i++)
-                if (!follow_report(follow, &report->events[i].kv,
+                if (!part_is_marked_by(part, &report->events[i]) &&
+                    !follow_report(follow, &report->events[i].kv,
                                    report->events[i].kind == STORE_EVENT_DELETE))
                         return;
 }
@@ -181,18 +195,20 @@ static void follow_poll(RegistryFollow *follow) {
 /* Starts the watches, after the list or where they were. Returns 0 or a negative errno. */
 static int follow_watch(RegistryFollow *follow, bool resumes) {
         FOREACH_IN_ARRAY (RegistryFollowPart, part, follow->parts, follow->n_parts) {
+                char mark[REGISTRY_KEY_MAX_BYTES];
                 int r;
 
                 if (part->is_list_only || part->watch.store)
                         continue;
                 part->watch.is_urgent = !resumes && part->n_urgent > 0;
                 part->n_urgent -= part->watch.is_urgent;
-                r = store_watch_start(follow->registry->store, &part->watch,
-                                      store_bytes_of(&part->key), store_bytes_of(&part->end),
-                                      resumes || follow_spares(follow, part)
-                                              ? part->watch.next_revision
-                                              : follow->revision + 1,
-                                      on_watch);
+                r = store_watch_start(
+                        follow->registry->store, &part->watch,
+                        part->is_long ? part_mark(part, mark) : store_bytes_of(&part->key),
+                        store_bytes_of(&part->end),
+                        resumes || follow_spares(follow, part) ? part->watch.next_revision
+                                                               : follow->revision + 1,
+                        on_watch);
                 if (r < 0)
                         return r;
         }
@@ -400,7 +416,7 @@ static void follow_list_page(RegistryFollow *follow) {
 }
 
 static bool follow_is_long(const RegistryFollow *follow) {
-        return follow->n_records > STORE_PAGE_KEYS;
+        return follow->n_records > STORE_PAGE_KEYS || follow->was_mirror;
 }
 
 static bool follow_is_watching(const RegistryFollow *follow) {
@@ -509,6 +525,26 @@ void registry_follow_restart(RegistryFollow *follow) {
 
 void registry_follow_keep(RegistryFollow *follow, bool keeps) {
         follow->keeps = keeps;
+}
+
+void registry_follow_mirror(RegistryFollow *follow, bool is_mirror) {
+        follow->is_mirror = is_mirror;
+        follow->was_mirror |= is_mirror;
+}
+
+void registry_follow_put_marks(const RegistryFollow *follow, RegistryWrite *write, int64_t lease) {
+        char mark[REGISTRY_KEY_MAX_BYTES];
+
+        FOREACH_IN_ARRAY (const RegistryFollowPart, part, follow->parts, follow->n_parts)
+                if (part->is_long)
+                        registry_write_put_mark(write, part_mark(part, mark), lease);
+}
+
+bool registry_follow_has_reached(const RegistryFollow *follow, int64_t revision) {
+        FOREACH_IN_ARRAY (const RegistryFollowPart, part, follow->parts, follow->n_parts)
+                if (part->is_long && part->watch.next_revision <= revision)
+                        return false;
+        return true;
 }
 
 void registry_follow_limit_pages(RegistryFollow *follow, size_t n_bytes) {

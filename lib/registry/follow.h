@@ -4,7 +4,7 @@
 /* Watching records: list, then watch, and list again if the store has compacted the position. */
 
 #include "lib/base/collections/strlist.h"
-#include "lib/registry/registry.h"
+#include "lib/registry/write.h"
 #include "lib/store/watch.h"
 
 typedef struct RegistryFollow RegistryFollow;
@@ -74,6 +74,8 @@ struct RegistryFollow {
         uint32_t page_bytes;       /* size of a page after the first */
         RegistryFollowScope scope; /* of the current or last list */
         bool keeps;                /* registry_follow_keep() */
+        bool is_mirror;            /* registry_follow_mirror() */
+        bool was_mirror;           /* so it has many records, although it has not counted them */
         bool has_gap;              /* the watches must not resume */
         bool is_synced;
         bool is_paused; /* synced, but the watches are off until the store's history is checked */
@@ -113,6 +115,15 @@ void registry_follow_refresh(RegistryFollow *follow);
 /* Say whether the watcher keeps the records of its `is_long` keys. If so, later lists leave these out,
  * unless the registry polls; after a gap, the watcher must read them by other means. */
 void registry_follow_keep(RegistryFollow *follow, bool keeps);
+
+/* Say whether another machine writes the `is_noticed` keys. If so, their records are reported like any. */
+void registry_follow_mirror(RegistryFollow *follow, bool is_mirror);
+
+/* A watch does not say how far it has come while nothing changes. These add a mark on this lease for each
+ * `is_long` key, which only that watch gets; and tell whether all of them have reported everything up to the
+ * revision of that commit, apart from gaps. */
+void registry_follow_put_marks(const RegistryFollow *follow, RegistryWrite *write, int64_t lease);
+bool registry_follow_has_reached(const RegistryFollow *follow, int64_t revision);
 
 /* What the current or last list has; valid from its on_reset() on. */
 static inline RegistryFollowScope registry_follow_scope(const RegistryFollow *follow) {

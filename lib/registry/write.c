@@ -147,6 +147,12 @@ void registry_write_put(RegistryWrite *write, const Record *record) {
         write_add(write, item);
 }
 
+void registry_write_put_mark(RegistryWrite *write, StoreBytes key, int64_t lease) {
+        write_add(write, (WriteItem){ .kind = STORE_OP_PUT,
+                                      .key = write_bytes(write, key.data, key.n_bytes),
+                                      .lease = lease });
+}
+
 void registry_write_put_lock(RegistryWrite *write, const char *unit, const LockRecord *lock) {
         Record record = { { RECORD_LOCK, .unit = unit }, .lock = *lock };
 

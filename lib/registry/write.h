@@ -59,6 +59,8 @@ void registry_write_if_open(RegistryWrite *write);
 /* Write a record. It takes the key, the lease (0 = none), and the member of the union that the kind
  * has, or the text of a file. */
 void registry_write_put(RegistryWrite *write, const Record *record);
+/* Write a key that is no record, without a value: see registry_follow_put_marks(). */
+void registry_write_put_mark(RegistryWrite *write, StoreBytes key, int64_t lease);
 /* Write or delete both records of a lock, hold/ and held/. */
 void registry_write_put_lock(RegistryWrite *write, const char *unit, const LockRecord *lock);
 void registry_write_delete_lock(RegistryWrite *write, const char *unit, const char *machine);

@@ -79,6 +79,9 @@ static MachineRecord machine_record(SimMachine *machine) {
                                  .refused = *agent_refused(machine->agent),
                                  .found = *agent_found(machine->agent),
                                  .unhealthy = host_health_to_string(host_health(machine->host)),
+                                 .declines_standby = machine->sim->n_standby_units > 0 &&
+                                                     (machine->is_engine_disabled ||
+                                                      machine->poll_us > 0),
                                  .is_leaving = machine->is_leaving };
 
         if (machine->metadata)
@@ -186,6 +189,7 @@ void sim_start(Sim *sim, size_t i) {
                 .is_disabled = sim->is_engine_disabled || machine->is_engine_disabled,
                 .eviction_limit = { .percent = SIM_EVICTION_PERCENT },
                 .n_small = sim->n_small,
+                .n_standby_units = sim->n_standby_units,
                 .ttl_us = machine->ttl_s * US_PER_S
         };
         const ApiOptions api_options = { .token_limit = 100, .cipher = &cipher };

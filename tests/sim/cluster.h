@@ -66,9 +66,10 @@ struct Sim {
         SimMachine machines[SIM_LARGE_MACHINES_MAX];
         size_t n_machines;
         bool is_engine_disabled;
-        size_t n_small;     /* EngineOptions.n_small; read when a daemon starts */
-        bool keeps_history; /* read when a daemon starts, and by sim_reload() */
-        char directory[64]; /* holds the files of the daemons; removed at the end */
+        size_t n_small;         /* EngineOptions.n_small; read when a daemon starts */
+        size_t n_standby_units; /* likewise */
+        bool keeps_history;     /* read when a daemon starts, and by sim_reload() */
+        char directory[64];     /* holds the files of the daemons; removed at the end */
 };
 
 /* Make machines that are running, with daemons that are starting. With `is_engine_disabled` there

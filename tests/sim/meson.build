@@ -15,7 +15,7 @@ sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c',
   link_with: [rig, fakes, agent, engine, api],
   include_directories: root)
 
-foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'rollout', 'ttl', 'unhealthy', 'wait-for']
+foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'overload', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'reread', 'restored', 'rollout', 'standby', 'ttl', 'unhealthy', 'wait-for']
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
     suite: 'sim', env: ['CK_FORK=no'], timeout: 120)
@@ -53,6 +53,7 @@ test('sim announced stories', simulate, args: ['--seed', '4000000000', '--seeds'
 test('sim announced stories with drains', simulate, args: ['--seed', '7000000000000', '--seeds', (12 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Leaders keep the history (story-events.h).
 test('sim stories with history', simulate, args: ['--history', '--seeds', (24 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim stories with a standby', simulate, args: ['--standby', '--seeds', (24 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 test('sim replayed stories', simulate, args: ['--replay', '--seeds', '5', '--steps', '8000'], suite: 'sim', timeout: 120)
 # A copy that was surplus before a restore hands over after it.
 test('sim handover across a restore', simulate, args: ['--seed', '803350300', '--steps', '8000'], suite: 'sim', timeout: 120)

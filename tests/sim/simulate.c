@@ -60,10 +60,11 @@ START_TEST(test_stories) {
                 n_waits += story.n_waits;
                 n_faults += story.n_faults;
                 ck_assert_msg(is_kept,
-                              "seed %llu breaks a promise; play it again: --seed %llu%s --trace",
+                              "seed %llu breaks a promise; play it again: --seed %llu%s%s --trace",
                               (unsigned long long)options.story.seed,
                               (unsigned long long)options.story.seed,
-                              options.story.keeps_history ? " --history" : "");
+                              options.story.keeps_history ? " --history" : "",
+                              options.story.has_standby ? " --standby" : "");
                 if (options.is_replayed)
                         check_replay(&options.story);
                 options.story.seed++;
@@ -111,6 +112,8 @@ static bool read_arguments(int argc, char **argv) {
                         options.is_replayed = true;
                 else if (streq(argv[i], "--history"))
                         options.story.keeps_history = true;
+                else if (streq(argv[i], "--standby"))
+                        options.story.has_standby = true;
                 else if (streq(argv[i], "--fresh"))
                         options.is_fresh = true;
                 else
@@ -141,7 +144,7 @@ int main(int argc, char **argv) {
                 (void)fprintf(stderr,
                               "Usage: %s [--seed N] [--fresh] [--seeds HOW-MANY] [--steps N] "
                               "[--machines 2..%d] "
-                              "[--units 1..%d] [--history] [--trace | --replay]\n",
+                              "[--units 1..%d] [--history] [--standby] [--trace | --replay]\n",
                               argv[0], SIM_MACHINES_MAX, STORY_UNITS_MAX);
                 return EXIT_FAILURE;
         }

@@ -177,9 +177,11 @@ static const char *daemon_keeps(const Story *story, size_t machine) {
                 return "knows units that are not its own";
         if (store.n_pending > 0)
                 return "has requests to the store under way";
-        if (store.n_watches !=
-            (leads ? REST_WATCHES_LEADER + 2 * story_orders_count_moves(story) : REST_WATCHES) +
-                    n_kept * KEPT_WATCHES + (leads && story->options.keeps_history))
+        if (store.n_watches != (leads ? REST_WATCHES_LEADER + 2 * story_orders_count_moves(story)
+                                : engine_stats(daemon->engine).is_standby ? REST_WATCHES_LEADER
+                                                                          : REST_WATCHES) +
+                                       n_kept * KEPT_WATCHES +
+                                       (leads && story->options.keeps_history))
                 return "watches more, or less, than it needs";
         return NULL;
 }

@@ -214,6 +214,7 @@ void story_begin(Story *story, const StoryOptions *options) {
         sim_init(&story->sim, story->options.seed, story->options.n_machines, false);
         memory_store_set_observer(story->sim.rig.memory, on_commit, story);
         story->sim.keeps_history = options->keeps_history;
+        story->sim.n_standby_units = options->has_standby;
         story->mirror.n_machines = story->options.n_machines;
         story->mirror.n_units = story->options.n_units;
         for (size_t i = 0; i < story->options.n_units; i++) {

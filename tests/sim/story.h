@@ -111,6 +111,7 @@ typedef struct StoryOptions {
         bool is_traced;     /* print the events */
         bool is_digested;   /* hash the events into Story.digest */
         bool keeps_history; /* leaders record events (story-events.h) */
+        bool has_standby;   /* leaders name one, however few the units are */
 } StoryOptions;
 
 struct Story {

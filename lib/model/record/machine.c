@@ -42,6 +42,7 @@ static const Field machine_fields[] = {
         { "leaving", MEMBER(MachineRecord, is_leaving) },
         { "level", MEMBER(MachineRecord, level) },
         { "metadata", MEMBER(MachineRecord, metadata) },
+        { "noStandby", MEMBER(MachineRecord, declines_standby) },
         { "quadlet", offsetof(MachineRecord, level) },
         { "refused", MEMBER_ARRAY(MachineRecord, refused.entries, refused.n_entries),
           .max = REFUSALS_MAX },

@@ -56,12 +56,13 @@ typedef struct MachineRecord {
         /* After a restore: units that it has without an assignment. Each is to be placed here if its record
          * has this generation, or if it has no machine. */
         Refusals found;
-        bool is_leaving;    /* it is leaving the cluster and handing over its units */
-        bool has_store;     /* it has the built-in store */
-        bool has_authority; /* it has the keys of the authorities */
-        bool has_auto_ttl;  /* it follows the cluster's TTL (lib/model/cluster-ttl.h) */
-        FeatureLevel level; /* feature level of its fleetd */
-        uint32_t ttl_s;     /* as granted to the lease of this record; 0 = not known */
+        bool is_leaving;       /* it is leaving the cluster and handing over its units */
+        bool has_store;        /* it has the built-in store */
+        bool has_authority;    /* it has the keys of the authorities */
+        bool has_auto_ttl;     /* it follows the cluster's TTL (lib/model/cluster-ttl.h) */
+        bool declines_standby; /* it has disable_engine or disable_watches */
+        FeatureLevel level;    /* feature level of its fleetd */
+        uint32_t ttl_s;        /* as granted to the lease of this record; 0 = not known */
 } MachineRecord;
 DECLARE_RECORD(MachineRecord, machine_record)
 

@@ -337,6 +337,7 @@ const Schema current_record_schema = { SCHEMA(CurrentRecord, current_fields),
 static const Field leader_fields[] = {
         { "epoch", MEMBER(LeaderRecord, epoch), FIELD_ALWAYS },
         { "machine", MEMBER(LeaderRecord, machine), FIELD_REQUIRED },
+        { "standby", MEMBER(LeaderRecord, standby) },
         { "ttl", MEMBER(LeaderRecord, ttl_s) },
 };
 const Schema leader_record_schema = { SCHEMA(LeaderRecord, leader_fields) };
@@ -399,7 +400,9 @@ const Schema reboot_record_schema = { SCHEMA(RebootRecord, reboot_fields),
 static const Field doctor_fields[] = {
         { "machine", MEMBER(DoctorRecord, machine) },
         { "memory", MEMBER(DoctorRecord, wants_memory) },
+        { "quick", MEMBER(DoctorRecord, is_quick) },
         { "rings", MEMBER(DoctorRecord, notify) },
+        { "spreadMs", MEMBER(DoctorRecord, spread_ms) },
 };
 const Schema doctor_record_schema = { SCHEMA(DoctorRecord, doctor_fields) };
 
@@ -417,6 +420,7 @@ static const Field report_fields[] = {
         { "expires", MEMBER(ReportRecord, expires_s) },
         { "hostLost", MEMBER(ReportRecord, is_host_lost) },
         { "hostname", MEMBER(ReportRecord, hostname) },
+        { "known", MEMBER(ReportRecord, n_known) },
         { "late", MEMBER(ReportRecord, n_late), FIELD_ALWAYS },
         { "memory", MEMBER_ARRAY(ReportRecord, memory.items, memory.n_items) },
         { "openStore", MEMBER(ReportRecord, open_store) },
@@ -426,7 +430,11 @@ static const Field report_fields[] = {
         { "store", MEMBER(ReportRecord, store) },
         { "storeVersion", MEMBER(ReportRecord, store_version) },
         { "units", MEMBER(ReportRecord, n_units), FIELD_ALWAYS },
+        { "unplaced", MEMBER(ReportRecord, n_unplaced) },
+        { "unplacedUnits", MEMBER(ReportRecord, unplaced) },
         { "version", MEMBER(ReportRecord, version) },
+        { "view", MEMBER(ReportRecord, has_view) },
+        { "waitedMs", MEMBER(ReportRecord, waited_ms) },
         { "wallMs", MEMBER(ReportRecord, wall_ms), FIELD_ALWAYS },
         { "why", MEMBER(ReportRecord, why) },
 };

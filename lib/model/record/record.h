@@ -219,6 +219,8 @@ typedef struct LeaderRecord {
         const char *machine; /* machine ID */
         uint64_t epoch;      /* larger than that of any earlier leader */
         uint32_t ttl_s;      /* the cluster's TTL; 0 = this leader knows of no change of it */
+        const char
+                *standby; /* ID of the machine that is to lead next (engine/standby.h), or NULL */
 } LeaderRecord;
 DECLARE_RECORD(LeaderRecord, leader_record)
 
@@ -230,6 +232,8 @@ typedef struct DoctorRecord {
         /* If set, this is not a doctor run: it only tells that machine to read reboot/<machine>. Stored
          * as "rings". */
         const char *notify;
+        bool is_quick;      /* with `notify`: that machine leads, and alone is to answer */
+        uint32_t spread_ms; /* each daemon answers at a random time within this */
 } DoctorRecord;
 DECLARE_RECORD(DoctorRecord, doctor_record)
 
@@ -238,6 +242,7 @@ DECLARE_RECORD(DoctorRecord, doctor_record)
 typedef struct ReportRecord {
         uint64_t asked;             /* revision of the doctor run that it answers */
         uint64_t wall_ms;           /* its wall clock when it answers, since 1970 */
+        uint32_t waited_ms;         /* since it saw the question, if it was to wait */
         const char *hostname;       /* may be NULL, like all strings here */
         const char *address;        /* address at which others reach it */
         const char *version;        /* of fleetd */
@@ -261,6 +266,11 @@ typedef struct ReportRecord {
         const char *backup_fault; /* why it cannot make or fetch one */
         bool makes_backups;
         bool shares_backups; /* other machines are to keep copies of those */
+        /* From the leader, to a quick doctor run: */
+        bool has_view;       /* it has read all units, and the following is valid */
+        uint64_t n_known;    /* units of the cluster */
+        uint64_t n_unplaced; /* of them, those that fit on no machine */
+        StrList unplaced;    /* some of those: the name, a space, and the reason */
 } ReportRecord;
 DECLARE_RECORD(ReportRecord, report_record)
 
