@@ -24,7 +24,7 @@ ROUTE("/discard", "", HTTP_POST, ROLE_ADMIN, api_discard, API_CLASS_ACCESS, ROUT
 ROUTE("/discovery", "", HTTP_GET, ROLE_VIEW, api_discovery, API_CLASS_DISCOVERY, 0, "getDiscovery",
       "Describe the routes of fleet 1.0", "200", .reply = DOCUMENT)
 ROUTE("/doctor", "", HTTP_GET, ROLE_VIEW, api_doctor, API_CLASS_DOCTOR, ROUTE_LOCAL, "runDoctor",
-      "Check the cluster", "200", .reply = { &doctor_outcome_schema })
+      "Check the cluster", "200", "quick progress", .reply = { &doctor_outcome_schema })
 ROUTE("/drains", "", HTTP_GET, ROLE_VIEW, api_drains_list, API_CLASS_OPERATIONS, 0, "listDrains",
       "List the drained machines", "200", .reply = { &page_schema })
 ROUTE("/drains/", "{machine}", HTTP_GET, ROLE_VIEW, api_drain, API_CLASS_OPERATIONS, 0, "getDrain",

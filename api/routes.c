@@ -208,10 +208,10 @@ static bool api_route_is_local(const HttpExchange *exchange) {
 
 /* No handler sees a malformed parameter: taken for a missing one, it would switch a guard off. */
 static int query_check(const char *query, Diag *diag) {
-        static const char booleans[][12] = { "current",  "facts",  "follow", "generations",
-                                             "globals",  "health", "list",   "local",
-                                             "previous", "reboot", "sets",   "states",
-                                             "terse" };
+        static const char booleans[][12] = { "current",  "facts",    "follow", "generations",
+                                             "globals",  "health",   "list",   "local",
+                                             "previous", "progress", "quick",  "reboot",
+                                             "sets",     "states",   "terse" };
 
         if (!http_query_is_valid(query))
                 return diag_set(

@@ -2,7 +2,8 @@
 
 /* Answers to doctor runs.
  *
- *   checkup/ask changes --> ask our store member for its status --> write report/<machine>/<lease>
+ *   checkup/ask changes --> wait, if it says so --> ask our store member for its status --> write
+ *   report/<machine>/<lease>
  *
  * One answer is in progress at a time; all doctor runs that arrive meanwhile get one answer after it.
  * A failed write is not retried: the doctor run treats silence as an answer.
@@ -14,21 +15,28 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/log.h"
 #include "lib/registry/follow.h"
 #include "lib/registry/write.h"
+#include "lib/store/load.h"
+
+enum { SPREAD_MAX_MS = 60 * 1000 };
 
 struct Doctor {
         Registry *registry; /* borrowed */
         char *machine;      /* owned */
         DoctorSource source;
         RegistryFollow follow; /* checkup/ask */
+        LoopTimer delay;       /* of the next answer */
         StoreRequest status;
         RegistryWrite write;
         int64_t asked;        /* revision of the newest doctor run known */
         int64_t answered;     /* revision of the newest one answered, or being answered */
         int64_t memory_asked; /* of the newest one that wants memory, until it is answered; else 0 */
+        int64_t quick_asked;  /* of the newest quick one */
+        uint64_t delayed_us;  /* since when the answer has had to wait; 0 = it has not */
         bool was_synced;
         bool is_stopped;
 };
@@ -48,6 +56,7 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
 static void doctor_write(Doctor *doctor, const char *store_version) {
         ReportRecord report = { 0 };
         int64_t lease = doctor->source.fill(&report, doctor->source.userdata);
+        Loop *loop = registry_loop(doctor->registry);
         char instance[32];
 
         if (lease == 0)
@@ -58,8 +67,13 @@ static void doctor_write(Doctor *doctor, const char *store_version) {
                 usages_done(&report.memory);
         if (doctor->memory_asked <= doctor->answered)
                 doctor->memory_asked = 0;
+        if (doctor->quick_asked == doctor->answered)
+                doctor->source.lead(&report, doctor->source.userdata);
+        if (doctor->delayed_us > 0)
+                report.waited_ms = (uint32_t)((env_now_us(loop_env(loop)) - doctor->delayed_us) /
+                                              US_PER_MS);
         report.asked = (uint64_t)doctor->answered;
-        report.wall_ms = env_wall_us(loop_env(registry_loop(doctor->registry))) / US_PER_MS;
+        report.wall_ms = env_wall_us(loop_env(loop)) / US_PER_MS;
         report.store_version = store_version;
         (void)snprintf(instance, sizeof(instance), "%" PRIx64, (uint64_t)lease);
         registry_write_begin(&doctor->write, doctor->registry);
@@ -67,6 +81,7 @@ static void doctor_write(Doctor *doctor, const char *store_version) {
                                                       .lease = lease,
                                                       .report = report });
         usages_done(&report.memory);
+        strlist_done(&report.unplaced);
         if (registry_write_commit(&doctor->write, on_written) < 0)
                 log_line(LOG_NOTICE, "Cannot answer fleetctl doctor: %s", strerror(ENOMEM));
 }
@@ -80,14 +95,34 @@ static void on_status(StoreRequest *request, int status, const StoreReply *reply
 }
 
 static void doctor_answer(Doctor *doctor) {
+        Store *store = registry_store(doctor->registry);
+
         if (doctor->is_stopped || doctor->answered >= doctor->asked ||
-            store_request_is_pending(&doctor->status) || registry_write_is_pending(&doctor->write))
+            timer_is_set(&doctor->delay) || store_request_is_pending(&doctor->status) ||
+            registry_write_is_pending(&doctor->write))
                 return;
 
         doctor->answered = doctor->asked;
-        if (store_status(registry_store(doctor->registry), &doctor->status, STORE_CALL_TIMEOUT_US,
+        if (store_status(store, &doctor->status, STORE_CALL_TIMEOUT_US + store_allowance_us(store),
                          on_status) < 0)
                 doctor_write(doctor, NULL);
+}
+
+static void on_delay_over(LoopTimer *timer) {
+        doctor_answer(container_of(timer, Doctor, delay));
+}
+
+/* A later question never puts the answer off. */
+static void doctor_delay(Doctor *doctor, uint32_t spread_ms) {
+        Loop *loop = registry_loop(doctor->registry);
+
+        doctor->delayed_us = spread_ms > 0 ? loop_now_us(loop) : 0;
+        if (spread_ms == 0)
+                timer_clear(&doctor->delay);
+        else if (!timer_is_set(&doctor->delay))
+                timer_set_in(loop, &doctor->delay,
+                             env_random_below(loop_env(loop),
+                                              (uint64_t)MIN(spread_ms, SPREAD_MAX_MS) * US_PER_MS));
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
@@ -96,19 +131,24 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (record->is_deleted || record->mod_revision <= doctor->asked)
                 return;
 
-        if (record->doctor.notify) {
-                if (streq(record->doctor.notify, doctor->machine))
-                        doctor->source.on_notify(doctor->source.userdata);
+        if (record->doctor.notify && !streq(record->doctor.notify, doctor->machine))
+                return;
+        if (record->doctor.notify && !record->doctor.is_quick) {
+                doctor->source.on_notify(doctor->source.userdata);
                 return;
         }
 
         doctor->asked = record->mod_revision;
-        if (record->doctor.wants_memory && doctor->was_synced)
-                doctor->memory_asked = doctor->asked;
-        if (doctor->was_synced)
-                doctor_answer(doctor);
-        else
+        if (!doctor->was_synced) {
                 doctor->answered = doctor->asked;
+                return;
+        }
+        if (record->doctor.wants_memory)
+                doctor->memory_asked = doctor->asked;
+        if (record->doctor.is_quick)
+                doctor->quick_asked = doctor->asked;
+        doctor_delay(doctor, record->doctor.spread_ms);
+        doctor_answer(doctor);
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
@@ -128,6 +168,7 @@ int doctor_new(Doctor **ret_doctor, Registry *registry, const char *machine,
 
         doctor->registry = registry;
         doctor->source = *source;
+        doctor->delay.fn = on_delay_over;
         doctor->machine = strdup(machine);
         if (!doctor->machine)
                 return -ENOMEM;
@@ -142,6 +183,7 @@ int doctor_new(Doctor **ret_doctor, Registry *registry, const char *machine,
 
 void doctor_stop(Doctor *doctor) {
         doctor->is_stopped = true;
+        timer_clear(&doctor->delay);
         registry_follow_stop(&doctor->follow);
         registry_write_cancel(&doctor->write);
         store_cancel(&doctor->status);

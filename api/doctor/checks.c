@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/doctor/checks.h"
+#include "lib/base/text.h"
 #include "lib/model/health.h"
 #include "lib/model/readiness.h"
 
@@ -23,12 +24,14 @@ static void check_leader(Findings *findings, const DoctorView *view) {
                 findings_add(findings, view->leader,
                              "wait for agent_ttl; look at journalctl -u fleet",
                              "the leader's machine is not there");
-        findings_end(findings, "%s",
-                     view->leader ? findings_name(view, view->leader).text : "none");
+        findings_end(findings, "%s%s%s",
+                     view->leader ? findings_name(view, view->leader).text : "none",
+                     view->standby ? "; the standby is " : "",
+                     view->standby ? findings_name(view, view->standby).text : "");
 }
 
 const char *check_remedy_unmoved(const DoctorView *view) {
-        if (view->asked == 0 || (view->store_outcome == 0 && view->status.is_full))
+        if (view->unasked || (view->store_outcome == 0 && view->status.is_full))
                 return "fix the store first: the leader cannot write to it";
         return "wait for agent_ttl, then look at journalctl -u fleet on the leader's machine";
 }
@@ -355,6 +358,67 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
                      PLURAL(view->units.n_nodes), n_wanted);
 }
 
+/* A quick run */
+
+static void check_unplaced(Findings *findings, const ReportRecord *report) {
+        static const char remedy[] =
+                "fleetctl why says what it lacks; change its requirements, or add a machine that meets them";
+
+        for (size_t i = 0; i < report->unplaced.n_items; i++) {
+                const char *text = report->unplaced.items[i];
+                _cleanup_(freep) char *name = strndup(text, strcspn(text, " "));
+
+                findings_add(findings, name, remedy, "no machine fits:%s",
+                             text + strcspn(text, " "));
+        }
+        if (report->n_unplaced > report->unplaced.n_items) {
+                findings->n_more += report->n_unplaced - report->unplaced.n_items;
+                findings->n_problems = report->n_unplaced;
+        }
+}
+
+static void check_by_leader(Findings *findings, const DoctorView *view) {
+        const DoctorAnswer *answer = view->first_answer;
+
+        while (answer && !streq_optional(answer->machine->id, view->leader))
+                answer = answer->next;
+        findings_begin(findings, "units");
+        if (!answer && view->asked != 0)
+                findings_add(
+                        findings, view->leader,
+                        "look there: systemctl status fleet, journalctl -u fleet",
+                        "the leader did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor --quick",
+                        DOCTOR_TIMEOUT_US / 1000000);
+        else if (answer && !answer->report.has_view)
+                findings_add(findings, view->leader,
+                             "wait; nothing is placed until it has finished",
+                             "the leader is still reading the units");
+        if (answer && answer->report.has_view) {
+                check_unplaced(findings, &answer->report);
+                findings_end(findings, "%zu unit%s, as the leader has placed them",
+                             PLURAL(answer->report.n_known));
+        } else
+                findings_end(findings, "not checked");
+
+        findings_begin(findings, "left-out");
+        findings_add(findings, NULL, NULL, "fleetctl doctor without --quick checks these, too");
+        findings_end(
+                findings,
+                "whether units run and daemons answer; clocks, access, backups, records, ports");
+}
+
+int doctor_check_failed(const DoctorView *view, int status, DoctorOutcome *outcome) {
+        Findings findings = { .outcome = outcome };
+
+        findings_begin(&findings, "store");
+        findings_add(
+                &findings, NULL,
+                "try again, or with --quick; look at etcd: etcdctl endpoint status, and its log",
+                "the records could not be read to the end: %s", registry_outcome_to_string(status));
+        findings_end(&findings, "nothing else was checked");
+        return findings.error ?: text_copy(view->machine, &outcome->machine);
+}
+
 int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
         _cleanup_(freep) HashNode **machines = NULL;
         _cleanup_(freep) HashNode **answers = NULL;
@@ -379,6 +443,11 @@ int doctor_check(DoctorView *view, DoctorOutcome *outcome) {
         check_members(&findings, view);
         check_leader(&findings, view);
         check_machines(&findings, view);
+        if (view->is_quick) {
+                check_versions(&findings, view);
+                check_by_leader(&findings, view);
+                return findings.error;
+        }
         check_clocks(&findings, view);
         check_versions(&findings, view);
         check_access(&findings, view);

@@ -6,16 +6,23 @@
  *   revision, page by page --> wait until every machine has answered, or the time is up --> ask the
  *   members of a replicated store --> check
  *
+ * In a large cluster the daemons spread their answers, and the store gets a rest after each read. A quick run
+ * reads only the few records first, and then asks the leader alone.
+ *
  * While this machine has no store, or is not a member, the answer is what it knows by itself. A machine
  * allows only one run at a time, because it holds the records of the whole cluster in memory.
  */
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
+#include "api/list.h"
 #include "api/maintenance/members.h"
+#include "lib/base/text.h"
 
 typedef struct DoctorCall {
         ApiCall call;
@@ -24,9 +31,14 @@ typedef struct DoctorCall {
         int64_t revision; /* revision at which they are read; 0 before the first page */
         char *after;      /* owned: the last key of the previous page, or NULL */
         int64_t n_keys; /* of the next page; 0 = as of the first; -1 = likewise, for all of this kind */
-        LoopTimer timer; /* when to poll for answers again */
+        size_t n_read;   /* records so far */
+        LoopTimer timer; /* when to read again... */
+        ApiStep next;    /* ...and what */
+        LoopTimer tick;  /* when to report progress */
         uint64_t until_us;
         bool is_replicated;
+        bool wants_progress;
+        bool has_begun_reply;
         enum {
                 DOCTOR_READING,
                 DOCTOR_ASKING,  /* checkup/ask is being written */
@@ -43,6 +55,11 @@ enum {
         /* Thousands of answers take the store a while. They are waited for as long as more come, at
          * intervals of at most this for each machine. */
         ANSWER_US = 200,
+        /* Beyond this many machines, each adds this much to the time over which they answer. */
+        PROMPT_MACHINES = 200,
+        SPREAD_US = 3 * US_PER_MS,
+        TICK_US = US_PER_S,
+        PROGRESS_MAX_BYTES = 256,
 };
 
 static DoctorCall *doctor_of(ApiCall *call) {
@@ -53,84 +70,153 @@ static void doctor_done(ApiCall *call) {
         DoctorCall *doctor = doctor_of(call);
 
         timer_clear(&doctor->timer);
+        timer_clear(&doctor->tick);
         doctor_view_done(&doctor->view);
         free(doctor->after);
 }
 
 static void doctor_cancel(ApiCall *call) {
         timer_clear(&doctor_of(call)->timer);
+        timer_clear(&doctor_of(call)->tick);
 }
 
-static int doctor_read(DoctorCall *doctor);
-static int doctor_poll_answers(DoctorCall *doctor);
+static int doctor_read(ApiCall *call);
+static int doctor_poll_answers(ApiCall *call);
+static int doctor_ask(DoctorCall *doctor);
+
+static uint64_t wall_ms(const DoctorCall *doctor) {
+        return api_call_wall_us(&doctor->call) / US_PER_MS;
+}
+
+/* The answer. With progress it is a line of JSON for each second, and then one with the outcome. */
+
+/* A client that misses the last line notices that itself. */
+static void doctor_send_line(DoctorCall *doctor, const DoctorOutcome *outcome) {
+        _cleanup_(buf_done) Buf line = buf_make(API_REPLY_MAX_BYTES);
+
+        if (schema_append(&doctor_outcome_schema, outcome, &line) == 0 &&
+            buf_append_string(&line, "\n") == 0)
+                (void)http_reply_piece(doctor->call.exchange, line.data, line.n_bytes);
+}
+
+static void on_tick(LoopTimer *timer) {
+        DoctorCall *doctor = container_of(timer, DoctorCall, tick);
+        ApiCall *call = &doctor->call;
+        char text[PROGRESS_MAX_BYTES];
+
+        if (doctor->i_kind < _RECORD_KIND_MAX)
+                (void)snprintf(text, sizeof(text), "%zu records read, now at %s", doctor->n_read,
+                               record_format(doctor_view_kind(doctor->i_kind))->word);
+        else
+                (void)snprintf(text, sizeof(text), "%zu machines have yet to answer",
+                               doctor_view_count_silent(&doctor->view));
+        if (!doctor->has_begun_reply) {
+                api_count_reply(call->api, call->exchange, 200);
+                http_reply_begin(call->exchange, 200, "application/x-ndjson");
+        }
+        doctor->has_begun_reply = true;
+        doctor_send_line(doctor, &(DoctorOutcome){ .progress = text });
+        timer_set_in(api_call_loop(call), timer, TICK_US);
+}
+
+/* `status` says why there is no outcome, or is 0. */
+static int doctor_end(DoctorCall *doctor, int status) {
+        _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
+        ApiCall *call = &doctor->call;
+
+        status = status ?: doctor_check(&doctor->view, &outcome);
+        if (!doctor->has_begun_reply)
+                return status != 0 ? api_call_give_up(call, status)
+                                   : api_call_reply_value(call, &doctor_outcome_schema, &outcome);
+
+        if (status == 0 ||
+            (outcome.n_checks == 0 && doctor_check_failed(&doctor->view, status, &outcome) == 0))
+                doctor_send_line(doctor, &outcome);
+        http_reply_end(TAKE(call->exchange));
+        api_call_end(call);
+        return 0;
+}
+
+static int doctor_reply(ApiCall *call) {
+        DoctorCall *doctor = doctor_of(call);
+
+        if (doctor->is_replicated)
+                doctor->view.quorum = api_call_quorum(call);
+        return doctor_end(doctor, 0);
+}
+
+static int doctor_finish(ApiCall *call) {
+        return doctor_of(call)->is_replicated ? api_call_read_members(call, doctor_reply)
+                                              : doctor_reply(call);
+}
 
 /* If checkup/ask cannot be written, for instance because the store is full, that is a finding. */
 static int doctor_fail(ApiCall *call, int status) {
         DoctorCall *doctor = doctor_of(call);
 
         if (doctor->step == DOCTOR_PROBING && status == REGISTRY_E_COMPACTED)
-                return doctor_poll_answers(doctor);
+                return doctor_poll_answers(call);
         /* Later records may be larger than the first. */
-        if (doctor->n_keys > 0) {
+        if (doctor->n_keys > 0 && status != -ENOMEM) {
                 doctor->n_keys = -1;
-                return doctor_read(doctor);
+                return doctor_read(call);
         }
         if (doctor->step != DOCTOR_ASKING || status == -ENOMEM)
-                return api_call_give_up(call, status);
+                return doctor_end(doctor, status);
         doctor->step = DOCTOR_READING;
         doctor->view.unasked = registry_outcome_to_string(status);
-        return doctor_read(doctor);
+        return doctor->view.is_quick ? doctor_poll_answers(call) : doctor_read(call);
 }
 
-static uint64_t wall_ms(const DoctorCall *doctor) {
-        return api_call_wall_us(&doctor->call) / US_PER_MS;
+/* The pace */
+
+static void on_timer(LoopTimer *timer) {
+        DoctorCall *doctor = container_of(timer, DoctorCall, timer);
+
+        api_call_proceed(&doctor->call, doctor->next(&doctor->call));
 }
 
-/* The answer */
+/* Leaves the store alone for as long as the last read took, and `least_us` at least. Whoever has to wait is
+ * told of the progress from then on. */
+static int doctor_rest(DoctorCall *doctor, uint64_t least_us, ApiStep next) {
+        Loop *loop = api_call_loop(&doctor->call);
+        const uint64_t took_us = loop_now_us(loop) - doctor->call.read.request.started_us;
 
-static int doctor_reply(ApiCall *call) {
-        _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
-        DoctorCall *doctor = doctor_of(call);
-
-        if (doctor->is_replicated)
-                doctor->view.quorum = api_call_quorum(call);
-        if (doctor_check(&doctor->view, &outcome) < 0)
-                return api_call_give_up(call, -ENOMEM);
-        return api_call_reply_value(call, &doctor_outcome_schema, &outcome);
+        doctor->next = next;
+        timer_set_in(loop, &doctor->timer, MAX(took_us, least_us));
+        if (doctor->wants_progress && !timer_is_set(&doctor->tick) &&
+            (least_us == 0 || doctor->view.spread_us > 0))
+                timer_set_in(loop, &doctor->tick, TICK_US);
+        return 0;
 }
 
 /* The daemons' answers */
 
 static int on_answers(ApiCall *call, const RegistryPage *page) {
         DoctorCall *doctor = doctor_of(call);
-        Loop *loop = api_call_loop(call);
-        const uint64_t until_us = loop_now_us(loop) + doctor->view.machines.n_nodes * ANSWER_US;
-        const size_t n_answers = doctor->view.answers.n_nodes;
+        const DoctorView *view = &doctor->view;
+        const uint64_t now_us = loop_now_us(api_call_loop(call));
+        const size_t n_answers = view->answers.n_nodes;
 
         for (size_t i = 0; i < page->n_records; i++)
                 if (doctor_view_answer(&doctor->view, &page->records[i], wall_ms(doctor)) < 0)
-                        return api_call_give_up(call, -ENOMEM);
-        if (doctor->view.answers.n_nodes > n_answers && until_us > doctor->until_us)
-                doctor->until_us = until_us;
-        if (doctor_view_is_answered(&doctor->view) || doctor->view.asked == 0 ||
-            loop_now_us(loop) >= doctor->until_us)
-                return doctor->is_replicated ? api_call_read_members(call, doctor_reply)
-                                             : doctor_reply(call);
-        timer_set_in(loop, &doctor->timer, DOCTOR_POLL_US);
-        return 0;
+                        return -ENOMEM;
+        if (view->answers.n_nodes > n_answers)
+                doctor->until_us = MAX(doctor->until_us,
+                                       now_us + view->machines.n_nodes * ANSWER_US);
+        if (doctor_view_count_silent(view) == 0 || view->asked == 0 || now_us >= doctor->until_us)
+                return doctor_finish(call);
+        return doctor_rest(doctor, DOCTOR_POLL_US + view->spread_us / 16, doctor_poll_answers);
 }
 
-static int doctor_poll_answers(DoctorCall *doctor) {
-        const RegistryRange range = { .key = { .kind = RECORD_REPORT } };
+static int doctor_poll_answers(ApiCall *call) {
+        DoctorCall *doctor = doctor_of(call);
+        const RegistryRange range = {
+                .key = { RECORD_REPORT, doctor->view.is_quick ? doctor->view.leader : NULL }
+        };
 
         doctor->step = DOCTOR_READING;
-        return api_call_read(&doctor->call, &range, on_answers);
-}
-
-static void on_timer(LoopTimer *timer) {
-        DoctorCall *doctor = container_of(timer, DoctorCall, timer);
-
-        api_call_proceed(&doctor->call, doctor_poll_answers(doctor));
+        return api_call_read(call, &range, on_answers);
 }
 
 /* The history */
@@ -140,7 +226,7 @@ static int on_first_revision(ApiCall *call, const RegistryPage *page) {
 
         (void)page;
         doctor->view.n_uncompacted = doctor->revision;
-        return doctor_poll_answers(doctor);
+        return doctor_poll_answers(call);
 }
 
 /* etcd does not say whether it is set to compact, but its first revision shows whether it ever has. */
@@ -180,7 +266,10 @@ static int doctor_take_page(DoctorCall *doctor, const RegistryPage *page) {
 
         free(TAKE(doctor->after));
         if (!page->more || !last) {
-                doctor->i_kind++;
+                do
+                        doctor->i_kind++;
+                while (doctor->view.is_quick && doctor->i_kind < _RECORD_KIND_MAX &&
+                       !doctor_kind_is_quick(doctor_view_kind(doctor->i_kind)));
                 doctor->n_keys = 0;
                 return 0;
         }
@@ -194,16 +283,22 @@ static int on_page(ApiCall *call, const RegistryPage *page) {
         DoctorCall *doctor = doctor_of(call);
 
         doctor->revision = page->revision;
+        doctor->n_read += page->n_records;
         if (doctor_take_page(doctor, page) < 0)
-                return api_call_give_up(call, -ENOMEM);
+                return -ENOMEM;
         if (doctor->i_kind < _RECORD_KIND_MAX)
-                return doctor_read(doctor);
+                return page->n_records >= STORE_PAGE_KEYS && !doctor->view.is_quick
+                               ? doctor_rest(doctor, 0, doctor_read)
+                               : doctor_read(call);
+        if (doctor->view.is_quick)
+                return doctor->view.leader ? doctor_ask(doctor) : doctor_finish(call);
         if (doctor->revision >= DOCTOR_HISTORY_REVISIONS)
                 return doctor_probe_history(doctor);
-        return doctor_poll_answers(doctor);
+        return doctor_poll_answers(call);
 }
 
-static int doctor_read(DoctorCall *doctor) {
+static int doctor_read(ApiCall *call) {
+        DoctorCall *doctor = doctor_of(call);
         const RecordKind kind = doctor_view_kind(doctor->i_kind);
         const RecordFormat *format = record_format(kind);
         const bool is_content = (format->flags & RECORD_IS_FILE) || kind == RECORD_SECRET ||
@@ -218,7 +313,7 @@ static int doctor_read(DoctorCall *doctor) {
                 .keys_only = !is_content && !format->schema,
         };
 
-        return api_call_read(&doctor->call, &range, on_page);
+        return api_call_read(call, &range, on_page);
 }
 
 /* Starting */
@@ -231,12 +326,15 @@ static int on_asked(ApiCall *call, int status) {
                 return doctor_fail(call, status);
         doctor->step = DOCTOR_READING;
         doctor->view.asked = call->written;
-        doctor->until_us = loop_now_us(loop) + DOCTOR_TIMEOUT_US;
-        return doctor_read(doctor);
+        doctor->until_us = loop_now_us(loop) + doctor->view.spread_us + DOCTOR_TIMEOUT_US;
+        return doctor->view.is_quick ? doctor_poll_answers(call) : doctor_read(call);
 }
 
 static int doctor_ask(DoctorCall *doctor) {
-        const DoctorRecord record = { .machine = doctor->view.machine };
+        const DoctorRecord record = { .machine = doctor->view.machine,
+                                      .notify = doctor->view.is_quick ? doctor->view.leader : NULL,
+                                      .is_quick = doctor->view.is_quick,
+                                      .spread_ms = (uint32_t)(doctor->view.spread_us / US_PER_MS) };
         ApiCall *call = &doctor->call;
 
         doctor->view.asked_ms = wall_ms(doctor);
@@ -244,6 +342,14 @@ static int doctor_ask(DoctorCall *doctor) {
         api_call_begin_write(call);
         registry_write_put(&call->write, &(Record){ { RECORD_DOCTOR }, .doctor = record });
         return api_call_write(call, on_asked);
+}
+
+static int on_machines_counted(ApiCall *call, const RegistryPage *page) {
+        DoctorCall *doctor = doctor_of(call);
+
+        if (page->n_in_range > PROMPT_MACHINES)
+                doctor->view.spread_us = (uint64_t)(page->n_in_range - PROMPT_MACHINES) * SPREAD_US;
+        return doctor_ask(doctor);
 }
 
 /* A login renews itself, so its end may always be near. fleetctl knows whether that is overdue. */
@@ -274,6 +380,9 @@ static int reply_alone(ApiCall *call, ReportRecord report, const char *why) {
 }
 
 static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
+        const RegistryRange machines = { .key.kind = RECORD_MACHINE,
+                                         .limit = 1,
+                                         .keys_only = true };
         DoctorView *view = &doctor_of(call)->view;
 
         view->store_outcome = status;
@@ -285,7 +394,9 @@ static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
         view->status.troubles = strdup(status == 0 ? reply->troubles : "");
         if (!view->status.version || !view->status.troubles)
                 return api_call_give_up(call, -ENOMEM);
-        return doctor_ask(doctor_of(call));
+        if (view->is_quick)
+                return doctor_read(call);
+        return api_call_read(call, &machines, on_machines_counted);
 }
 
 bool api_call_claim_doctor(ApiCall *call) {
@@ -315,6 +426,9 @@ static int doctor_start(ApiCall *call) {
         if (!is_login(api, peer))
                 doctor->view.client_expires_s = peer->expires_s;
         doctor->timer.fn = on_timer;
+        doctor->tick.fn = on_tick;
+        doctor->view.is_quick = list_parameter_is(call->exchange, "quick", "true");
+        doctor->wants_progress = list_parameter_is(call->exchange, "progress", "true");
         doctor->view.endpoint = report.store ? strdup(report.store) : NULL;
         return api_call_status(call, on_status);
 }

@@ -127,6 +127,9 @@ typedef struct DoctorView {
         const DoctorMachine *first_machine; /* by key; set by doctor_check() */
         const DoctorAnswer *first_answer;   /* likewise */
         const char *leader;                 /* owned: machine ID, or NULL */
+        const char *standby;                /* owned: likewise */
+        bool is_quick;       /* only the leader is asked, and nothing is read that each unit has */
+        uint64_t spread_us;  /* within which the daemons answer */
         int64_t asked;       /* revision of checkup/ask; 0 = it could not be written */
         const char *unasked; /* why it could not be written; static */
         uint64_t asked_ms;   /* our wall clock before checkup/ask was written */
@@ -171,6 +174,9 @@ extern const char doctor_why_lacking[];
 /* The i-th kind of record to read, for i < _RECORD_KIND_MAX. Every kind occurs once. */
 RecordKind doctor_view_kind(size_t i);
 
+/* Does a quick doctor run read this kind? */
+bool doctor_kind_is_quick(RecordKind kind);
+
 /* Store what a record says. The kinds must come in the order of doctor_view_kind(). Returns 0 or
  * -ENOMEM. */
 int doctor_view_apply(DoctorView *view, const Record *record);
@@ -182,12 +188,15 @@ int doctor_view_stray(DoctorView *view, const char *key, const char *why, bool i
  * -ENOMEM. */
 int doctor_view_answer(DoctorView *view, const Record *record, uint64_t now_ms);
 
-/* Has every machine answered? */
-bool doctor_view_is_answered(const DoctorView *view);
+/* How many of the machines that were asked have not answered. */
+size_t doctor_view_count_silent(const DoctorView *view);
 
 /* Run all checks on what was read. `outcome` is zeroed; the caller frees it, also after an error. Returns
  * 0 or -ENOMEM. */
 int doctor_check(DoctorView *view, DoctorOutcome *outcome);
+
+/* The outcome of a run that could not read the store to the end. Otherwise as doctor_check(). */
+int doctor_check_failed(const DoctorView *view, int status, DoctorOutcome *outcome);
 
 /* Check what a daemon knows by itself, while it is not in the cluster. If the obstacle has no
  * remedy, the store is closed or unreachable. Otherwise as doctor_check(). */

@@ -54,12 +54,12 @@ static void check_machine(Findings *findings, const DoctorView *view,
                         "look there: systemctl is-system-running, df /run, journalctl -u fleet",
                         "%s is unhealthy, and gets only units that fit nowhere else: %s",
                         label.text, machine->record.unhealthy);
-        if (machine->is_present && view->asked != 0 && machine->n_answers == 0)
+        if (machine->is_present && view->asked != 0 && machine->n_answers == 0 && !view->is_quick)
                 findings_add(
                         findings, machine->id,
                         "look there: systemctl status fleet, journalctl -u fleet, and whether it reaches etcd. After agent_ttl it counts as lost, and its units are started elsewhere",
                         "%s did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor (%s)",
-                        label.text, DOCTOR_TIMEOUT_US / 1000000,
+                        label.text, (int)((DOCTOR_TIMEOUT_US + view->spread_us) / US_PER_S),
                         machine->record.version ? machine->record.version : "unknown version");
         if (!machine->is_present)
                 check_absent(findings, view, machine);
@@ -203,10 +203,9 @@ void check_machines(Findings *findings, const DoctorView *view) {
         size_t n_present = 0;
 
         findings_begin(findings, "machines");
-        if (view->asked == 0)
+        if (view->unasked)
                 findings_add(findings, NULL, "fix the store first",
-                             "the machines cannot be asked for reports: %s",
-                             view->unasked ? view->unasked : "-");
+                             "the machines cannot be asked for reports: %s", view->unasked);
         for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
                 n_present += machine->is_present;
                 check_machine(findings, view, machine);
@@ -216,18 +215,19 @@ void check_machines(Findings *findings, const DoctorView *view) {
                 check_answer(findings, answer);
         check_addresses(findings, view);
         check_ttl(findings, view);
-        findings_end(findings, "%zu machine%s, %zu answer%s", PLURAL(n_present),
-                     PLURAL(view->answers.n_nodes));
+        findings_end(findings, view->is_quick ? "%zu machine%s" : "%zu machine%s, %zu answer%s",
+                     PLURAL(n_present), PLURAL(view->answers.n_nodes));
 }
 
 /* A lower bound on how far this clock is ahead of ours, in ms; negative = behind. The answer was
  * written at some time between our request and the poll that found it. */
 static int64_t skew_ms(const DoctorView *view, const DoctorAnswer *answer) {
-        int64_t wall_ms = (int64_t)answer->report.wall_ms;
+        const int64_t wall_ms = (int64_t)answer->report.wall_ms;
+        const int64_t earliest_ms = (int64_t)view->asked_ms + answer->report.waited_ms;
 
         if (wall_ms > (int64_t)answer->received_ms)
                 return wall_ms - (int64_t)answer->received_ms;
-        return wall_ms < (int64_t)view->asked_ms ? wall_ms - (int64_t)view->asked_ms : 0;
+        return wall_ms < earliest_ms ? wall_ms - earliest_ms : 0;
 }
 
 void check_clocks(Findings *findings, const DoctorView *view) {
@@ -321,6 +321,8 @@ void check_versions(Findings *findings, const DoctorView *view) {
         check_levels(findings, view);
         check_program(findings, view, "fleetd", offsetof(ReportRecord, version));
         check_program(findings, view, "etcd", offsetof(ReportRecord, store_version));
-        findings_end(findings, "fleetd of %zu machine%s, and the store",
+        findings_end(findings,
+                     view->is_quick ? "the machines' feature levels"
+                                    : "fleetd of %zu machine%s, and the store",
                      PLURAL(view->answers.n_nodes));
 }

@@ -89,6 +89,7 @@ void doctor_view_done(DoctorView *view) {
         free(view->strays);
         strlist_done(&view->updates);
         free_text(view->leader);
+        free_text(view->standby);
         free(view->endpoint);
         free_text(view->status.version);
         free_text(view->status.troubles);
@@ -383,7 +384,8 @@ static int apply_own_lock(DoctorView *view, const Record *record) {
 }
 
 static int apply_leader(DoctorView *view, const Record *record) {
-        return text_copy(record->leader.machine, &view->leader);
+        return text_copy(record->leader.machine, &view->leader)
+                       ?: text_copy(record->leader.standby, &view->standby);
 }
 
 /* A record whose unit does not exist is harmless: a new unit begins with a higher generation. */
@@ -466,6 +468,11 @@ RecordKind doctor_view_kind(size_t i) {
                         return kind;
 }
 
+bool doctor_kind_is_quick(RecordKind kind) {
+        return kind == RECORD_LEADER || kind == RECORD_MACHINE || kind == RECORD_PAUSE ||
+               kind == RECORD_OPERATION || kind == RECORD_REBOOT || kind == RECORD_CLUSTER;
+}
+
 int doctor_view_apply(DoctorView *view, const Record *record) {
         size_t i = reader_find(record->key.kind);
 
@@ -500,9 +507,11 @@ int doctor_view_answer(DoctorView *view, const Record *record, uint64_t now_ms) 
         return report_record_copy(&record->report, &answer->report);
 }
 
-bool doctor_view_is_answered(const DoctorView *view) {
+size_t doctor_view_count_silent(const DoctorView *view) {
+        size_t n = 0;
+
         FOREACH_IN_MAP (const DoctorMachine, machine, &view->machines, node)
-                if (machine->is_present && machine->n_answers == 0)
-                        return false;
-        return true;
+                n += machine->is_present && machine->n_answers == 0 &&
+                     (!view->is_quick || streq_optional(machine->id, view->leader));
+        return n;
 }

@@ -159,7 +159,8 @@ int client_call(Client *client, ClientCall *call, Diag *diag) {
                                 .path = path,
                                 .body = json.data ?: call->body,
                                 .n_body_bytes = json.n_bytes ?: call->n_body_bytes,
-                                .is_slow = call->is_slow };
+                                .is_slow = call->is_slow,
+                                .on_reply = call->on_reply };
 
         if (r == 0)
                 r = strlen(path) > PATH_MAX_BYTES ? -ENOBUFS
@@ -505,8 +506,13 @@ int client_backup(Client *client, const char *path, bool replaces, BackupHead *r
                                  replaces, ret_head, diag);
 }
 
-int client_doctor(Client *client, DoctorOutcome *ret_outcome, Diag *diag) {
-        ClientCall call = { "GET", "doctor", .is_slow = true,
+int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
+                  DoctorOutcome *ret_outcome, Diag *diag) {
+        ClientCall call = { "GET",
+                            "doctor",
+                            .query = is_quick ? "?quick=true" : "?progress=true",
+                            .is_slow = true,
+                            .on_reply = on_reply,
                             .reads = { &doctor_outcome_schema, ret_outcome } };
 
         return client_call(client, &call, diag);

@@ -23,8 +23,9 @@ typedef struct ApiRefusal {
 /* A request for /fleet/v1/<route>[/<name>][<query>]. All is borrowed. Set the members above the gap. */
 typedef struct ClientCall {
         const char *method, *route, *name, *query;
-        Feature feature;     /* if set, a 404 means that the server is too old to support this */
-        bool is_slow;        /* see HttpRequest */
+        Feature feature; /* if set, a 404 means that the server is too old to support this */
+        bool is_slow;    /* see HttpRequest */
+        void (*on_reply)(Buf *reply); /* likewise */
         bool is_change;      /* after a 503, the message says whether it may have been made */
         bool reads_only_200; /* other successes have nothing to decode */
         struct {

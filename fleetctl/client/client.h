@@ -197,8 +197,10 @@ int client_retained(Client *client, PauseRecord *ret_retained, Diag *diag);
 /* Evict a missing machine, so that its units move (PUT /fleet/v1/evictions/MACHINE). */
 int client_evict(Client *client, const char *machine, Diag *diag);
 
-/* Run the cluster's health checks (GET /fleet/v1/doctor). The caller calls doctor_outcome_done(). */
-int client_doctor(Client *client, DoctorOutcome *ret_outcome, Diag *diag);
+/* Run the cluster's health checks (GET /fleet/v1/doctor). `on_reply` must remove the lines about progress
+ * (HttpRequest.on_reply). The caller calls doctor_outcome_done(). */
+int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
+                  DoctorOutcome *ret_outcome, Diag *diag);
 
 /* Read all endpoints that units announce (GET /fleet/v1/endpoints). The caller calls
  * endpoint_list_done(). Also returns -EOPNOTSUPP if the server is too old. */

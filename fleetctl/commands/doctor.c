@@ -10,6 +10,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/login.h"
+#include "fleetctl/print/progress.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
@@ -94,6 +95,23 @@ static void check_ports(DoctorOutcome *outcome) {
         }
 }
 
+static Progress progress;
+
+static void take_progress(Buf *reply) {
+        for (const char *end;
+             reply->n_bytes > 0 && (end = memchr(reply->data, '\n', reply->n_bytes));) {
+                _cleanup_(doctor_outcome_done) DoctorOutcome line = { 0 };
+                const size_t n_bytes = (size_t)(end + 1 - reply->data);
+
+                if (schema_decode(&doctor_outcome_schema, reply->data, n_bytes, &line, NULL) < 0 ||
+                    !line.progress)
+                        return;
+                progress_show_text(&progress, line.progress);
+                reply->n_bytes -= n_bytes;
+                memmove(reply->data, end + 1, reply->n_bytes + 1);
+        }
+}
+
 static int run(Cli *cli) {
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
         Diag diag = { 0 };
@@ -102,22 +120,28 @@ static int run(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
-        r = client_doctor(cli->client, &outcome, &diag);
+        progress = progress_begin(NULL, 0);
+        r = client_doctor(cli->client, cli->options.is_quick, take_progress, &outcome, &diag);
+        progress_clear(&progress);
         if (r < 0)
                 return cli_fail_because("Error checking the cluster", r, &diag);
         warn_if_overdue(cli->options.login);
-        check_ports(&outcome);
+        if (!cli->options.is_quick)
+                check_ports(&outcome);
         return print_all(&outcome, cli->options.is_json);
 }
 
 static const Flag rows[] = {
+        { .name = "quick",
+          .help = "Ask only the leader, and read no units: for a large cluster in trouble",
+          FLAG_SETS(is_quick) },
         OUTPUT_FLAG(
                 "table for a line per check with its findings, or json for the reply of the API"),
 };
 
 const Command cmd_doctor = {
         .name = "doctor",
-        .usage = "[-o json]",
+        .usage = "[--quick] [-o json]",
         .summary = "Show what is wrong with the cluster, and what to do",
         .description = "Asks every machine for its condition, reads all records, and\n"
                        "prints a line for each check: the store, the leader, the machines,\n"

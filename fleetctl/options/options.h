@@ -68,6 +68,7 @@ typedef struct Options {
         const char *automatic; /* "on", "off", or NULL */
         uint64_t timeout_ms;   /* for a machine to come back */
         bool wait;             /* for the units to move */
+        bool is_quick;         /* doctor --quick */
         bool dry_run;          /* only name the moves */
         bool only_if_needed;   /* skip machines that need no reboot */
         bool force;            /* reboot although units cannot move */

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 
 enum {
@@ -50,6 +52,20 @@ void progress_show(Progress *progress, size_t n_done) {
         (void)fflush(stderr);
         progress->n_shown = n_done;
         progress->is_visible = true;
+}
+
+void progress_show_text(Progress *progress, const char *text) {
+        _cleanup_(buf_done) Buf plain = xbuf_make();
+        const uint64_t now_us = env_now_us(env_system());
+
+        text_append_flat(&plain, text);
+        if (progress->is_terminal) {
+                (void)fprintf(stderr, "\r\033[K%s", plain.data ?: "");
+                progress->is_visible = true;
+        } else if (now_us - progress->begin_us >= PROGRESS_REPORT_S * (uint64_t)US_PER_S) {
+                (void)fprintf(stderr, "Waiting: %s\n", plain.data ?: "");
+                progress->begin_us = now_us;
+        }
 }
 
 void progress_clear(Progress *progress) {

@@ -136,6 +136,10 @@ static int64_t on_doctor(ReportRecord *ret_report, void *userdata) {
         return daemon->membership ? membership_held_lease(daemon->membership) : 0;
 }
 
+static void on_quick_doctor(ReportRecord *report, void *userdata) {
+        engine_report(((Daemon *)userdata)->engine, report);
+}
+
 int daemon_read_local(ApiLocal *ret_local, void *userdata) {
         Daemon *daemon = userdata;
         MachineRecord *machine = &ret_local->machine;
@@ -179,6 +183,7 @@ static void on_notified(void *userdata) {
 int daemon_start_doctor(Daemon *daemon) {
         const DoctorSource source = { .fill = on_doctor,
                                       .measure = daemon_measure,
+                                      .lead = on_quick_doctor,
                                       .on_notify = on_notified,
                                       .userdata = daemon };
 

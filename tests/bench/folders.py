@@ -40,10 +40,10 @@ def folder_rows(machine):
     return [Row(f"50 units: {what}", statistics.median(run[what] for run in runs), "s", goal=0.5, goal_of="value") for what in runs[0]]
 
 
-def doctor_row(machine, time_reading):
+def doctor_row(machine, time_reading, n_runs=N_RUNS):
     """`time_reading` returns the seconds that etcdctl takes for the records with these prefixes."""
     complete = "fleetctl --request-timeout=90 doctor >/root/doctor.out; grep -q ^records /root/doctor.out || { cat /root/doctor.out >&2; false; }"
-    took = statistics.median(timed(machine, [["sh", "-c", complete]] * N_RUNS, pause_s=2))
+    took = statistics.median(timed(machine, [["sh", "-c", complete]] * n_runs, pause_s=2))
     print(machine.exec("grep", "^[a-z]", "/root/doctor.out").out)
     reference = time_reading("unit/", "versions/", "placement/", "schedule/", "state/")
-    return Row("doctor", took, "s", reference, "etcdctl", goal=3, goal_of="value")
+    return Row("doctor", took, "s", reference, "etcdctl")

@@ -100,6 +100,7 @@ static void join(Hollow *hollow, Registry *registry, const char *id) {
                                  .hostname = hollow->name,
                                  .boot_id = id,
                                  .version = FLEET_VERSION,
+                                 .declines_standby = true,
                                  .level = LEVEL_CURRENT };
         const MembershipOptions options = { .machine = id,
                                             .record = &record,
@@ -164,7 +165,10 @@ static void on_boot(LoopTimer *timer) {
         join(hollow, registry, id);
         store_listen(store, &hollow->connection, on_connection);
         must(doctor_new(&hollow->doctor, registry, id,
-                        &(DoctorSource){ on_doctor, on_measure, on_notify, hollow }),
+                        &(DoctorSource){ .fill = on_doctor,
+                                         .measure = on_measure,
+                                         .on_notify = on_notify,
+                                         .userdata = hollow }),
              "answer doctor");
 }
 

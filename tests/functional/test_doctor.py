@@ -55,6 +55,12 @@ class Doctor(ClusterTest):
             return True
 
         wait_for(names_them_all)  # a simple service counts as started before its program ends
+        before = self.cluster.revision()
+        quick = self.cluster.fleetctl("doctor", "--quick")
+        self.assertEqual(quick.rc, 1, str(quick))
+        self.assertRegex(quick.out, r"units +1 problem +4 units.*\n  ! nowhere.service: no machine fits: .*disk=tape.*\n.*\nleft-out .*whether units run")
+        reports = json.loads(self.cluster.etcdctl("get", "--prefix", PREFIX + "report/", "-w", "json"))["kvs"]
+        self.assertEqual(sum(report["mod_revision"] > before for report in reports), 1, "only the leader answers")
 
     def test_records_that_nothing_explains(self):
         self.put("unit/damaged.service", "{nonsense")

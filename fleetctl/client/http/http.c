@@ -188,6 +188,8 @@ static size_t slot_on_bytes(char *bytes, size_t size, size_t n, void *userdata) 
         }
 
         slot->reply_error = buf_append(&slot->request->reply, bytes, n_bytes);
+        if (slot->request->on_reply)
+                slot->request->on_reply(&slot->request->reply);
         return slot->reply_error == 0 ? n_bytes : 0;
 }
 

@@ -69,6 +69,8 @@ struct HttpRequest {
         /* For a request that runs alone: called once while the server works on it, for other work; or
          * NULL. A negative errno ends the request. */
         int (*meanwhile)(HttpRequest *request);
+        /* Called when `reply` has grown, from which it may remove what it has read; or NULL. */
+        void (*on_reply)(Buf *reply);
 
         long status;          /* HTTP status of the reply; 0 until there is one */
         bool was_turned_away; /* a 503 with Retry-After: the server did nothing */

@@ -200,6 +200,7 @@ static const Field outcome_fields[] = {
         { "checks", MEMBER_ARRAY(DoctorOutcome, checks, n_checks), FIELD_ALWAYS },
         { "findings", MEMBER_ARRAY(DoctorOutcome, findings, n_findings), FIELD_ALWAYS },
         { "machine", MEMBER(DoctorOutcome, machine) },
+        { "progress", MEMBER(DoctorOutcome, progress) },
 };
 const Schema doctor_outcome_schema = { SCHEMA(DoctorOutcome, outcome_fields),
                                        LINKS({ "checks", .element = &check_schema },

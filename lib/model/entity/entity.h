@@ -199,6 +199,7 @@ typedef struct DoctorOutcome {
         size_t n_checks;
         Finding *findings; /* owned array, in the same order */
         size_t n_findings;
+        const char *progress; /* if set, the run is still doing this, and there is no result yet */
 } DoctorOutcome;
 DECLARE_ENTITY(DoctorOutcome, doctor_outcome)
 

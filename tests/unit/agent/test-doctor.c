@@ -192,12 +192,34 @@ START_TEST(test_no_answer_after_the_stop) {
 }
 END_TEST
 
+/* A question without a spread is answered at once, also while an answer waits for its turn. */
+START_TEST(test_answers_are_spread) {
+        Fixture f;
+
+        set_up(&f);
+        rig_set(&f.rig, "checkup/ask", "{\"spreadMs\":4000000000}");
+        rig_run_ms(&f.rig, 100);
+        ck_assert_uint_eq(f.n_fills, 0);
+        rig_run_ms(&f.rig, 60000);
+        ck_assert_uint_eq(f.n_fills, 1);
+
+        rig_set(&f.rig, "checkup/ask", "{\"spreadMs\":60000}");
+        rig_set(&f.rig, "checkup/ask", "{}");
+        rig_run_ms(&f.rig, 100);
+        ck_assert_uint_eq(f.n_fills, 2);
+        rig_run_ms(&f.rig, 60000);
+        ck_assert_uint_eq(f.n_fills, 2);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_each_checkup_is_answered,
                 test_after_a_failed_answer_the_next_checkup_is_answered,
                 test_without_a_lease_there_is_no_answer,
                 test_what_is_no_checkup,
+                test_answers_are_spread,
                 test_no_answer_after_the_stop,
         };
 

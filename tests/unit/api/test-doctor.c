@@ -733,9 +733,105 @@ START_TEST(test_large_cluster_outlasts_a_pause) {
 }
 END_TEST
 
+static Fixture *with_many_machines(void) {
+        Fixture *f = healthy();
+        char key[64], value[64];
+
+        for (unsigned i = 2; i <= 1200; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/machine/m%u", i);
+                (void)snprintf(value, sizeof(value), "{\"address\":\"2001:db8::%u\"}", i);
+                put(f, key, value);
+        }
+        return f;
+}
+
+/* 1,200 machines get 3 s to spread their answers over, and the usual 2 s. */
+START_TEST(test_many_machines_answer_in_turn) {
+        Fixture *f = with_many_machines();
+        Reply reply = request(f, "GET", "/fleet/v1/doctor?progress=true", NULL, NULL);
+        _cleanup_(freep) char *ask = get(f, "/fleet/checkup/ask");
+        const char *progress = strstr(reply.body,
+                                      "\"progress\":\"1199 machines have yet to answer\"}\n");
+
+        ck_assert_msg(strstr(ask, "\"spreadMs\":3000"), "%s", ask);
+        ck_assert_msg(progress && strstr(progress, "did not answer within 5 s"), "%.900s",
+                      reply.body);
+        reply_free(&reply);
+        reply = request(f, "GET", "/fleet/v1/doctor", NULL, NULL);
+        ck_assert_ptr_null(strstr(reply.body, "progress"));
+        reply_free(&reply);
+        fixture_free(f);
+}
+END_TEST
+
+/* The status has been sent by then, so the failure is a finding. */
+START_TEST(test_store_is_lost_after_some_progress) {
+        static const char text[] = "GET /fleet/v1/doctor?progress=true HTTP/1.1\r\nHost: x\r\n\r\n";
+        Fixture *f = with_many_machines();
+        Client client = client_open(f);
+
+        client_send(f, &client, text, strlen(text));
+        fixture_advance(f, &client, 2 * US_PER_S);
+        store_memory_set_faults(f->store, &(StoreFaults){ .is_cut = true });
+        fixture_advance(f, &client, 10 * US_PER_S);
+        ck_assert_msg(strstr(client.text, "\"name\":\"store\",\"problems\":1") &&
+                              strstr(client.text, "could not be read to the end"),
+                      "%s", client.text);
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
+/* A clock that is behind shows although its daemon has waited for its turn. */
+START_TEST(test_clock_of_a_late_answer) {
+        Fixture *f = healthy();
+
+        answer(f, "/fleet/report/m1/1", 0, ",\"waitedMs\":4000");
+        expect_part(f, "is at least 4.000 s behind");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_quick) {
+        static const char *const cases[][2] = {
+                { ",\"view\":true,\"known\":9",
+                  "\"problems\":0,\"summary\":\"9 units, as the leader" },
+                { ",\"view\":true,\"unplaced\":3,\"unplacedUnits\":[\"b.service no tape\"]",
+                  "\"subject\":\"b.service\",\"what\":\"no machine fits: no tape" },
+                { ",\"view\":true,\"unplaced\":3", "\"name\":\"units\",\"problems\":3" },
+                { "", "the leader is still reading" },
+                { NULL, "the leader did not answer" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
+                Fixture *f = with_many_machines();
+                _cleanup_(freep) char *ask = NULL;
+                Reply reply;
+
+                put(f, "/fleet/unit/unread.service", "{nonsense");
+                put(f, "/fleet/report/m1/1", "{\"asked\":1}");
+                if (cases[i][0])
+                        answer(f, "/fleet/report/m1/1", 0, cases[i][0]);
+                reply = request(f, "GET", "/fleet/v1/doctor?quick=true", NULL, NULL);
+                ask = get(f, "/fleet/checkup/ask");
+                ck_assert_msg(strstr(ask, "\"quick\":true,\"rings\":\"m1\""), "%s", ask);
+                ck_assert_msg(strstr(reply.body, cases[i][1]) && strstr(reply.body, "left-out") &&
+                                      !strstr(reply.body, "unread") &&
+                                      !strstr(reply.body, "a machine (2001"),
+                              "%.2000s", reply.body);
+                reply_free(&reply);
+                fixture_free(f);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_healthy,
+                test_many_machines_answer_in_turn,
+                test_store_is_lost_after_some_progress,
+                test_clock_of_a_late_answer,
+                test_quick,
                 test_large_cluster_outlasts_a_pause,
                 test_finished_job,
                 test_units_of_a_lost_machine,
