@@ -171,6 +171,7 @@ int main(int argc, char *argv[]) {
         }
 
         (void)mallopt(M_TOP_PAD, 0);
+        (void)mallopt(M_TRIM_THRESHOLD, 0);
         r = make_folders(&checker, argv[1]);
         if (r >= 0 && argc == 3)
                 return after_run(&checker, argv[1], argv[2]);
