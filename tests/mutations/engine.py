@@ -50,12 +50,7 @@ MUTATIONS = [
      "engine->view = VIEW_INCOMPLETE;",
      "tests/unit/engine/test-engine", "what the leader believes of the schedule is what the store has"),
     ("engine-plans-before-synced", "engine/engine.c",
-     "        if (engine->view != VIEW_COMPLETE || !engine_is_leading(engine))\n"
-     "                return;\n"
-     "        locks_turn",
-     "        if (!engine_is_leading(engine))\n"
-     "                return;\n"
-     "        locks_turn",
+     "if (engine->view != VIEW_COMPLETE || engine->role == ENGINE_NONE)", "if (engine->role == ENGINE_NONE)",
      "tests/sim/simulate", "nothing is taken away before everything is known"),
     ("engine-forgets-where-from", "engine/view/cluster-wanted.c",
      "assignment->wanted.after = TAKE(origins);", "(void)origins;",
