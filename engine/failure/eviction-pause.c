@@ -84,12 +84,10 @@ static void on_probe(LeaseProbe *probe) {
         size_t n_others = missing_set->n_present > 0 ? missing_set->n_present - 1 : 0;
         size_t n_silent = probe->n_others > 0 ? howmany(probe->n_silent * n_others, probe->n_others)
                                               : 0;
-        const int64_t overload_s =
-                (int64_t)(store_overload_us(registry_store(pause->term->registry)) / US_PER_S);
         bool is_mass = missing_set->n_missing + n_silent > missing_limit(missing_set);
 
         FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node) {
-                int64_t left_s = MAX(probe_result(probe, machine->lease).left_s, overload_s);
+                int64_t left_s = probe_result(probe, machine->lease).left_s;
                 uint64_t until_us;
 
                 if (!machine->awaits_probe || machine->probe_us > pause->probe_us)
@@ -344,6 +342,8 @@ void pause_turn(EvictionPause *pause, Cluster *cluster) {
                 missing_give_time(missing_set, pause->back_us + MISSING_RETURN_US);
         if (now_us(pause) < pause->awaited_us)
                 missing_give_time(missing_set, pause->awaited_us);
+        missing_extend_time(missing_set, now_us(pause),
+                            store_overload_us(registry_store(pause->term->registry)));
         missing_set_given_up(missing_set, &pause->given_up);
         r = missing_evaluate(missing_set, now_us(pause), wall_us(pause));
         if (missing_set->is_retaining != was_retaining)

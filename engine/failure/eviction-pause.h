@@ -9,7 +9,7 @@
  *   too many are missing    all keep their units until they return or are given up
  *                           (missing-machines.h)
  *   the store was away      machines get some extra seconds to reconnect
- *   the store is overloaded it refuses renewals, so machines get another lease time
+ *   the store is overloaded it refuses renewals, so machines get time while that lasts, within a limit
  *   a leader takes over     the machines that it finds missing get some extra seconds, too, unless
  *                           the previous leader's machine is the only one
  *

@@ -207,6 +207,16 @@ void missing_give_time(MissingSet *missing_set, uint64_t until_us) {
                         machine->retain_until_us = until_us;
 }
 
+void missing_extend_time(MissingSet *missing_set, uint64_t now_us, uint64_t ttl_us) {
+        FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node) {
+                const uint64_t until_us = MIN(
+                        now_us + ttl_us / 3, machine->vanished_us + MISSING_OVERLOAD_TTLS * ttl_us);
+
+                if (ttl_us > 0 && (machine->is_retained || machine->awaits_probe))
+                        machine->retain_until_us = MAX(machine->retain_until_us, until_us);
+        }
+}
+
 void missing_probe_again(MissingSet *missing_set, uint64_t now_us) {
         FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node)
                 machine->awaits_probe |= machine->retain_until_us > now_us;

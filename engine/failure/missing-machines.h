@@ -25,6 +25,7 @@ enum {
         /* How long machines may take to return after a common failure has ended: a new connection
          * to the store takes up to 2 s of back-off, and 3 s for itself and a lease. */
         MISSING_RETURN_US = 6 * US_PER_S,
+        MISSING_OVERLOAD_TTLS = 3,
 };
 
 /* A machine, present or missing. */
@@ -103,6 +104,10 @@ int missing_add_missing(MissingSet *missing_set, const char *id, const Machine *
 
 /* Give every missing machine that awaits a lease probe at least until `until_us` to come back. */
 void missing_give_time(MissingSet *missing_set, uint64_t until_us);
+
+/* The store is overloaded, and `ttl_us` is the lease time; 0 = it is not. Missing machines that still have their
+ * units get a third of that from now on, up to MISSING_OVERLOAD_TTLS times it after they vanished. */
+void missing_extend_time(MissingSet *missing_set, uint64_t now_us, uint64_t ttl_us);
 
 /* Request another lease probe for the machines that still have time to come back. */
 void missing_probe_again(MissingSet *missing_set, uint64_t now_us);

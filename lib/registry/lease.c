@@ -28,6 +28,7 @@ enum {
         LEASE_TRY_MIN_US = 500 * US_PER_MS,
         LEASE_BACKOFF_MIN_US = 100 * US_PER_MS,
         LEASE_BACKOFF_MAX_US = 2 * US_PER_S,
+        LEASE_LAST_PAUSE_US = 500 * US_PER_MS, /* in the last third of a long lease */
 };
 
 static uint64_t lease_third_us(const Lease *lease) {
@@ -67,12 +68,23 @@ static uint64_t lease_spread_us(const Lease *lease) {
         return now_us < until_us ? MIN(spread_us, (until_us - now_us) / 12) : spread_us;
 }
 
+static bool lease_is_ending(const Lease *lease) {
+        const uint64_t now_us = loop_now_us(lease->loop);
+
+        return now_us < lease->valid_until_us &&
+               lease->valid_until_us - now_us < lease_third_us(lease);
+}
+
 static void lease_on_failed(Lease *lease, int status) {
         const uint64_t spread_us = lease->is_proven ? lease_spread_us(lease) : 0;
         uint64_t delay_us = backoff_next_us(&lease->n_failures, loop_env(lease->loop),
                                             LEASE_BACKOFF_MIN_US + spread_us,
                                             LEASE_BACKOFF_MAX_US + 4 * spread_us);
 
+        /* An overloaded etcd renews only in short gaps between its writes, and a try costs it little. */
+        if (spread_us > 0 && lease_is_ending(lease) && store_is_connected(lease->store))
+                delay_us = MIN(delay_us,
+                               env_random_below(loop_env(lease->loop), LEASE_LAST_PAUSE_US));
         lease_try_in(lease, MIN(delay_us, lease_third_us(lease)));
         lease->status = status;
         lease->fn(lease, LEASE_FAILED);
@@ -191,7 +203,8 @@ static void on_timer(LoopTimer *timer) {
         lease->asked_ttl_s = lease->wanted_ttl_s;
         if (lease->id == 0)
                 r = store_lease_grant(lease->store, &lease->request, lease->wanted_ttl_s,
-                                      STORE_CALL_TIMEOUT_US, on_granted);
+                                      STORE_CALL_TIMEOUT_US + store_allowance_us(lease->store),
+                                      on_granted);
         else if (lease->is_changing && !lease->is_renewal_due)
                 r = store_lease_grant(lease->store, &lease->request, lease->wanted_ttl_s,
                                       lease_timeout_us(lease), on_granted);

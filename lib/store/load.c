@@ -23,7 +23,7 @@ enum {
         QUICK_WRITE_US = 50 * US_PER_MS,
         REST_TTL_US = 1500 * US_PER_MS,
         FIRST_OPS = 8,
-        DOUBLINGS_MAX = 8,
+        DOUBLINGS_MAX = 4,
 };
 
 void store_load_reset(Store *store) {
@@ -146,5 +146,10 @@ void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool
                 pace->until_us = loop_now_us(store->loop) +
                                  backoff_next_us(&n_failures, loop_env(store->loop), rest_us,
                                                  STORE_RETRY_MAX_US + more_ttl_us);
-        pace->n_doublings = has_more && !is_slow ? MIN(pace->n_doublings + 1, DOUBLINGS_MAX) : 0;
+        if (!has_more || took_us >= (uint64_t)2 * BEHIND_US)
+                pace->n_doublings = 0;
+        else if (took_us >= BEHIND_US)
+                pace->n_doublings -= pace->n_doublings > 0;
+        else
+                pace->n_doublings += pace->n_doublings < DOUBLINGS_MAX;
 }

@@ -52,7 +52,7 @@ uint64_t store_retry_us(const Store *store, uint64_t first_us);
 uint64_t store_spread_us(const Store *store);
 
 /* If the store of a large cluster has been behind with writes and renewals for so long that leases of healthy
- * machines may have ended, the time that these need to return; otherwise 0. */
+ * machines may have ended, the lease time; otherwise 0. */
 uint64_t store_overload_us(const Store *store);
 
 /* The pace of a writer that every machine has. etcd refuses renewals while it is a second behind with its

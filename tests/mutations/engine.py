@@ -264,7 +264,7 @@ MUTATIONS = [
      "tests/sim/test-standby", "a standby's view matches the store"),
     ("standby-has-no-lead", "engine/election.c", "(election->standby ? ELECTION_STANDBY_US : 0)", "0",
      "tests/sim/test-standby", "the standby is elected, if it can be"),
-    ("overload-gives-no-time", "engine/failure/eviction-pause.c", "machine->lease).left_s, overload_s)", "machine->lease).left_s, 0 * overload_s)",
+    ("overload-gives-no-time", "engine/failure/missing-machines.c", "if (ttl_us > 0 &&", "if (false &&",
      "tests/sim/test-overload", "no unit moves because the store has refused renewals"),
     ("history-hides-a-gap", "engine/history/recorder.c", "recorder->has_missed |= is_ahead;", "",
      "tests/sim/test-history", "the history is complete, or has a gap"),
