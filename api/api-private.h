@@ -81,9 +81,10 @@ struct Api {
         List calls; /* ApiCall.node */
         unsigned n_waits;
         unsigned n_event_streams;
-        size_t n_spare;        /* how much of API_WAIT_SPARE_MAX is in use */
-        const ApiCall *doctor; /* the call that asks all daemons, or NULL */
-        bool has_set_index;    /* engine/sets was there when it was last read */
+        size_t n_spare; /* how much of API_WAIT_SPARE_MAX is in use */
+        const ApiCall
+                *doctors[2]; /* the call that asks all daemons, and a quick doctor run; or NULL */
+        bool has_set_index;  /* engine/sets was there when it was last read */
         /* Answers by the exchange's tag, and by the first digit of the status, starting at 2. */
         uint64_t n_replies[_API_CLASS_MAX][API_STATUS_CLASSES];
         RateLimit refusals;     /* lines about clients that lack a role... */
@@ -227,8 +228,9 @@ bool api_call_check_set(ApiCall *call);
 bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value);
 /* api_call_check_type(), then api_call_decode(). */
 bool api_call_decode_json(ApiCall *call, const Schema *schema, void *ret_value);
-/* No other call may be asking all daemons. This one then counts as doing so until it ends. */
-bool api_call_claim_doctor(ApiCall *call);
+/* No other call may be asking all daemons. This one then counts as doing so until it ends. A quick
+ * doctor run excludes only others of its kind. */
+bool api_call_claim_doctor(ApiCall *call, bool is_quick);
 
 /* The loop that a call runs on, and its wall clock. */
 static inline Loop *api_call_loop(const ApiCall *call) {

@@ -218,8 +218,9 @@ void api_call_end(ApiCall *call) {
 
         api_call_audit(call, false);
         list_remove(&call->node);
-        if (call->api->doctor == call)
-                call->api->doctor = NULL;
+        for (size_t i = 0; i < ELEMENTSOF(call->api->doctors); i++)
+                if (call->api->doctors[i] == call)
+                        call->api->doctors[i] = NULL;
         free(call->fetch.slots);
         free(call->level_check);
         strlist_done(&call->machines);

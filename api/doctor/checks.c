@@ -388,7 +388,7 @@ static void check_by_leader(Findings *findings, const DoctorView *view) {
                         findings, view->leader,
                         "look there: systemctl status fleet, journalctl -u fleet",
                         "the leader did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor --quick",
-                        DOCTOR_TIMEOUT_US / 1000000);
+                        (int)(doctor_view_patience_us(view) / US_PER_S));
         else if (answer && !answer->report.has_view)
                 findings_add(findings, view->leader,
                              "wait; nothing is placed until it has finished",

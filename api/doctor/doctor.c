@@ -10,7 +10,7 @@
  * reads only the few records first, and then asks the leader alone.
  *
  * While this machine has no store, or is not a member, the answer is what it knows by itself. A machine
- * allows only one run at a time, because it holds the records of the whole cluster in memory.
+ * allows only one full run at a time, because it holds the records of the whole cluster in memory.
  */
 
 #include <errno.h>
@@ -31,10 +31,11 @@ typedef struct DoctorCall {
         int64_t revision; /* revision at which they are read; 0 before the first page */
         char *after;      /* owned: the last key of the previous page, or NULL */
         int64_t n_keys; /* of the next page; 0 = as of the first; -1 = likewise, for all of this kind */
-        size_t n_read;   /* records so far */
-        LoopTimer timer; /* when to read again... */
-        ApiStep next;    /* ...and what */
-        LoopTimer tick;  /* when to report progress */
+        int64_t n_keys_max; /* of a page, over a slow connection; else 0 */
+        size_t n_read;      /* records so far */
+        LoopTimer timer;    /* when to read again... */
+        ApiStep next;       /* ...and what */
+        LoopTimer tick;     /* when to report progress */
         uint64_t until_us;
         bool is_replicated;
         bool wants_progress;
@@ -58,6 +59,11 @@ enum {
         /* Beyond this many machines, each adds this much to the time over which they answer. */
         PROMPT_MACHINES = 200,
         SPREAD_US = 3 * US_PER_MS,
+        /* A renewal waits behind a page, which takes TCP several round trips. If these are long, pages begin
+         * small, and double while they take little more than one. */
+        FAR_US = 100 * US_PER_MS,
+        FAR_PAGE_KEYS = 250,
+        FAR_PAGE_US = 2 * US_PER_S,
         TICK_US = US_PER_S,
         PROGRESS_MAX_BYTES = 256,
 };
@@ -170,6 +176,10 @@ static int doctor_fail(ApiCall *call, int status) {
 
 /* The pace */
 
+static uint64_t read_took_us(const ApiCall *call) {
+        return loop_now_us(api_call_loop(call)) - call->read.request.started_us;
+}
+
 static void on_timer(LoopTimer *timer) {
         DoctorCall *doctor = container_of(timer, DoctorCall, timer);
 
@@ -180,10 +190,9 @@ static void on_timer(LoopTimer *timer) {
  * told of the progress from then on. */
 static int doctor_rest(DoctorCall *doctor, uint64_t least_us, ApiStep next) {
         Loop *loop = api_call_loop(&doctor->call);
-        const uint64_t took_us = loop_now_us(loop) - doctor->call.read.request.started_us;
 
         doctor->next = next;
-        timer_set_in(loop, &doctor->timer, MAX(took_us, least_us));
+        timer_set_in(loop, &doctor->timer, MAX(read_took_us(&doctor->call), least_us));
         if (doctor->wants_progress && !timer_is_set(&doctor->tick) &&
             (least_us == 0 || doctor->view.spread_us > 0))
                 timer_set_in(loop, &doctor->tick, TICK_US);
@@ -284,10 +293,15 @@ static int on_page(ApiCall *call, const RegistryPage *page) {
 
         doctor->revision = page->revision;
         doctor->n_read += page->n_records;
+        if (page->more && (int64_t)page->n_records == doctor->n_keys_max &&
+            read_took_us(call) < FAR_PAGE_US)
+                doctor->n_keys_max *= 2;
         if (doctor_take_page(doctor, page) < 0)
                 return -ENOMEM;
         if (doctor->i_kind < _RECORD_KIND_MAX)
-                return page->n_records >= STORE_PAGE_KEYS && !doctor->view.is_quick
+                return (page->n_records >= STORE_PAGE_KEYS ||
+                        (page->more && doctor->n_keys_max > 0)) &&
+                                       !doctor->view.is_quick
                                ? doctor_rest(doctor, 0, doctor_read)
                                : doctor_read(call);
         if (doctor->view.is_quick)
@@ -308,7 +322,7 @@ static int doctor_read(ApiCall *call) {
                 .key = { .kind = kind },
                 .after = doctor->after,
                 .revision = doctor->revision,
-                .limit = doctor->n_keys > n_least ? doctor->n_keys : n_least,
+                .limit = MIN(MAX(doctor->n_keys, n_least), doctor->n_keys_max ?: INT64_MAX),
                 /* Such values, like those of the history, are not checked. */
                 .keys_only = !is_content && !format->schema,
         };
@@ -326,7 +340,7 @@ static int on_asked(ApiCall *call, int status) {
                 return doctor_fail(call, status);
         doctor->step = DOCTOR_READING;
         doctor->view.asked = call->written;
-        doctor->until_us = loop_now_us(loop) + doctor->view.spread_us + DOCTOR_TIMEOUT_US;
+        doctor->until_us = loop_now_us(loop) + doctor_view_patience_us(&doctor->view);
         return doctor->view.is_quick ? doctor_poll_answers(call) : doctor_read(call);
 }
 
@@ -386,6 +400,9 @@ static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
         DoctorView *view = &doctor_of(call)->view;
 
         view->store_outcome = status;
+        if (status >= 0)
+                view->round_trip_us = loop_now_us(api_call_loop(call)) - call->status.started_us;
+        doctor_of(call)->n_keys_max = view->round_trip_us >= FAR_US ? FAR_PAGE_KEYS : 0;
         if (status == STORE_E_UNREACHABLE)
                 return reply_alone(call, own_report(call->api), store_outcome_to_string(status));
         if (status == 0)
@@ -399,9 +416,11 @@ static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
         return api_call_read(call, &machines, on_machines_counted);
 }
 
-bool api_call_claim_doctor(ApiCall *call) {
-        if (!call->api->doctor) {
-                call->api->doctor = call;
+bool api_call_claim_doctor(ApiCall *call, bool is_quick) {
+        const ApiCall **slot = &call->api->doctors[is_quick];
+
+        if (!*slot) {
+                *slot = call;
                 return true;
         }
         (void)http_exchange_add_header(call->exchange, "Retry-After", "1");
@@ -414,11 +433,12 @@ static int doctor_start(ApiCall *call) {
         DoctorCall *doctor = doctor_of(call);
         const Api *api = call->api;
         const ReportRecord report = own_report(api);
+        const bool is_quick = list_parameter_is(call->exchange, "quick", "true");
         uint64_t seed;
 
         if (!api->is_available)
                 return reply_alone(call, report, NULL);
-        if (!api_call_claim_doctor(call))
+        if (!api_call_claim_doctor(call, is_quick))
                 return 0;
 
         env_random_bytes(loop_env(api_call_loop(call)), &seed, sizeof(seed));
@@ -427,7 +447,7 @@ static int doctor_start(ApiCall *call) {
                 doctor->view.client_expires_s = peer->expires_s;
         doctor->timer.fn = on_timer;
         doctor->tick.fn = on_tick;
-        doctor->view.is_quick = list_parameter_is(call->exchange, "quick", "true");
+        doctor->view.is_quick = is_quick;
         doctor->wants_progress = list_parameter_is(call->exchange, "progress", "true");
         doctor->view.endpoint = report.store ? strdup(report.store) : NULL;
         return api_call_status(call, on_status);

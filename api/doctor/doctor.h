@@ -128,14 +128,15 @@ typedef struct DoctorView {
         const DoctorAnswer *first_answer;   /* likewise */
         const char *leader;                 /* owned: machine ID, or NULL */
         const char *standby;                /* owned: likewise */
-        bool is_quick;       /* only the leader is asked, and nothing is read that each unit has */
-        uint64_t spread_us;  /* within which the daemons answer */
-        int64_t asked;       /* revision of checkup/ask; 0 = it could not be written */
-        const char *unasked; /* why it could not be written; static */
-        uint64_t asked_ms;   /* our wall clock before checkup/ask was written */
-        int store_outcome;   /* outcome of the store's status request: 0, STORE_E_* or negative
+        bool is_quick;      /* only the leader is asked, and nothing is read that each unit has */
+        uint64_t spread_us; /* within which the daemons answer */
+        uint64_t round_trip_us; /* of the request for the store's status */
+        int64_t asked;          /* revision of checkup/ask; 0 = it could not be written */
+        const char *unasked;    /* why it could not be written; static */
+        uint64_t asked_ms;      /* our wall clock before checkup/ask was written */
+        int store_outcome;      /* outcome of the store's status request: 0, STORE_E_* or negative
                                 errno */
-        StoreStatus status;  /* while store_outcome is 0; strings owned */
+        StoreStatus status;     /* while store_outcome is 0; strings owned */
         /* The store's revision, if it is at least DOCTOR_HISTORY_REVISIONS and the store has never
          * compacted; else 0. */
         int64_t n_uncompacted;
@@ -160,6 +161,11 @@ static inline bool doctor_is_present(const DoctorView *view, const char *id) {
         const DoctorMachine *machine = doctor_machine(view, id);
 
         return machine && machine->is_present;
+}
+
+/* How long the daemons get to answer. Each needs three round trips to the store. */
+static inline uint64_t doctor_view_patience_us(const DoctorView *view) {
+        return DOCTOR_TIMEOUT_US + view->spread_us + 3 * view->round_trip_us;
 }
 
 /* An empty view. */

@@ -59,7 +59,7 @@ static void check_machine(Findings *findings, const DoctorView *view,
                         findings, machine->id,
                         "look there: systemctl status fleet, journalctl -u fleet, and whether it reaches etcd. After agent_ttl it counts as lost, and its units are started elsewhere",
                         "%s did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor (%s)",
-                        label.text, (int)((DOCTOR_TIMEOUT_US + view->spread_us) / US_PER_S),
+                        label.text, (int)(doctor_view_patience_us(view) / US_PER_S),
                         machine->record.version ? machine->record.version : "unknown version");
         if (!machine->is_present)
                 check_absent(findings, view, machine);

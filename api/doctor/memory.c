@@ -129,7 +129,7 @@ static int memory_start(ApiCall *call) {
         const RegistryRange machines = { .key.kind = RECORD_MACHINE, .limit = STORE_PAGE_KEYS };
 
         memory_of(call)->timer.fn = on_timer;
-        if (!api_call_claim_doctor(call))
+        if (!api_call_claim_doctor(call, false))
                 return 0;
         return api_call_scan(call, (ApiScan){ machines, take_machine, ask_daemons });
 }

@@ -6,6 +6,7 @@
 
 #include "api/doctor/checks.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/store/load.h"
 #include "lib/store/space.h"
 
 static void check_space(Findings *findings, const StoreStatus *status, const char *endpoint) {
@@ -63,6 +64,11 @@ void check_store(Findings *findings, const DoctorView *view) {
         char size[32], used[32];
 
         findings_begin(findings, "store");
+        if (view->round_trip_us >= STORE_SLOW_US)
+                findings_add(
+                        findings, view->endpoint, NULL,
+                        "the store is slow: it took %llu ms to report its status; look at its load, and at the network",
+                        (unsigned long long)(view->round_trip_us / US_PER_MS));
         if (view->n_uncompacted > 0)
                 findings_add(
                         findings, view->endpoint, NULL,

@@ -792,6 +792,26 @@ START_TEST(test_clock_of_a_late_answer) {
 }
 END_TEST
 
+/* The slowness is named, and a quick run is possible meanwhile. */
+START_TEST(test_distant_store) {
+        static const char full[] = "GET /fleet/v1/doctor HTTP/1.1\r\nHost: x\r\n\r\n";
+        static const char quick[] = "GET /fleet/v1/doctor?quick=true HTTP/1.1\r\nHost: x\r\n\r\n";
+        Fixture *f = with_many_machines();
+        Client first = client_open(f), second = client_open(f);
+
+        store_memory_set_faults(f->store, &(StoreFaults){ .latency_us = 1100 * US_PER_MS });
+        client_send(f, &first, full, strlen(full));
+        client_send(f, &second, quick, strlen(quick));
+        fixture_advance(f, &second, 60 * US_PER_S);
+        ck_assert_msg(strstr(second.text, "the store is slow: it took 2200 ms") &&
+                              strstr(second.text, "left-out"),
+                      "%.900s", second.text);
+        client_close(&first);
+        client_close(&second);
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_quick) {
         static const char *const cases[][2] = {
                 { ",\"view\":true,\"known\":9",
@@ -832,6 +852,7 @@ int main(void) {
                 test_store_is_lost_after_some_progress,
                 test_clock_of_a_late_answer,
                 test_quick,
+                test_distant_store,
                 test_large_cluster_outlasts_a_pause,
                 test_finished_job,
                 test_units_of_a_lost_machine,
