@@ -466,6 +466,9 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
         Agent *agent = container_of(write, Agent, write);
         const uint64_t took_us = loop_now_us(agent->loop) - write->request.started_us;
         const Store *store = registry_store(agent->registry);
+        const bool has_more = !list_is_empty(&agent->states_due) &&
+                              registry_write_size(write) >=
+                                      store_pace_ops(&agent->store_pace, store, STATE_OPS_MAX);
         uint64_t retry_us;
         ListNode *node;
 
@@ -485,8 +488,7 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
         }
 
         if (status == 0 || store_allowance_us(store) > 0)
-                store_pace_note(&agent->store_pace, store, took_us,
-                                !list_is_empty(&agent->states_due));
+                store_pace_note(&agent->store_pace, store, took_us, has_more);
         if (status == 0)
                 return;
         log_line(LOG_DEBUG, "Cannot report states: %s", registry_outcome_to_string(status));

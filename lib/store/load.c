@@ -133,10 +133,13 @@ size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_max) {
 }
 
 void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more) {
-        const uint64_t more_ttl_us = store_ttl_share_us(store->load.lease_ttl_s,
-                                                        STORE_SHARE_TIMEOUT);
-        const bool is_slow = took_us >= STORE_SLOW_US;
-        uint64_t rest_us = is_slow ? REST_ANSWERS * took_us : 0;
+        const bool is_far_behind = took_us >= (uint64_t)2 * BEHIND_US;
+        /* A rollout makes a thousand machines report at once, and then waits for their next reports. */
+        const uint64_t more_ttl_us = has_more || is_far_behind
+                                             ? store_ttl_share_us(store->load.lease_ttl_s,
+                                                                  STORE_SHARE_TIMEOUT)
+                                             : 0;
+        uint64_t rest_us = took_us >= STORE_SLOW_US ? REST_ANSWERS * took_us : 0;
         unsigned n_failures = 0;
 
         if (took_us > QUICK_WRITE_US)
@@ -146,7 +149,7 @@ void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool
                 pace->until_us = loop_now_us(store->loop) +
                                  backoff_next_us(&n_failures, loop_env(store->loop), rest_us,
                                                  STORE_RETRY_MAX_US + more_ttl_us);
-        if (!has_more || took_us >= (uint64_t)2 * BEHIND_US)
+        if (!has_more || is_far_behind)
                 pace->n_doublings = 0;
         else if (took_us >= BEHIND_US)
                 pace->n_doublings -= pace->n_doublings > 0;

@@ -67,5 +67,5 @@ typedef struct StorePace {
 /* How many operations the next write may have: at most `n_max`. */
 size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_max);
 
-/* A write has ended, with or without an answer. `has_more` says that further operations are waiting. */
+/* A write has ended, with or without an answer. `has_more` says that it had no room for all operations. */
 void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more);
