@@ -40,8 +40,10 @@ typedef struct StoreVtable {
 
 /* What load.h knows. */
 typedef struct StoreLoad {
-        uint64_t since_us;  /* when the connection was made or lost */
-        uint64_t took_us;   /* the time of the slowest request, less a quarter for each later one */
+        uint64_t since_us; /* when the connection was made or lost */
+        uint64_t took_us;  /* the time of the slowest request, less a quarter for each later one */
+        uint64_t
+                least_us; /* 1 + that of the quickest, which is the network's share; 0 = none yet */
         uint64_t failed_us; /* requests from this time on are a new round; see `n_failures` */
         /* Beginning and end of a series of writes and renewals that took a second or more. */
         uint64_t behind_from_us, behind_until_us;

@@ -18,7 +18,7 @@ enum {
 
         /* A writer rests for up to this many times as long as a slow write took. */
         REST_ANSWERS = 4,
-        /* In a large cluster it also does, by what a write takes beyond this, once for each such part of the
+        /* In a large cluster it also does, by what a write takes beyond this and the round trip, once for each such part of the
          * additional lease time: 30 times with 60 s. */
         QUICK_WRITE_US = 50 * US_PER_MS,
         REST_TTL_US = 1500 * US_PER_MS,
@@ -63,6 +63,9 @@ void store_load_note_end(Store *store, const StoreRequest *request, int status,
                         load->behind_from_us = request->started_us;
                 load->behind_until_us = now_us;
         }
+        if (status == 0)
+                load->least_us = MIN(load->least_us ?: UINT64_MAX,
+                                     1 + now_us - request->started_us);
         load->took_us = MAX(now_us - request->started_us, load->took_us - load->took_us / 4);
         /* A store that cannot write may still read, and renew leases. */
         if (!has_failed)
@@ -140,11 +143,11 @@ void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool
                                                                   STORE_SHARE_TIMEOUT)
                                              : 0;
         uint64_t rest_us = took_us >= STORE_SLOW_US ? REST_ANSWERS * took_us : 0;
+        const uint64_t quick_us = store->load.least_us + QUICK_WRITE_US;
         unsigned n_failures = 0;
 
-        if (took_us > QUICK_WRITE_US)
-                rest_us += (took_us - QUICK_WRITE_US) *
-                           (more_ttl_us * STORE_SHARE_TIMEOUT / REST_TTL_US);
+        if (took_us > quick_us)
+                rest_us += (took_us - quick_us) * (more_ttl_us * STORE_SHARE_TIMEOUT / REST_TTL_US);
         if (rest_us > 0)
                 pace->until_us = loop_now_us(store->loop) +
                                  backoff_next_us(&n_failures, loop_env(store->loop), rest_us,

@@ -8,7 +8,7 @@ MUTATIONS = [
     ("timeouts-ignore-the-load", "lib/store/load.c",
      "if (!store->is_connected) return timeout_us;", "if (true) return timeout_us;",
      "tests/sim/test-overload", "a cluster recovers from a slow store"),
-    ("reports-ignore-the-size", "lib/store/load.c", "if (took_us > QUICK_WRITE_US)", "if (false)",
+    ("reports-ignore-the-size", "lib/store/load.c", "if (took_us > quick_us)", "if (false)",
      "tests/sim/test-overload", "writers leave room for renewals"),
     ("reports-begin-large", "lib/store/load.c", "FIRST_OPS = 8,", "FIRST_OPS = 128,",
      "tests/sim/test-overload", "writers leave room for renewals"),

@@ -530,8 +530,8 @@ START_TEST(test_files_in_turns_cause_few_reports) {
                 sim_init(&sim, 1, 0, true);
                 sim.machines[sim_add_machine(&sim)].ttl_s = 60;
                 sim_start(&sim, 0);
-                rig_run_ms(&sim.rig, STEP_MS);
                 store_memory_set_faults(sim.rig.stores[sim.machines[0].client], &slow);
+                rig_run_ms(&sim.rig, 10000);
                 for (int i = 0; i < 25; i++) {
                         char name[32], text[64];
 
