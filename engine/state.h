@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The inside of the engine. Each file calls only into those below it.
+ *
+ *   engine.c   the roles, and the public functions
+ *   turn.c     what each role does in a turn of the loop: plan, commit, or get ready to lead
+ *   follow.c   keeps the view in step with the store
+ *
+ * A standby follows the same records as the leader, with all that the leader writes, and has none of its
+ * duties. Once elected, it must have seen its predecessor's last commit before it plans:
+ *
+ *   NONE --named--> STANDBY --elected--> SUCCESSOR --its watches report the marks that it writes--> LEADER
+ *     +------------------------------------elected-------------------------------------------------^
+ */
+
+#include "engine/catch-up.h"
+#include "engine/drain/operations.h"
+#include "engine/election.h"
+#include "engine/engine.h"
+#include "engine/failure/eviction-pause.h"
+#include "engine/failure/failover.h"
+#include "engine/failure/lease-probe.h"
+#include "engine/failure/locks.h"
+#include "engine/failure/missing-machines.h"
+#include "engine/gc/gc.h"
+#include "engine/history/recorder.h"
+#include "engine/reread.h"
+#include "engine/set-index.h"
+#include "engine/term.h"
+#include "engine/view/cluster-wanted.h"
+#include "lib/registry/own-writes.h"
+
+typedef enum EngineRole {
+        ENGINE_NONE,
+        ENGINE_STANDBY,
+        ENGINE_SUCCESSOR,
+        ENGINE_LEADER,
+} EngineRole;
+
+/* How far the view can be trusted. */
+typedef enum ViewState {
+        VIEW_INCOMPLETE, /* a list is due or builds a new view, or the watch has to catch up */
+        VIEW_REFRESHING, /* the list that is under way updates the view in place */
+        VIEW_TAINTED, /* the list of a new view began during a commit, and may or may not contain it */
+        VIEW_COMPLETE, /* the leader may plan */
+} ViewState;
+
+/* What a transaction writes. */
+typedef enum CommitKind {
+        COMMIT_SCHEDULE,
+        COMMIT_PAUSE,    /* the eviction pause's records */
+        COMMIT_PROGRESS, /* of an operation */
+        COMMIT_FILES,    /* the removal of unused ones */
+        COMMIT_MARKS,    /* of a successor */
+} CommitKind;
+
+struct Engine {
+        Term term;
+        Loop *loop; /* borrowed */
+        Election election;
+        Cluster cluster;
+        Locks locks; /* of Exclusive units (engine/failure/locks.h) */
+        EvictionPause pause;
+        TtlChoice ttl;
+        CatchUp catch_up;
+        LeaseScan scan;
+        Failover failover;
+        UnusedBlobs blobs;
+        UnusedSecrets secrets;
+        Compactor compactor;
+        Operations operations;
+        Recorder *recorder;    /* owned; NULL until it is first needed */
+        SetIndex *sets;        /* likewise */
+        RegistryFollow follow; /* the whole view, unless the role is ENGINE_NONE */
+        LongList list;         /* for `reread`, `sets` and `blobs` */
+        Reread reread;
+        int64_t units_revision;    /* up to which the watch of units has reported */
+        int64_t begun_revision;    /* units_revision when the last list began */
+        int64_t marked_revision;   /* of a successor's marks; 0 until they are written */
+        uint64_t n_rereads_needed; /* a mirror lacks changes until Reread.n_done is this */
+        uint64_t choice_us;        /* when the leader next chooses its standby */
+        size_t n_standby_units;
+        RegistryWrite commit;
+        StoppedCopies stopped;
+        LoopHook hook; /* plans once a turn */
+        LoopTimer relist;
+        LoopTimer gc;
+        LoopTimer retry;  /* when to read again after a failure */
+        LoopTimer repair; /* when to read again after others changed our records */
+        OwnWrites own;    /* our commits, to notice changes by others */
+        StoreScope scope; /* all requests except the election's */
+        EngineStats stats;
+        CommitCounts in_flight; /* what the commit changes */
+        CommitKind commit_kind;
+        EngineRole role;
+        ViewState view;
+        bool keeps_history;
+        void (*closed)(Engine *engine, void *userdata);
+        void *closed_userdata;
+        char machine[]; /* this one's ID */
+};
+
+/* Has a standby or successor read all that its watches have missed? */
+static inline bool engine_mirror_is_complete(const Engine *engine) {
+        return engine->reread.n_done >= engine->n_rereads_needed;
+}
+
+/* turn.c */
+
+/* Set up the hook and the timer for scans, in an engine that is otherwise initialised. */
+void engine_turn_init(Engine *engine);
+
+/* Begin the periodic scans. */
+void engine_scan_later(Engine *engine);
+
+/* follow.c */
+
+/* Set up the timers and callbacks of the view, likewise. */
+void engine_follow_init(Engine *engine);
+
+/* Begin to follow the records. Returns 0 or -ENOMEM. */
+int engine_follow_start(Engine *engine);
+
+/* Stop that; the view is given up, but not freed. */
+void engine_follow_stop(Engine *engine);
+
+/* List the records again, now or after a delay: without units, placements and assignments, unless the
+ * view was given up. Nothing is planned until the list is complete. */
+void engine_read_again(Engine *engine);
+void engine_read_again_later(Engine *engine);
+
+/* The view is incomplete: the next list builds a new one. */
+void engine_give_up_view(Engine *engine);
+
+/* Give the view up, and read again after a delay. */
+void engine_rebuild_later(Engine *engine);
+
+/* Somebody else has changed the leader's records. Reads them again after a while, so that somebody who
+ * keeps writing causes one list a second at most. */
+void engine_repair_later(Engine *engine);
+
+/* A successor becomes the leader, and takes its own commits as stored from now on. */
+void engine_end_mirror(Engine *engine);
