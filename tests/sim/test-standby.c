@@ -152,11 +152,38 @@ START_TEST(test_another_leads_if_both_are_lost) {
 }
 END_TEST
 
+/* Each allocation fails in turn, while the standby follows a last change and takes over. */
+START_TEST(test_it_takes_over_without_memory) {
+        bool has_failed = true;
+
+        for (size_t n = 0; has_failed; n++) {
+                Sim sim;
+
+                begin(&sim, N_UNITS);
+                sim_submit(&sim, name_of(N_UNITS), text, JOB_STATE_LAUNCHED);
+                fault_arm(n);
+                rig_run_ms(&sim.rig, 100);
+                engine_set_disabled(sim.machines[0].engine, true);
+                rig_run_ms(&sim.rig, 100);
+                has_failed = fault_disarm();
+
+                sim_power_off(&sim, 0);
+                rig_run_ms(&sim.rig, SETTLE_MS);
+                for (unsigned i = 0; i <= N_UNITS; i++)
+                        ck_assert_msg(sim_copies(&sim, name_of(i)) == 1, "unit %u, fault %zu", i,
+                                      n);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_only_a_large_cluster_has_one, test_it_is_replaced,
+        const TTest *const tests[] = { test_only_a_large_cluster_has_one,
+                                       test_it_is_replaced,
                                        test_it_leads_next_without_reading_the_units,
                                        test_it_waits_for_the_last_commit,
-                                       test_another_leads_if_both_are_lost };
+                                       test_another_leads_if_both_are_lost,
+                                       test_it_takes_over_without_memory };
 
         return tests_run("standby", tests, ELEMENTSOF(tests));
 }
