@@ -9,6 +9,10 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
+/* In place of a unit's name: the folder with a hard link to the last drop-in of each name that
+ * drop_in_set() has written. systemd ignores hidden files. */
+static const char last_written[] = ".fleet-shared";
+
 int drop_in_locate(const char *link_directory, const char *name, const char *file,
                    char ret_path[PATH_MAX]) {
         *ret_path = '\0';
@@ -56,22 +60,51 @@ int drop_in_link(const char *link_directory, const char *name, const char *file,
         return 1;
 }
 
-int drop_in_remove(const char *link_directory, const char *name, const char *file) {
-        char path[PATH_MAX];
-
-        if (drop_in_locate(link_directory, name, file, path) < 0 ||
-            !drop_in_exists(link_directory, name, file))
-                return 0;
+static int remove_with_folder(char *path) {
         if (unlink(path) < 0)
                 return -errno;
         /* Fails if the folder contains other drop-ins, which is fine. */
         *strrchr(path, '/') = '\0';
         (void)rmdir(path);
-        return 1;
+        return 0;
+}
+
+int drop_in_remove(const char *link_directory, const char *name, const char *file) {
+        char path[PATH_MAX];
+        struct stat st;
+        int r;
+
+        if (drop_in_locate(link_directory, name, file, path) < 0 || lstat(path, &st) < 0)
+                return 0;
+        r = remove_with_folder(path);
+        if (drop_in_locate(link_directory, last_written, file, path) == 0 &&
+            lstat(path, &st) == 0 && st.st_nlink == 1)
+                (void)remove_with_folder(path);
+        return r ?: 1;
+}
+
+/* A drop-in that exists is replaced by a new file, since systemd tells a change by the file's time. */
+static int write_shared(const char *link_directory, const char *name, const char *file,
+                        const char *text) {
+        char path[PATH_MAX], last[PATH_MAX];
+        int r = make_folders(link_directory, name, file, path);
+
+        if (r < 0 || file_has_text(path, text))
+                return r;
+        (void)drop_in_locate(link_directory, last_written, file, last);
+        if (file_has_text(last, text) && link(last, path) == 0)
+                return 0;
+
+        r = file_write(path, text, strlen(text), 0644);
+        if (r == 0 && make_folders(link_directory, last_written, file, last) == 0) {
+                (void)unlink(last);
+                (void)link(path, last);
+        }
+        return r;
 }
 
 int drop_in_set(const char *link_directory, const char *name, const char *file, const char *text) {
-        const int r = text ? drop_in_write(link_directory, name, file, text)
+        const int r = text ? write_shared(link_directory, name, file, text)
                            : drop_in_remove(link_directory, name, file);
 
         return r < 0 ? r : 0;

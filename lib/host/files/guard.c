@@ -77,7 +77,7 @@ static int write_drop_in(const char *link_directory, const char *name, const Uni
                 (void)snprintf(text + n, sizeof(text) - (size_t)n, "\n[%s]\n%s=%d\n", section,
                                streq(section, "Service") ? "TimeoutStopSec" : "TimeoutSec",
                                EXCLUSIVE_STOP_DEFAULT_S);
-        return drop_in_write(link_directory, name, drop_in_name, text);
+        return drop_in_set(link_directory, name, drop_in_name, text);
 }
 
 int guard_bind(const char *link_directory, const char *name, const UnitFile *file) {

@@ -359,7 +359,7 @@ int systemd_checks_bind(HostSystemd *host, const char *name, const char *text) {
                 return -ENOTDIR;
         r = checked_add(host, name);
         if (r >= 0)
-                r = drop_in_write(host->link_directory, name, check_drop_in_name, drop_in.data);
+                r = drop_in_set(host->link_directory, name, check_drop_in_name, drop_in.data);
         if (r >= 0)
                 r = checked_read_spec(host, name);
         if (r >= 0)
