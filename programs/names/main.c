@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -272,6 +273,7 @@ static int watch(void) {
                         r = write_files();
                 if (r == 0)
                         r = visit_all(home_fd);
+                (void)malloc_trim(0);
                 if (r == 0)
                         has_changed = await_change(fd, &names, has_changed ? AGAIN_MS : -1);
         }
