@@ -143,6 +143,9 @@ static int read_certificates(const char *what, const char *path, TakeCertificate
 
 static int take_authority(X509 *certificate, int index, void *userdata) {
         (void)index;
+        /* Its key is of a kind that the library context lacks, such as SLH-DSA. */
+        if (!X509_get0_pubkey(certificate) && tls_library_complete())
+                return -ERESTART;
         return X509_STORE_add_cert(userdata, certificate) == 1 ? 0 : -ENOMEM;
 }
 

@@ -9,7 +9,7 @@
  * reference to its provider, so one is kept to prevent the teardown.
  *
  * OpenSSL does not promise that this works. So other versions than the tested ones get a context with the
- * default provider, which takes 0.2 MB more.
+ * default provider, which takes 0.2 MB more. So does a process whose authority needs another algorithm.
  */
 
 #include <openssl/core_dispatch.h>
@@ -54,6 +54,7 @@ typedef struct Library {
         OSSL_PROVIDER *source;                        /* the default provider */
         EVP_KEM *reference;                           /* keeps `source` */
         OSSL_ALGORITHM *offers[OSSL_OP__HIGHEST + 1]; /* by operation; made on demand */
+        OSSL_LIB_CTX *complete;                       /* after tls_library_complete() */
 } Library;
 
 static Library library; /* on_load() takes no argument of ours */
@@ -201,7 +202,14 @@ OSSL_LIB_CTX *tls_library(void) {
 
         if (!context && OPENSSL_init_ssl(options, NULL) == 1 && name_digests())
                 context = tls_library_new(OPENSSL_version_major(), OPENSSL_version_minor());
-        return context;
+        return library.complete ?: context;
+}
+
+bool tls_library_complete(void) {
+        if (!library.reference || library.complete)
+                return false;
+        library.complete = OSSL_LIB_CTX_new();
+        return library.complete;
 }
 
 OSSL_LIB_CTX *tls_library_enter(void) {

@@ -270,7 +270,7 @@ static void engine_close(TlsSession *session) {
         free(session);
 }
 
-static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, const TlsSink *sink,
+static int session_new(TlsSession **ret_session, const TlsIdentity *identity, const TlsSink *sink,
                        Diag *diag) {
         _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
         TlsSession *session;
@@ -291,6 +291,13 @@ static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, co
 
         *ret_session = session;
         return 0;
+}
+
+static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, const TlsSink *sink,
+                       Diag *diag) {
+        const int r = session_new(ret_session, identity, sink, diag);
+
+        return r == -ERESTART ? session_new(ret_session, identity, sink, diag) : r;
 }
 
 /* Handshake and data */

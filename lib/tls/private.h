@@ -19,6 +19,10 @@ OSSL_LIB_CTX *tls_library_new(unsigned major, unsigned minor);
 /* The context; the first call initialises OpenSSL. Never freed. NULL if it cannot be made. */
 OSSL_LIB_CTX *tls_library(void);
 
+/* Have tls_library() return a context with all algorithms from now on. Returns false if it does so already,
+ * or without memory. */
+bool tls_library_complete(void);
+
 /* Make it the default, for the functions of OpenSSL that take none. Returns the former default, or NULL
  * on failure. */
 OSSL_LIB_CTX *tls_library_enter(void);
@@ -30,7 +34,7 @@ void tls_library_leave(OSSL_LIB_CTX **former);
 
 /* Trust the certificate authorities in the file, be they roots or intermediates, and no others.
  * Append the file's CRLs to `crls`, which then owns them, also after a failure. Returns 0, -ENOMEM,
- * or a negative errno with a message. */
+ * a negative errno with a message, or, once in a process, -ERESTART: try again with a new context. */
 int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls, Diag *diag);
 
 /* Present the first certificate in the file, with the others as the chain to its CA, and prove it

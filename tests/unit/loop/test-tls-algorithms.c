@@ -35,7 +35,8 @@ static const struct {
         { "EC", "P-256", NULL, "ECDHE-ECDSA-AES256-SHA384", EVP_sha224 },
 };
 
-static void write_certificate(size_t row, const char *holder, EVP_PKEY *key, BIO *file) {
+static void write_certificate(size_t row, const char *holder, EVP_PKEY *key, EVP_PKEY *signer,
+                              BIO *file) {
         X509 *certificate = X509_new();
 
         ck_assert(X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
@@ -45,7 +46,7 @@ static void write_certificate(size_t row, const char *holder, EVP_PKEY *key, BIO
         ck_assert(X509_set_pubkey(certificate, key));
         ck_assert(X509_gmtime_adj(X509_getm_notBefore(certificate), -3600) &&
                   X509_gmtime_adj(X509_getm_notAfter(certificate), 3600));
-        ck_assert(X509_sign(certificate, key, rows[row].digest ? rows[row].digest() : NULL) > 0);
+        ck_assert(X509_sign(certificate, signer, rows[row].digest ? rows[row].digest() : NULL) > 0);
         ck_assert(PEM_write_bio_X509(file, certificate));
         X509_free(certificate);
 }
@@ -57,8 +58,8 @@ static void write_identity(size_t row, int fd) {
                                 : EVP_PKEY_Q_keygen(NULL, NULL, rows[row].key, rows[row].curve);
         BIO *file = BIO_new_fd(fd, BIO_NOCLOSE);
 
-        write_certificate(row, "a", key, file);
-        write_certificate(row, "authority", key, file);
+        write_certificate(row, "a", key, key, file);
+        write_certificate(row, "authority", key, key, file);
         ck_assert(PEM_write_bio_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL));
         BIO_free(file);
         EVP_PKEY_free(key);
@@ -161,10 +162,33 @@ START_TEST(test_other_algorithms_are_left_to_others) {
 }
 END_TEST
 
+/* The last test, because the engine keeps them. */
+START_TEST(test_an_unusual_authority_gets_all_algorithms) {
+        EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "SM2");
+        EVP_PKEY *signer = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+        const int fd = memfd_create("identity", MFD_CLOEXEC);
+        BIO *file = BIO_new_fd(fd, BIO_CLOSE);
+        EVP_CIPHER *cipher;
+        char path[64];
+
+        (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+        write_identity(0, fd);
+        write_certificate(0, "unusual", key, signer, file);
+        converse(0, path);
+        cipher = EVP_CIPHER_fetch(tls_library(), "AES-192-OFB", NULL);
+        ck_assert_ptr_nonnull(cipher);
+        EVP_CIPHER_free(cipher);
+        BIO_free(file);
+        EVP_PKEY_free(signer);
+        EVP_PKEY_free(key);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_usual_algorithms_work,
                                        test_an_untested_version_has_all_algorithms,
-                                       test_other_algorithms_are_left_to_others };
+                                       test_other_algorithms_are_left_to_others,
+                                       test_an_unusual_authority_gets_all_algorithms };
 
         /* The openssl.cnf of this machine may restrict the groups. In fleetd, no digest is named but by the engine. */
         (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ADD_ALL_DIGESTS, NULL);
