@@ -31,11 +31,12 @@
 #include "engine/view/cluster-wanted.h"
 #include "lib/registry/own-writes.h"
 
+/* What the engine does for the cluster. */
 typedef enum EngineRole {
-        ENGINE_NONE,
-        ENGINE_STANDBY,
-        ENGINE_SUCCESSOR,
-        ENGINE_LEADER,
+        ENGINE_NONE,      /* it has no view */
+        ENGINE_STANDBY,   /* its view mirrors the leader's writes */
+        ENGINE_SUCCESSOR, /* elected, and still mirrors */
+        ENGINE_LEADER,    /* it plans once its view is complete */
 } EngineRole;
 
 /* How far the view can be trusted. */
@@ -55,6 +56,7 @@ typedef enum CommitKind {
         COMMIT_MARKS,    /* of a successor */
 } CommitKind;
 
+/* The engine (engine.h), with all its parts. */
 struct Engine {
         Term term;
         Loop *loop; /* borrowed */
