@@ -6,7 +6,8 @@
  *   report/<machine>/<lease>
  *
  * One answer is in progress at a time; all doctor runs that arrive meanwhile get one answer after it.
- * A failed write is not retried: the doctor run treats silence as an answer.
+ * A failed write is not retried: the doctor run treats silence as an answer. Each answer replaces the last,
+ * maybe before that was read, so it must serve the earlier question, too.
  */
 
 #include "agent/requests/doctor.h"
@@ -22,7 +23,10 @@
 #include "lib/registry/write.h"
 #include "lib/store/load.h"
 
-enum { SPREAD_MAX_MS = 60 * 1000 };
+enum {
+        SPREAD_MAX_MS = 60 * 1000,
+        MEMORY_READ_US = 5 * US_PER_S, /* within which an answer with memory is read */
+};
 
 struct Doctor {
         Registry *registry; /* borrowed */
@@ -35,8 +39,8 @@ struct Doctor {
         int64_t asked;        /* revision of the newest doctor run known */
         int64_t answered;     /* revision of the newest one answered, or being answered */
         int64_t memory_asked; /* of the newest one that wants memory, until it is answered; else 0 */
-        int64_t quick_asked;  /* of the newest quick one */
-        uint64_t delayed_us;  /* since when the answer has had to wait; 0 = it has not */
+        uint64_t memory_until_us; /* until when later answers have memory, too */
+        uint64_t delayed_us;      /* since when the answer has had to wait; 0 = it has not */
         bool was_synced;
         bool is_stopped;
 };
@@ -62,12 +66,14 @@ static void doctor_write(Doctor *doctor, const char *store_version) {
         if (lease == 0)
                 return;
 
-        if (doctor->memory_asked > 0 &&
+        if (doctor->memory_asked > 0)
+                doctor->memory_until_us = loop_now_us(loop) + MEMORY_READ_US;
+        if (loop_now_us(loop) < doctor->memory_until_us &&
             doctor->source.measure(&report.memory, doctor->source.userdata) < 0)
                 usages_done(&report.memory);
         if (doctor->memory_asked <= doctor->answered)
                 doctor->memory_asked = 0;
-        if (doctor->quick_asked == doctor->answered)
+        if (doctor->source.lead)
                 doctor->source.lead(&report, doctor->source.userdata);
         if (doctor->delayed_us > 0)
                 report.waited_ms = (uint32_t)((env_now_us(loop_env(loop)) - doctor->delayed_us) /
@@ -127,6 +133,7 @@ static void doctor_delay(Doctor *doctor, uint32_t spread_ms) {
 
 static void on_record(RegistryFollow *follow, const Record *record) {
         Doctor *doctor = container_of(follow, Doctor, follow);
+        bool is_due;
 
         if (record->is_deleted || record->mod_revision <= doctor->asked)
                 return;
@@ -138,6 +145,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 return;
         }
 
+        is_due = doctor->answered < doctor->asked && !timer_is_set(&doctor->delay);
         doctor->asked = record->mod_revision;
         if (!doctor->was_synced) {
                 doctor->answered = doctor->asked;
@@ -145,9 +153,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         }
         if (record->doctor.wants_memory)
                 doctor->memory_asked = doctor->asked;
-        if (record->doctor.is_quick)
-                doctor->quick_asked = doctor->asked;
-        doctor_delay(doctor, record->doctor.spread_ms);
+        doctor_delay(doctor, is_due ? 0 : record->doctor.spread_ms);
         doctor_answer(doctor);
 }
 

@@ -21,7 +21,7 @@ typedef struct DoctorSource {
         int64_t (*fill)(ReportRecord *ret_report, void *userdata);
         /* Fill the empty list, for a doctor run that wants memory. Returns 0 or -ENOMEM. */
         int (*measure)(Usages *ret_usages, void *userdata);
-        /* Add what the leader knows, for a quick doctor run (engine_report()). */
+        /* Add what the leader knows, which a quick doctor run needs (engine_report()); or NULL. */
         void (*lead)(ReportRecord *report, void *userdata);
         /* The record asks for no report, but notifies this machine (agent/requests/reboot.h). */
         void (*on_notify)(void *userdata);

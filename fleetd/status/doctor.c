@@ -136,7 +136,7 @@ static int64_t on_doctor(ReportRecord *ret_report, void *userdata) {
         return daemon->membership ? membership_held_lease(daemon->membership) : 0;
 }
 
-static void on_quick_doctor(ReportRecord *report, void *userdata) {
+static void add_view(ReportRecord *report, void *userdata) {
         engine_report(((Daemon *)userdata)->engine, report);
 }
 
@@ -183,7 +183,7 @@ static void on_notified(void *userdata) {
 int daemon_start_doctor(Daemon *daemon) {
         const DoctorSource source = { .fill = on_doctor,
                                       .measure = daemon_measure,
-                                      .lead = on_quick_doctor,
+                                      .lead = add_view,
                                       .on_notify = on_notified,
                                       .userdata = daemon };
 

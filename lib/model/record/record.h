@@ -266,7 +266,7 @@ typedef struct ReportRecord {
         const char *backup_fault; /* why it cannot make or fetch one */
         bool makes_backups;
         bool shares_backups; /* other machines are to keep copies of those */
-        /* From the leader, to a quick doctor run: */
+        /* From the leader, for a quick doctor run: */
         bool has_view;       /* it has read all units, and the following is valid */
         uint64_t n_known;    /* units of the cluster */
         uint64_t n_unplaced; /* of them, those that fit on no machine */

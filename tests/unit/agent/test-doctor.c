@@ -13,7 +13,7 @@ typedef struct Fixture {
         Rig rig;
         Doctor *doctor;
         int64_t lease; /* to answer on; 0 = none */
-        unsigned n_fills;
+        unsigned n_fills, n_measures;
 } Fixture;
 
 static int64_t fill(ReportRecord *ret_report, void *userdata) {
@@ -22,6 +22,17 @@ static int64_t fill(ReportRecord *ret_report, void *userdata) {
         (void)ret_report;
         f->n_fills++;
         return f->lease;
+}
+
+static int measure(Usages *ret_usages, void *userdata) {
+        (void)ret_usages;
+        ((Fixture *)userdata)->n_measures++;
+        return 0;
+}
+
+static void lead(ReportRecord *report, void *userdata) {
+        (void)userdata;
+        report->has_view = true;
 }
 
 typedef struct Grant {
@@ -51,7 +62,7 @@ static void set_up(Fixture *f) {
         f->lease = grant(f);
         rig_set(&f->rig, "checkup/ask", "{}"); /* an earlier one: nobody waits for it any more */
         ck_assert_int_eq(doctor_new(&f->doctor, f->rig.registries[0], "m1",
-                                    &(DoctorSource){ .fill = fill, .userdata = f }),
+                                    &(DoctorSource){ fill, measure, lead, .userdata = f }),
                          0);
         rig_run_ms(&f->rig, 5000);
         ck_assert_uint_eq(f->n_fills, 0);
@@ -213,6 +224,33 @@ START_TEST(test_answers_are_spread) {
 }
 END_TEST
 
+/* A question of another kind neither delays an answer, nor replaces it by one that lacks something. */
+START_TEST(test_runs_overlap) {
+        char key[64];
+        int64_t asked;
+        Fixture f;
+
+        set_up(&f);
+        store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ .latency_us = 50 * US_PER_MS });
+        rig_set(&f.rig, "checkup/ask", "{\"memory\":true}");
+        rig_set(&f.rig, "checkup/ask", "{\"rings\":\"m1\",\"quick\":true}");
+        rig_set(&f.rig, "checkup/ask", "{\"spreadMs\":60000}");
+        asked = rig_revision(&f.rig);
+        rig_run_ms(&f.rig, 500);
+        expect_answer(&f, asked);
+        (void)snprintf(key, sizeof(key), "report/m1/%" PRIx64, (uint64_t)f.lease);
+        ck_assert(strstr(rig_get(&f.rig, key), "\"view\":true"));
+        ck_assert_uint_eq(f.n_measures, 2);
+
+        rig_run_ms(&f.rig, 10000);
+        asked = ask(&f);
+        rig_run_ms(&f.rig, 500);
+        expect_answer(&f, asked);
+        ck_assert_uint_eq(f.n_measures, 2);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_each_checkup_is_answered,
@@ -221,6 +259,7 @@ int main(void) {
                 test_what_is_no_checkup,
                 test_answers_are_spread,
                 test_no_answer_after_the_stop,
+                test_runs_overlap,
         };
 
         return tests_run("agent checkup", tests, ELEMENTSOF(tests));
