@@ -116,8 +116,7 @@ static void on_record(RegistryChanges *changes, const Record *record) {
         EventsCall *events = container_of(changes, EventsCall, changes);
         Event event = event_of_record(record);
 
-        /* A verdict writes the unit again, but the request is the one that was sent before. */
-        if (event.kind == EVENT_REQUESTED && record->unit.is_judged)
+        if (event_is_repeated(record))
                 return;
         if (record->mod_revision > events->asked_at)
                 event.at_ms = api_call_wall_us(&events->call) / US_PER_MS;

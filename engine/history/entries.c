@@ -387,14 +387,12 @@ static bool is_news(const Entries *entries, const Record *record, const Event *e
         switch (event->kind) {
         case EVENT_UNKNOWN:
                 return false;
-        case EVENT_REQUESTED:
-                return !record->unit.is_judged;
         case EVENT_PLACED:
                 return event->reason || event->why || record->mod_revision <= entries->late_until;
         case EVENT_UNPLACED:
                 return event->why || event->from;
         default:
-                return true;
+                return !event_is_repeated(record);
         }
 }
 

@@ -148,6 +148,28 @@ START_TEST(test_lost_leader) {
 }
 END_TEST
 
+START_TEST(test_naming_a_standby_is_no_election) {
+        Sim sim;
+
+        set_up(&sim, 2);
+        sim.n_standby_units = 1;
+        for (size_t i = 0; i < sim.n_machines; i++) {
+                sim_stop(&sim, i);
+                sim_start(&sim, i);
+        }
+        rig_run_ms(&sim.rig, 30000);
+        HISTORY(before, &sim);
+        sim_submit(&sim, "a.service", plain, JOB_STATE_LAUNCHED);
+        rig_run_ms(&sim.rig, 30000);
+        ck_assert(engine_stats(sim.machines[1 - leader_of(&sim)].engine).is_standby);
+        HISTORY(after, &sim);
+        ck_assert_uint_gt(sim_history_count(&before, EVENT_LEADER, NULL), 0);
+        ck_assert_uint_eq(sim_history_count(&after, EVENT_LEADER, NULL),
+                          sim_history_count(&before, EVENT_LEADER, NULL));
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_compaction_is_a_gap_only_if_something_is_missing) {
         Sim sim;
 
@@ -458,6 +480,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_requests_and_rollouts,
                 test_lost_leader,
+                test_naming_a_standby_is_no_election,
                 test_compaction_is_a_gap_only_if_something_is_missing,
                 test_copied_store_has_a_gap,
                 test_crash_loop_is_one_entry,

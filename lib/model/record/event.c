@@ -96,3 +96,11 @@ Event event_of_record(const Record *record) {
                 event.machine = record->key.machine;
         return event;
 }
+
+bool event_is_repeated(const Record *record) {
+        if (record->is_deleted || record->is_bad)
+                return false;
+        if (record->key.kind == RECORD_LEADER)
+                return record->mod_revision != record->create_revision;
+        return record->key.kind == RECORD_UNIT && record->unit.is_judged;
+}
