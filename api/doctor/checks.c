@@ -473,12 +473,13 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
 
         outcome->machine = machine ? strdup(machine) : NULL;
         findings_begin(&findings, "store");
-        findings_add(
-                &findings, machine,
-                obstacle.remedy ?: remedy_for_store(is_closed, obstacle.is_replicated),
-                "this machine is not in the cluster: %s. Its %zu unit%s %s running, unless Exclusive",
-                report->why ? report->why : "it cannot reach etcd", PLURAL(report->n_units),
-                report->n_units == 1 ? "keeps" : "keep");
+        findings_add(&findings, machine,
+                     obstacle.remedy ?: remedy_for_store(is_closed, obstacle.is_replicated),
+                     "this machine %s: %s. Its %zu unit%s %s running, unless Exclusive",
+                     obstacle.remedy || is_closed ? "is not in the cluster"
+                                                  : "gets no answer from the store",
+                     report->why ? report->why : "it cannot reach etcd", PLURAL(report->n_units),
+                     report->n_units == 1 ? "keeps" : "keep");
         findings_end(&findings, "%s", obstacle.remedy ? "within reach" : out_of_reach);
         findings_begin(&findings, "machines");
         if (report->is_host_lost)

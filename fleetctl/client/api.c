@@ -514,8 +514,11 @@ int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
                             .is_slow = true,
                             .on_reply = on_reply,
                             .reads = { &doctor_outcome_schema, ret_outcome } };
+        /* The run may wait for the store. This needs none, so a daemon that hangs shows sooner. */
+        ClientCall probe = { "GET", "openapi" };
+        const int r = is_quick ? client_call(client, &probe, diag) : 0;
 
-        return client_call(client, &call, diag);
+        return r < 0 && probe.status == 0 ? r : client_call(client, &call, diag);
 }
 
 /* --- the client --- */

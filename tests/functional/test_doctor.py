@@ -106,6 +106,7 @@ class Doctor(ClusterTest):
         victim.exec("systemctl", "kill", "--signal=STOP", "fleet.service").ok()
         try:
             self.assert_found(rf"! {victim.name}: {victim.name} \({victim.address}\) did not answer within 2 s")
+            self.assertIn("--request-timeout", victim.fleetctl("--request-timeout=0.5", "doctor", "--quick", timeout_s=20).err)
         finally:
             victim.exec("systemctl", "kill", "--signal=CONT", "fleet.service").ok()
         wait_for(lambda: self.cluster.fleetctl("doctor").rc == 0, 10, "all is well again")
@@ -117,7 +118,7 @@ class Doctor(ClusterTest):
         wait_for(lambda: victim.id not in self.cluster.machine_ids(), 4 * TTL_S, "the machine is lost")
         out = self.assert_found(rf"! {victim.name}: the machine is not there, and 1 unit that fits nowhere else stays scheduled to it")
         self.assertRegex(out, rf"! pinned.service: it is on machine {victim.name}, which is not there")
-        self.assert_found(rf"store +1 problem +out of reach\n  ! {victim.name}: this machine is not in the cluster: .*Its \d units? keeps? running", victim)
+        self.assert_found(rf"store +1 problem +out of reach\n  ! {victim.name}: this machine gets no answer from the store: .*Its \d units? keeps? running", victim)
         victim.heal()
         self.cluster.wait_for_machines(self.machines)
 

@@ -613,8 +613,9 @@ START_TEST(test_checkup_alone) {
         expect(f, "GET", "/fleet/v1/machines", NULL, 503, NULL);
         expect(f, "PUT", "/fleet/v1/doctor", "{}", 405, NULL);
         body = doctor(f);
-        ck_assert_msg(strstr(body, "this machine is not in the cluster: it cannot reach etcd"),
-                      "%s", body);
+        ck_assert_msg(
+                strstr(body, "this machine gets no answer from the store: it cannot reach etcd"),
+                "%s", body);
         ck_assert_msg(strstr(body, "look at etcd, or at the machine that serves"), "%s", body);
         free(body);
 
@@ -698,7 +699,7 @@ START_TEST(test_store_falls_silent) {
 
         store_memory_set_faults(f->store, &(StoreFaults){ .is_cut = true });
         body = doctor(f);
-        ck_assert_msg(strstr(body, "this machine is not in the cluster"), "%s", body);
+        ck_assert_msg(strstr(body, "this machine gets no answer from the store"), "%s", body);
         fixture_free(f);
 }
 END_TEST
