@@ -371,14 +371,24 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
         return middle_us > pace_us ? middle_us : pace_us;
 }
 
+/* How many operations the next report may have. */
+static size_t states_count_room(const Agent *agent) {
+        size_t n_waiting = 0;
+
+        if (agent->is_closing)
+                return STATE_OPS_MAX;
+        for (const ListNode *node = list_first(&agent->states_due);
+             node && n_waiting < STATE_OPS_MAX; node = list_next(&agent->states_due, node))
+                n_waiting++;
+        return store_pace_ops(&agent->store_pace, registry_store(agent->registry), n_waiting,
+                              STATE_OPS_MAX);
+}
+
 /* Adds the marked units that are due to the transaction. Returns when the next of the others is
  * due. */
 static uint64_t states_fill(Agent *agent) {
         uint64_t now_us = loop_now_us(agent->loop), next_us = UINT64_MAX;
-        const size_t n_ops_max = agent->is_closing ? STATE_OPS_MAX
-                                                   : store_pace_ops(&agent->store_pace,
-                                                                    registry_store(agent->registry),
-                                                                    STATE_OPS_MAX);
+        const size_t n_ops_max = states_count_room(agent);
         List later = { 0 };
         ListNode *node;
 
@@ -403,6 +413,7 @@ static uint64_t states_fill(Agent *agent) {
                         unit_collect(unit);
         }
 
+        agent->is_report_full = registry_write_size(&agent->write) >= n_ops_max;
         list_splice(&agent->states_due, &later);
         return next_us;
 }
@@ -466,9 +477,7 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
         Agent *agent = container_of(write, Agent, write);
         const uint64_t took_us = loop_now_us(agent->loop) - write->request.started_us;
         const Store *store = registry_store(agent->registry);
-        const bool has_more = !list_is_empty(&agent->states_due) &&
-                              registry_write_size(write) >=
-                                      store_pace_ops(&agent->store_pace, store, STATE_OPS_MAX);
+        const bool has_more = agent->is_report_full && !list_is_empty(&agent->states_due);
         uint64_t retry_us;
         ListNode *node;
 

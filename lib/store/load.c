@@ -129,10 +129,14 @@ uint64_t store_overload_us(const Store *store) {
                        : 0;
 }
 
-size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_max) {
-        return store->load.lease_ttl_s > SMALL_TTL_S
-                       ? MIN((size_t)FIRST_OPS << pace->n_doublings, n_max)
-                       : n_max;
+/* Thousands of writers may begin at once, on a store that is already stalled. It renews no lease until it
+ * has worked off all their first writes, so those who need several anyway begin with the least. */
+size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_waiting, size_t n_max) {
+        if (store->load.lease_ttl_s <= SMALL_TTL_S)
+                return n_max;
+        if (pace->n_doublings == 0 && n_waiting > FIRST_OPS)
+                return 1;
+        return MIN((size_t)FIRST_OPS << pace->n_doublings, n_max);
 }
 
 void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more) {

@@ -64,8 +64,8 @@ typedef struct StorePace {
         uint8_t n_doublings;
 } StorePace;
 
-/* How many operations the next write may have: at most `n_max`. */
-size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_max);
+/* How many operations the next write may have, if that many records wait: 1 to `n_max`. */
+size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_waiting, size_t n_max);
 
 /* A write has ended, with or without an answer. `has_more` says that it had no room for all operations. */
 void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more);

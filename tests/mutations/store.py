@@ -10,7 +10,7 @@ MUTATIONS = [
      "tests/sim/test-overload", "a cluster recovers from a slow store"),
     ("reports-ignore-the-size", "lib/store/load.c", "if (took_us > quick_us)", "if (false)",
      "tests/sim/test-overload", "writers leave room for renewals"),
-    ("reports-begin-large", "lib/store/load.c", "FIRST_OPS = 8,", "FIRST_OPS = 128,",
+    ("reports-begin-large", "lib/store/load.c", "if (pace->n_doublings == 0 && n_waiting > FIRST_OPS)", "if (false)",
      "tests/sim/test-overload", "writers leave room for renewals"),
     ("reports-never-rest", "lib/store/load.c",
      "if (rest_us > 0)", "if (false)",
