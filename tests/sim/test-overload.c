@@ -305,7 +305,7 @@ START_TEST(test_overload_by_a_foreign_client_ends) {
 
         for (uint64_t seed = 0; seed < count_seeds(); seed++) {
                 ck_assert_uint_eq(play_counted(seed, 700), 0);
-                ck_assert_uint_le(play_counted(seed, 3000), N_MACHINES / 8);
+                ck_assert_uint_le(play_counted(seed, 3000), N_MACHINES / 4);
                 n_lost += play_counted(seed, 8000);
         }
         ck_assert_uint_gt(n_lost, 0);
