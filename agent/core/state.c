@@ -462,14 +462,17 @@ static uint64_t states_rest_until_us(const Agent *agent) {
 
 /* The earliest time of the next report. If a unit has lost its assignment before its first report,
  * its successor takes the lack of a state for its end (agent/moves/wait.h): that ends a rest. */
-static uint64_t states_due_us(const Agent *agent) {
+static uint64_t states_due_us(Agent *agent) {
         const uint64_t rest_until_us = states_rest_until_us(agent);
 
         if (rest_until_us <= agent->pace.due_us || rest_until_us <= loop_now_us(agent->loop))
                 return agent->pace.due_us;
+        if (agent->is_rest_checked)
+                return rest_until_us;
         FOREACH_IN_LIST (const AgentUnit, unit, &agent->states_due, state_node)
                 if (unit->state_revision == 0 && !agent_assignment(unit) && unit_has_state(unit))
                         return agent->pace.due_us;
+        agent->is_rest_checked = true;
         return rest_until_us;
 }
 

@@ -73,6 +73,7 @@ void agent_mark_work(AgentUnit *unit) {
 void agent_mark_state(AgentUnit *unit) {
         Agent *agent = unit->agent;
 
+        agent->is_rest_checked = false;
         if (unit->state_since_us == 0)
                 unit->state_since_us = loop_now_us(agent->loop) + 1;
         if (unit->report != AGENT_REPORT_IDLE)

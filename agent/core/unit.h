@@ -211,6 +211,7 @@ struct Agent {
         uint64_t report_interval_us;
         StorePace store_pace; /* of reports, by how long they take... */
         Pace pace;            /* ...and by their interval */
+        bool is_rest_checked; /* no marked unit ends the rest, and none was marked since */
         bool is_report_full;  /* the last one had no room for another state */
         LoopTimer grace;      /* bounds the last report */
         void (*flushed)(Agent *agent);
