@@ -38,6 +38,7 @@ static void agent_out_of_memory(Agent *agent) {
 static void on_reset(RegistryFollow *follow) {
         Agent *agent = container_of(follow, Agent, follow);
 
+        timer_clear(&agent->repair);
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
                 unit->is_listed = false;
                 unit->state_revision = 0;
@@ -186,7 +187,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 static void agent_refresh(Agent *agent) {
         if (!agent_view_is_current(agent) && agent->follow.revision > 0 &&
             agent->follow.revision < agent->member_revision)
-                registry_follow_restart(&agent->follow);
+                registry_follow_refresh(&agent->follow);
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {

@@ -25,6 +25,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 #include "agent/core/feature.h"
 #include "agent/core/step.h"
@@ -236,8 +237,8 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
 static void on_repair(LoopTimer *timer) {
         Agent *agent = container_of(timer, Agent, repair);
 
-        if (!agent->is_closing)
-                registry_follow_restart(&agent->follow);
+        if (!agent->is_closing && !store_postpone(registry_store(agent->registry), timer))
+                registry_follow_refresh(&agent->follow);
 }
 
 void agent_repair_states(Agent *agent) {
@@ -457,7 +458,8 @@ static uint64_t states_rest_until_us(const Agent *agent) {
                                           ? first->state_since_us + STATE_FILES_US
                                           : 0;
 
-        return files_us > agent->store_pace.until_us ? files_us : agent->store_pace.until_us;
+        return MAX(files_us,
+                   store_pace_until_us(&agent->store_pace, registry_store(agent->registry)));
 }
 
 /* The earliest time of the next report. If a unit has lost its assignment before its first report,
@@ -507,7 +509,7 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
         retry_us = loop_now_us(agent->loop) + registry_retry_us(agent->registry, STATE_RETRY_US);
         agent->pace.due_us = retry_us + agent->report_interval_us;
         if (status == REGISTRY_E_CONFLICT)
-                registry_follow_restart(&agent->follow);
+                registry_follow_refresh(&agent->follow);
         /* A store that is too busy to answer does not get the list at once, too. */
         if (status == REGISTRY_E_UNKNOWN) {
                 agent->repair.fn = on_repair;

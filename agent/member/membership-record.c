@@ -64,7 +64,7 @@ static void membership_open_view(Membership *membership) {
 }
 
 void membership_read_again(Membership *membership) {
-        registry_follow_restart(&membership->follow);
+        registry_follow_refresh(&membership->follow);
         membership_open_view(membership);
 }
 

@@ -43,18 +43,24 @@ static uint64_t slack_us(const EvictionPause *pause) {
         return PAUSE_SLACK_US + registry_polling_us(pause->term->registry);
 }
 
+/* How long machines may take to return that have lost their leases together. */
+static uint64_t rejoin_us(const EvictionPause *pause) {
+        return MISSING_RETURN_US + store_rest_max_us(registry_store(pause->term->registry));
+}
+
 static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
         EvictionPause *pause = container_of(listener, EvictionPause, connection);
 
         (void)detail;
         if (is_connected && pause->was_away)
-                pause->back_us = now_us(pause);
+                pause->fresh_until_us = MAX(pause->fresh_until_us,
+                                            now_us(pause) + MISSING_RETURN_US);
         pause->was_away = !is_connected;
 }
 
 void pause_set_lease(EvictionPause *pause, int64_t lease) {
         if (lease != 0 && pause->lease == 0 && pause->had_lease)
-                pause->back_us = now_us(pause);
+                pause->fresh_until_us = now_us(pause) + rejoin_us(pause);
         pause->had_lease |= lease != 0;
         pause->lease = lease;
 }
@@ -66,7 +72,7 @@ void pause_await_machines(EvictionPause *pause, uint64_t ttl_us) {
 
 /* Did the store come back so recently that machines may still be reconnecting? */
 static bool store_is_fresh(const EvictionPause *pause) {
-        return pause->back_us > 0 && now_us(pause) - pause->back_us < MISSING_RETURN_US;
+        return now_us(pause) < pause->fresh_until_us;
 }
 
 /* Probing leases */
@@ -270,7 +276,7 @@ static bool pause_lost_leader_only(const EvictionPause *pause) {
 }
 
 int pause_on_synced(EvictionPause *pause, const Cluster *cluster) {
-        uint64_t until_us = now_us(pause) + PAUSE_ELECTION_US;
+        const uint64_t until_us = MAX(now_us(pause) + PAUSE_ELECTION_US, pause->fresh_until_us);
         bool is_first = !pause->is_synced;
         int r;
 
@@ -280,8 +286,6 @@ int pause_on_synced(EvictionPause *pause, const Cluster *cluster) {
                 return 0;
 
         r = pause_find_missing(pause, cluster);
-        if (store_is_fresh(pause))
-                until_us = MAX(until_us, pause->back_us + MISSING_RETURN_US);
         if (!pause_lost_leader_only(pause))
                 missing_give_time(&pause->missing_set, until_us);
         return r;
@@ -315,7 +319,7 @@ static void pause_log(const EvictionPause *pause) {
                 log_line(
                         LOG_NOTICE,
                         "Units may move away from lost machines again: %zu of %zu machines are still missing, and have %d s to come back",
-                        missing_set->n_missing, n_machines, (int)(MISSING_RETURN_US / US_PER_S));
+                        missing_set->n_missing, n_machines, (int)(rejoin_us(pause) / US_PER_S));
                 return;
         }
 
@@ -339,13 +343,13 @@ void pause_turn(EvictionPause *pause, Cluster *cluster) {
         pause->is_dirty = false;
 
         if (store_is_fresh(pause))
-                missing_give_time(missing_set, pause->back_us + MISSING_RETURN_US);
+                missing_give_time(missing_set, pause->fresh_until_us);
         if (now_us(pause) < pause->awaited_us)
                 missing_give_time(missing_set, pause->awaited_us);
         missing_extend_time(missing_set, now_us(pause),
                             store_overload_us(registry_store(pause->term->registry)));
         missing_set_given_up(missing_set, &pause->given_up);
-        r = missing_evaluate(missing_set, now_us(pause), wall_us(pause));
+        r = missing_evaluate(missing_set, now_us(pause), wall_us(pause), rejoin_us(pause));
         if (missing_set->is_retaining != was_retaining)
                 pause_log(pause);
 

@@ -274,7 +274,8 @@ static bool missing_is_early(const MissingSet *missing_set, uint64_t now_us) {
         return true;
 }
 
-int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us) {
+int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us,
+                     uint64_t return_us) {
         bool was_retaining = missing_set->is_retaining;
         int r = 0;
 
@@ -288,7 +289,7 @@ int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us)
 
         FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node) {
                 if (was_retaining && !missing_set->is_retaining)
-                        machine->retain_until_us = now_us + MISSING_RETURN_US;
+                        machine->retain_until_us = now_us + return_us;
                 machine->is_retained = !machine->is_given_up &&
                                        (missing_set->is_retaining || r < 0 ||
                                         machine_has_time(machine, now_us));

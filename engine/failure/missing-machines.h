@@ -9,8 +9,7 @@
  *
  *   a lease probe has yet to show whether others are vanishing too (lease-probe.h),
  *   or it has been given time to come back,
- *   or the eviction pause retains all missing machines (eviction-rule.h), and for MISSING_RETURN_US
- *   after that,
+ *   or the eviction pause retains all missing machines (eviction-rule.h), and for a while after that,
  *
  * unless an operator has given it up. Once it keeps nothing, and was given up or vanished too long ago to
  * count, it is no longer missing, but gone. The set still knows since when, for all parts of the engine.
@@ -118,9 +117,10 @@ void missing_skip_probes(MissingSet *missing_set);
 /* Say which machines an operator has given up; all others are not. */
 void missing_set_given_up(MissingSet *missing_set, const StrList *ids);
 
-/* Decide: sets is_retaining, and is_retained of every missing machine. Returns 0 or -ENOMEM, on
- * which all missing machines are retained. */
-int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us);
+/* Decide: sets is_retaining, and is_retained of every missing machine. When retaining ends, they get
+ * `return_us` to come back. Returns 0 or -ENOMEM, on which all missing machines are retained. */
+int missing_evaluate(MissingSet *missing_set, uint64_t now_us, uint64_t wall_us,
+                     uint64_t return_us);
 
 /* Move the missing machines that no longer count to `gone`. */
 void missing_forget(MissingSet *missing_set, uint64_t now_us);

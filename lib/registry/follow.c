@@ -16,7 +16,9 @@
  *
  * Afterwards the watches resume where they were. But to serve a watch from an old revision, etcd reads
  * all changes of all keys since then, and writes nothing meanwhile. Thousands of such watches stop it for
- * minutes. So a watcher that is far behind and has few records lists them instead.
+ * minutes. So a watcher that is far behind and has few records lists them instead. For the same reason,
+ * registry_follow_refresh() leaves the watches on. What they report during the list is dropped, and only one
+ * that has got ahead of the list begins again.
  *
  * All reports come from the loop. A callback may stop and free its watcher: registry_follow_stop()
  * clears `*is_alive` to notify the code on the stack, and the pending read, which has its own memory,
@@ -38,6 +40,7 @@
 enum {
         FOLLOW_URGENT_LISTS = 3,  /* a busy store may have moved on after every list */
         FOLLOW_BEHIND_MAX = 1000, /* revisions */
+        FOLLOW_HELD_UP_US = 10 * US_PER_S,
         FOLLOW_BACKOFF_MIN_US = 100 * US_PER_MS,
         FOLLOW_BACKOFF_MAX_US = 2 * US_PER_S,
         /* For each page, etcd walks the index of all keys that follow. So after the first page, which
@@ -168,6 +171,8 @@ static void on_watch(StoreWatch *watch, const StoreWatchReport *report) {
                 registry_follow_restart(follow);
                 return;
         }
+        if (!follow->is_synced && !follow_spares(follow, part))
+                return;
         if (follow->is_denied)
                 follow->n_failures = 0;
         follow->is_denied = false;
@@ -198,6 +203,8 @@ static int follow_watch(RegistryFollow *follow, bool resumes) {
                 char mark[REGISTRY_KEY_MAX_BYTES];
                 int r;
 
+                if (!resumes && !follow_spares(follow, part))
+                        store_watch_skip(&part->watch, follow->revision + 1);
                 if (part->is_list_only || part->watch.store)
                         continue;
                 part->watch.is_urgent = !resumes && part->n_urgent > 0;
@@ -224,6 +231,7 @@ static void follow_synced(RegistryFollow *follow) {
         }
 
         follow->is_synced = true;
+        follow->was_outdated = false;
         if (!follow->is_denied)
                 follow->n_failures = 0;
         follow->timeout_us = STORE_CALL_TIMEOUT_US;
@@ -332,6 +340,19 @@ static void follow_take_page(RegistryFollow *follow, const StoreReply *reply) {
                 follow_continue(follow, reply);
 }
 
+static bool follow_is_long(const RegistryFollow *follow) {
+        return follow->n_records > STORE_PAGE_KEYS || follow->was_mirror;
+}
+
+/* Has a short list been held up for so long that its watches would begin far in the past? In a store that
+ * stays as slow, the second list must do. */
+static bool follow_is_outdated(const RegistryFollow *follow, int64_t revision) {
+        const uint64_t age_us = loop_now_us(follow->registry->loop) - follow->read_us;
+
+        return follow->revision > 0 && revision - follow->revision > FOLLOW_BEHIND_MAX &&
+               age_us > FOLLOW_HELD_UP_US && !follow->was_outdated && !follow_is_long(follow);
+}
+
 static void on_page(StoreRequest *request, int status, const StoreReply *reply) {
         _cleanup_(freep) FollowPage *page = container_of(request, FollowPage, request);
         RegistryFollow *follow = page->follow;
@@ -340,6 +361,11 @@ static void on_page(StoreRequest *request, int status, const StoreReply *reply) 
                 return;
 
         follow->page = NULL;
+        if (status == 0 && follow_is_outdated(follow, reply->revision)) {
+                follow->was_outdated = true;
+                registry_follow_refresh(follow);
+                return;
+        }
         if (status == 0) {
                 if (follow_may_report(follow, page, reply->revision))
                         follow_take_page(follow, reply);
@@ -415,10 +441,6 @@ static void follow_list_page(RegistryFollow *follow) {
         follow_retry_later(follow);
 }
 
-static bool follow_is_long(const RegistryFollow *follow) {
-        return follow->n_records > STORE_PAGE_KEYS || follow->was_mirror;
-}
-
 static bool follow_is_watching(const RegistryFollow *follow) {
         return follow->is_synced && !follow->is_paused && !timer_is_set(&follow->retry);
 }
@@ -426,6 +448,12 @@ static bool follow_is_watching(const RegistryFollow *follow) {
 static void follow_stop_watches(RegistryFollow *follow) {
         for (size_t i = 0; i < follow->n_parts; i++)
                 store_watch_stop(&follow->parts[i].watch);
+}
+
+static void follow_stop_listed_watches(RegistryFollow *follow) {
+        for (size_t i = 0; i < follow->n_parts; i++)
+                if (!follow_spares(follow, &follow->parts[i]))
+                        store_watch_stop(&follow->parts[i].watch);
 }
 
 /* A position in the future belongs to a history that the store has lost. */
@@ -456,6 +484,8 @@ static void follow_resume(RegistryFollow *follow) {
 static void on_retry(LoopTimer *timer) {
         RegistryFollow *follow = container_of(timer, RegistryFollow, retry);
 
+        if (store_postpone(follow->registry->store, timer))
+                return;
         /* After a complete list, either the watches could not be started or were denied, so there is no
          * position to resume from; or the polling interval has passed. List again. */
         if (follow->is_paused)
@@ -466,13 +496,10 @@ static void on_retry(LoopTimer *timer) {
                 follow_list_page(follow);
 }
 
-/* Drops the pending read and the watches. */
-static void follow_drop_requests(RegistryFollow *follow) {
+/* Drops the pending read. */
+static void follow_drop_page(RegistryFollow *follow) {
         FollowPage *page = TAKE(follow->page);
 
-        for (size_t i = 0; i < follow->n_parts; i++)
-                if (!follow_spares(follow, &follow->parts[i]))
-                        store_watch_stop(&follow->parts[i].watch);
         timer_clear(&follow->retry);
         follow->is_waiting = follow->is_paused = false;
         follow->is_inherited &= follow->scope == FOLLOW_LISTS_SHORT;
@@ -495,7 +522,9 @@ static void on_restart(LoopDeferred *deferred) {
         bool is_alive = true;
 
         follow->scope = follow_next_scope(follow);
-        follow_drop_requests(follow);
+        if (follow->has_gap)
+                follow_stop_listed_watches(follow);
+        follow_drop_page(follow);
         follow->is_synced = follow->has_gap = false;
         follow->revision = 0;
         if (follow->scope == FOLLOW_LISTS_ALL)
@@ -612,8 +641,10 @@ void registry_restart_follows(Registry *registry) {
 void registry_pause_follows(Registry *registry) {
         FOREACH_IN_LIST (RegistryFollow, follow, &registry->follows, node) {
                 follow->is_inherited = follow->revision > 0;
-                if (!follow_is_watching(follow))
+                if (!follow_is_watching(follow)) {
+                        follow_stop_listed_watches(follow);
                         continue;
+                }
                 follow_stop_watches(follow);
                 follow->is_paused = follow->is_waiting = true;
         }
@@ -650,7 +681,7 @@ void registry_follow_stop(RegistryFollow *follow) {
         if (follow->is_alive)
                 *follow->is_alive = false;
         follow_stop_watches(follow);
-        follow_drop_requests(follow);
+        follow_drop_page(follow);
         list_remove(&follow->node);
         loop_defer_cancel(&follow->restart);
         for (size_t i = 0; i < follow->n_parts; i++) {

@@ -80,6 +80,7 @@ struct RegistryFollow {
         bool is_synced;
         bool is_paused; /* synced, but the watches are off until the store's history is checked */
         bool is_inherited; /* the list began on an earlier connection */
+        bool was_outdated; /* the list has begun again because it took too long */
         bool is_denied;    /* the last watch was denied */
         bool is_waiting;   /* for the store's history to be checked */
 };
@@ -109,7 +110,8 @@ int registry_follow_start(Registry *registry, RegistryFollow *follow, const Regi
  * also does this by itself after the store has reconnected (REGISTRY_REFRESH_US). */
 void registry_follow_restart(RegistryFollow *follow);
 
-/* The same, but the watches of keys that the list leaves out continue. */
+/* The same, but the watches continue. This is for a watcher that has missed nothing, and spares
+ * the store new watches that begin in the past. */
 void registry_follow_refresh(RegistryFollow *follow);
 
 /* Say whether the watcher keeps the records of its `is_long` keys. If so, later lists leave these out,

@@ -189,7 +189,7 @@ static void on_timer(LoopTimer *timer) {
         Lease *lease = container_of(timer, Lease, timer);
         int r;
 
-        if (lease->id == 0 && lease->wanted_ttl_s == 0)
+        if (lease->id == 0 && (lease->wanted_ttl_s == 0 || store_postpone(lease->store, timer)))
                 return;
 
         /* The last request for a renounced lease may still be pending: try again soon. */

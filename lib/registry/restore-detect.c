@@ -218,6 +218,9 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
         registry->history.check = NULL;
         if (status == -ECANCELED)
                 return; /* the store is closing */
+        /* Watchers wait for the check, and then need to know how far the store has come. */
+        if (store_postpone(registry->store, &registry->history.retry))
+                return;
         if (status == 0)
                 registry->history.now = reply->revision;
         /* If the revision is compacted, or in the future, ask for the store's current one. */
@@ -244,7 +247,10 @@ static void check_begin(Registry *registry) {
 }
 
 static void on_retry(LoopTimer *timer) {
-        check_begin(container_of(timer, Registry, history.retry));
+        Registry *registry = container_of(timer, Registry, history.retry);
+
+        if (!store_postpone(registry->store, timer))
+                check_begin(registry);
 }
 
 /* Drops the pending check. */

@@ -22,6 +22,7 @@ enum {
          * additional lease time: 30 times with 60 s. */
         QUICK_WRITE_US = 50 * US_PER_MS,
         REST_TTL_US = 1500 * US_PER_MS,
+        REST_FAILURES = 2, /* after failed renewals: up to this many times as long as they failed */
         FIRST_OPS = 8,
         DOUBLINGS_MAX = 4,
 };
@@ -30,6 +31,7 @@ void store_load_reset(Store *store) {
         store->load = (StoreLoad){ .since_us = loop_now_us(store->loop),
                                    .behind_from_us = store->load.behind_from_us,
                                    .behind_until_us = store->load.behind_until_us,
+                                   .reports_from_us = store->load.reports_from_us,
                                    .lease_ttl_s = store->load.lease_ttl_s };
 }
 
@@ -41,6 +43,35 @@ static uint64_t load_ttl_us(const StoreLoad *load) {
 static bool load_is_behind(const StoreLoad *load, uint64_t now_us) {
         return load->behind_until_us > 0 &&
                now_us - load->behind_until_us < load_ttl_us(load) * 3 / 4;
+}
+
+/* A store that has worked off its backlog answers all machines within seconds. If they then sent all that has
+ * waited, it would be behind again before the last of them has renewed.
+ *
+ * Machines that have lost their leases return first, and write their states afterwards: for each 512 new watches,
+ * etcd reads all that was written since the oldest of them was to begin, and writes nothing meanwhile. */
+static void load_note_renewal(Store *store, const StoreRequest *request, int status) {
+        const uint64_t now_us = loop_now_us(store->loop);
+        StoreLoad *load = &store->load;
+        uint64_t spread_us;
+
+        if (status != 0 && status != STORE_E_NO_LEASE) {
+                load->unrenewed_us = load->unrenewed_us ?: 1 + request->started_us;
+                /* By then the next try has ended, if there is one. */
+                load->rest_until_us = now_us +
+                                      store_ttl_share_us(load->lease_ttl_s, STORE_SHARE_LINK);
+                return;
+        }
+        if (load->unrenewed_us == 0)
+                return;
+
+        spread_us = MIN(REST_FAILURES * (now_us + 1 - load->unrenewed_us),
+                        store_rest_max_us(store));
+        load->unrenewed_us = 0;
+        load->rest_until_us =
+                now_us + (spread_us > 0 ? env_random_below(loop_env(store->loop), spread_us) : 0);
+        if (status == STORE_E_NO_LEASE)
+                load->reports_from_us = load->rest_until_us + spread_us;
 }
 
 void store_load_note_end(Store *store, const StoreRequest *request, int status,
@@ -58,6 +89,8 @@ void store_load_note_end(Store *store, const StoreRequest *request, int status,
             request->kind == STORE_KIND_STATUS || request->kind == STORE_KIND_COMPACT)
                 return;
 
+        if (request->kind == STORE_KIND_LEASE_KEEP_ALIVE)
+                load_note_renewal(store, request, status);
         if (request->kind != STORE_KIND_RANGE && now_us - request->started_us >= BEHIND_US) {
                 if (!load_is_behind(load, now_us))
                         load->behind_from_us = request->started_us;
@@ -127,6 +160,21 @@ uint64_t store_overload_us(const Store *store) {
                                load_is_behind(load, loop_now_us(store->loop))
                        ? load_ttl_us(load)
                        : 0;
+}
+
+uint64_t store_pace_until_us(const StorePace *pace, const Store *store) {
+        return MAX(pace->until_us, MAX(store->load.rest_until_us, store->load.reports_from_us));
+}
+
+uint64_t store_rest_max_us(const Store *store) {
+        return store_ttl_share_us(store->load.lease_ttl_s, STORE_SHARE_REST);
+}
+
+bool store_postpone(const Store *store, LoopTimer *timer) {
+        if (store->load.rest_until_us <= loop_now_us(store->loop))
+                return false;
+        timer_set_at(store->loop, timer, store->load.rest_until_us);
+        return true;
 }
 
 /* Thousands of writers may begin at once, on a store that is already stalled. It renews no lease until it

@@ -20,6 +20,7 @@ enum {
 /* What grows with the lease time, and by which fraction of its excess over that of small clusters: 2 is
  * a half. The comments have the result for the longest lease time, 60 s. */
 typedef enum StoreShare {
+        STORE_SHARE_REST = 1,           /* the longest rest after failed renewals: 45 s */
         STORE_SHARE_TIMEOUT = 2,        /* the usual timeout of a request: 22 s */
         STORE_SHARE_LINK = 3,           /* the waits of a connection: 15 s */
         STORE_SHARE_RENEWAL = 4,        /* the shortest timeout of a renewal: 11 s */
@@ -55,6 +56,14 @@ uint64_t store_spread_us(const Store *store);
  * machines may have ended, the lease time; otherwise 0. */
 uint64_t store_overload_us(const Store *store);
 
+/* In a large cluster, a machine rests while its renewals fail, and then for a random time that grows with how
+ * long they have failed. If it does now, set the timer to the end of that, when the caller asks again, and
+ * return true. This is for what thousands would otherwise send at once. */
+bool store_postpone(const Store *store, LoopTimer *timer);
+
+/* The longest such rest after a renewal has been answered; 0 in a small cluster. */
+uint64_t store_rest_max_us(const Store *store);
+
 /* The pace of a writer that every machine has. etcd refuses renewals while it is a second behind with its
  * writes, so together they must leave it time. Each rests in proportion to how long its last write took. In a
  * large cluster it also begins with few operations, and writes more at once only while that goes quickly.
@@ -63,6 +72,9 @@ typedef struct StorePace {
         uint64_t until_us; /* no write before this */
         uint8_t n_doublings;
 } StorePace;
+
+/* The earliest time of the next write; store_postpone() applies, too. */
+uint64_t store_pace_until_us(const StorePace *pace, const Store *store);
 
 /* How many operations the next write may have, if that many records wait: 1 to `n_max`. */
 size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_waiting, size_t n_max);

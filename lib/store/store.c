@@ -320,6 +320,13 @@ int store_watch_start(Store *store, StoreWatch *watch, StoreBytes key, StoreByte
         return 0;
 }
 
+void store_watch_skip(StoreWatch *watch, int64_t revision) {
+        if (watch->next_revision > revision)
+                store_watch_stop(watch);
+        else if (watch->store)
+                watch->next_revision = revision;
+}
+
 void store_watch_stop(StoreWatch *watch) {
         Store *store = watch->store;
 

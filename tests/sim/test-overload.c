@@ -11,6 +11,7 @@
  */
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "tests/sim/cluster.h"
 #include "tests/unit/fault.h"
@@ -53,8 +54,9 @@ typedef struct Overload {
         LoopTimer wave;
         unsigned n_waves;
         unsigned n_units;
-        unsigned start_ms;    /* how long each unit takes at least */
-        unsigned n_lost;      /* machines */
+        unsigned start_ms; /* how long each unit takes at least */
+        unsigned n_lost;   /* machines */
+        unsigned n_joined;
         unsigned n_withdrawn; /* assignments */
         unsigned n_elections;
         unsigned n_reports;
@@ -90,6 +92,7 @@ static void on_change(unsigned from, const StoreKv *kv, bool is_deletion, void *
 
         (void)from;
         o->n_lost += is_deletion && key_begins(kv, "/fleet/machine/");
+        o->n_joined += !is_deletion && key_begins(kv, "/fleet/machine/");
         o->n_withdrawn += is_deletion && key_begins(kv, "/fleet/schedule/");
         o->n_elections += !is_deletion && key_begins(kv, "/fleet/engine/leader") &&
                           kv->version == 1;
@@ -263,6 +266,11 @@ START_TEST(test_cluster_recovers_from_a_slow_store) {
 }
 END_TEST
 
+static MemoryCosts refusing(void) {
+        return (MemoryCosts){ usual.request_us, usual.key_us, usual.report_us,
+                              .write_us = 25 * US_PER_MS, .refuses_renewals = true };
+}
+
 /* Each count holds up all writes for `count_ms`. Returns how many leases were lost. */
 static unsigned play_counted(uint64_t seed, uint64_t count_ms) {
         Overload o = { .plot = &(Plot){ .name = "counted", .ttl_s = LARGE_TTL_S },
@@ -278,14 +286,15 @@ static unsigned play_counted(uint64_t seed, uint64_t count_ms) {
         memory_store_set_costs(rig->memory, (MemoryCosts){ 0 });
         on_wave(&o.wave);
         rig_run_ms(rig, START_MS - 1000);
-        memory_store_set_costs(
-                rig->memory, (MemoryCosts){ usual.request_us, usual.key_us, usual.report_us,
-                                            .write_us = 25 * US_PER_MS, .refuses_renewals = true });
+        memory_store_set_costs(rig->memory, refusing());
         for (uint64_t ms = 0; ms < (uint64_t)COUNT_S * 1000; ms += count_ms + 500) {
                 memory_store_freeze(rig->memory, count_ms * US_PER_MS);
                 rig_run_ms(rig, count_ms + 500);
         }
         rig_run_ms(rig, (uint64_t)2 * RECOVERY_S * 1000);
+        /* Machines that have lost their leases return in turns. */
+        if (o.n_lost > 0)
+                rig_run_ms(rig, (uint64_t)LARGE_TTL_S * 1000);
         if (getenv("OVERLOAD_SEEDS"))
                 (void)printf(
                         "counted for %u ms, seed %u: %u leases lost, %u reports, %u elections\n",
@@ -309,6 +318,54 @@ START_TEST(test_overload_by_a_foreign_client_ends) {
                 n_lost += play_counted(seed, 8000);
         }
         ck_assert_uint_gt(n_lost, 0);
+}
+END_TEST
+
+static void on_ignored(StoreRequest *request, int status, const StoreReply *reply) {
+        (void)request;
+        (void)status;
+        (void)reply;
+}
+
+/* The store refuses renewals until long after all leases have ended, as etcd does while it revokes them. The
+ * machines return one by one, and the leader waits for the last. */
+START_TEST(test_machines_return_in_turns_after_all_leases_have_ended) {
+        for (uint64_t seed = 0; seed < count_seeds(); seed++) {
+                Overload o = { .plot = &(Plot){ .name = "outage", .ttl_s = LARGE_TTL_S },
+                               .seed = seed,
+                               .n_units = 4 * N_UNITS,
+                               .wave.fn = on_wave };
+                Rig *rig = &o.sim.rig;
+                StoreRequest backlog = { 0 }; /* a write that waits */
+                size_t n_at_once = 0;
+
+                set_up(&o);
+                memory_store_set_costs(rig->memory, (MemoryCosts){ 0 });
+                on_wave(&o.wave);
+                rig_run_ms(rig, START_MS);
+                memory_store_set_costs(rig->memory, refusing());
+                memory_store_freeze(rig->memory, (uint64_t)2 * LARGE_TTL_S * US_PER_S);
+                ck_assert_int_eq(store_lease_grant(rig->stores[o.sim.machines[0].client], &backlog,
+                                                   1, STORE_CALL_TIMEOUT_US, on_ignored),
+                                 0);
+                rig_run_ms(rig, (uint64_t)2 * LARGE_TTL_S * 1000);
+                for (unsigned s = 0; s < 5 * RECOVERY_S; s += 10) {
+                        const unsigned n_before = o.n_joined;
+
+                        rig_run_ms(rig, 10000);
+                        n_at_once = MAX(n_at_once, o.n_joined - n_before);
+                }
+                if (getenv("OVERLOAD_SEEDS"))
+                        (void)printf(
+                                "outage, seed %u: %u leases lost, %zu machines back within 10 s, %u moves\n",
+                                (unsigned)seed, o.n_lost, n_at_once, o.n_withdrawn);
+                PROMISE(&o, n_at_once <= N_MACHINES / 2, "%zu machines returned within 10 s",
+                        n_at_once);
+                PROMISE(&o, o.n_lost == N_MACHINES, "%u leases were lost", o.n_lost);
+                o.n_lost = 0;
+                check_recovered(&o);
+                tear_down(&o);
+        }
 }
 END_TEST
 
@@ -389,6 +446,7 @@ int main(void) {
                                        test_cluster_recovers_from_a_restarted_store,
                                        test_cluster_recovers_from_a_slow_store,
                                        test_overload_by_a_foreign_client_ends,
+                                       test_machines_return_in_turns_after_all_leases_have_ended,
                                        test_overload_delays_a_failover_for_a_while,
                                        test_few_of_many_candidates_write,
                                        test_daemon_ends_in_time_while_the_store_is_frozen };

@@ -701,6 +701,78 @@ START_TEST(test_restart_while_listing) {
 }
 END_TEST
 
+/* Whenever a record is written during a refresh, it is reported once: in the list or after it. The watch
+ * begins again only if it has reported a change that the list lacks. */
+START_TEST(test_refresh_leaves_the_watches_on) {
+        const RegistryFollowKey keys[] = { { .key = { .kind = RECORD_UNIT } },
+                                           { .key = { .kind = RECORD_MACHINE } },
+                                           { .key = { .kind = RECORD_FILE } } };
+        unsigned n_listed = 0, n_restarted = 0, n_later = 0;
+
+        for (unsigned i = 0; i < 2 * 40; i++) {
+                const bool lags = i % 2;
+                uint64_t n_watches;
+                Fixture f;
+
+                set_up(&f);
+                start(&f, keys, ELEMENTSOF(keys));
+                rig_run_ms(&f.rig, 1);
+                expect(&f, "reset synced");
+                n_watches = memory_store_load(f.rig.memory)
+                                    .n_requests; /* without costs, only these count */
+                store_memory_set_faults(f.rig.stores[0],
+                                        &(StoreFaults){ .latency_us = 50 * US_PER_MS,
+                                                        .lagging = lags ? "/" : NULL });
+                registry_follow_refresh(f.follow);
+                rig_run_ms(&f.rig, 1 + 10 * (i / 2));
+                set_unit(&f, "a.service");
+                rig_run_ms(&f.rig, 3000);
+                n_watches = memory_store_load(f.rig.memory).n_requests - n_watches;
+
+                if (streq(f.told, "reset +a.service synced")) {
+                        n_listed++;
+                        ck_assert_uint_eq(n_watches, 0);
+                } else {
+                        ck_assert_str_eq(f.told, "reset synced +a.service");
+                        ck_assert_uint_le(n_watches, !lags);
+                        n_restarted += n_watches;
+                        n_later += n_watches == 0;
+                }
+                stop(&f);
+        }
+        ck_assert_uint_gt(n_listed, 0);
+        ck_assert_uint_gt(n_restarted, 0);
+        ck_assert_uint_gt(n_later, 0);
+}
+END_TEST
+
+/* Each page takes 12 s, in which the store makes 1,200 changes. */
+START_TEST(test_short_list_that_was_held_up_is_repeated_once) {
+        const RegistryFollowKey keys[] = { { .key = { .kind = RECORD_UNIT } },
+                                           { .key = { .kind = RECORD_MACHINE } } };
+        StoreRequest grant = { 0 };
+
+        for (unsigned is_busy = 0; is_busy < 2; is_busy++) {
+                Fixture f;
+
+                set_up(&f);
+                ck_assert_int_eq(
+                        store_lease_grant(f.rig.stores[0], &grant, 60, US_PER_S, on_granted), 0);
+                rig_run_ms(&f.rig, 1);
+                store_memory_set_faults(f.rig.stores[0],
+                                        &(StoreFaults){ .latency_us = 6 * US_PER_S });
+                start(&f, keys, ELEMENTSOF(keys));
+                for (unsigned i = 0; i < 6000; i++) {
+                        if (is_busy)
+                                rig_set(&f.rig, "other", "");
+                        rig_run_ms(&f.rig, 10);
+                }
+                expect(&f, is_busy ? "reset reset synced" : "reset synced");
+                stop(&f);
+        }
+}
+END_TEST
+
 /* Whichever allocation fails, the watcher ends up with the complete list and all later changes. */
 START_TEST(test_follow_out_of_memory) {
         bool has_failed = true;
@@ -780,6 +852,8 @@ int main(void) {
                 test_long_lease_lists_once_for_each_connection,
                 test_polling,
                 test_restart_while_listing,
+                test_short_list_that_was_held_up_is_repeated_once,
+                test_refresh_leaves_the_watches_on,
                 test_follow_out_of_memory,
                 test_long_list_gets_more_time,
         };

@@ -5,6 +5,7 @@
 #include "lib/store/load.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "lib/store/backend.h"
 #include "tests/sim/virtual-env.h"
@@ -121,10 +122,75 @@ START_TEST(test_retries_back_off_by_rounds) {
 }
 END_TEST
 
+/* How long the machine rests from now on. */
+static uint64_t rest_ms(Fixture *f) {
+        return (MAX(store_pace_until_us(&(StorePace){ 0 }, &f->store), f->env.now_us) -
+                f->env.now_us) /
+               US_PER_MS;
+}
+
+static void on_nothing(LoopTimer *timer) {
+        (void)timer;
+}
+
+static void grant(Fixture *f, int64_t ttl_s) {
+        store_load_note_end(&f->store, &(StoreRequest){ .kind = STORE_KIND_LEASE_GRANT }, 0,
+                            &(StoreReply){ .lease_ttl_s = ttl_s });
+}
+
+START_TEST(test_rest_follows_failed_renewals) {
+        /* The lease time, how long renewals fail, and the longest rest meanwhile and afterwards; in seconds. */
+        static const uint64_t rows[][4] = {
+                { 15, 100, 0, 0 }, { 60, 1, 15, 2 }, { 60, 10, 15, 20 }, { 60, 100, 15, 45 }
+        };
+        LoopTimer timer = { .fn = on_nothing };
+        Fixture f;
+
+        set_up(&f);
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                uint64_t least_ms = UINT64_MAX, most_ms = 0;
+
+                grant(&f, (int64_t)rows[i][0]);
+                for (unsigned n = 0; n < 100; n++) {
+                        for (uint64_t s = 0; s < rows[i][1]; s++)
+                                end(&f, STORE_KIND_LEASE_KEEP_ALIVE, 1, 998, STORE_E_UNREACHABLE);
+                        ck_assert_uint_eq(rest_ms(&f), rows[i][2] * 1000);
+                        store_load_note_end(&f.store,
+                                            &(StoreRequest){ .kind = STORE_KIND_LEASE_KEEP_ALIVE,
+                                                             .started_us = f.env.now_us },
+                                            0, &(StoreReply){ .lease_ttl_s = (int64_t)rows[i][0] });
+                        least_ms = MIN(least_ms, rest_ms(&f));
+                        most_ms = MAX(most_ms, rest_ms(&f));
+                }
+                ck_assert_uint_le(most_ms, rows[i][3] * 1000);
+                ck_assert_uint_ge(most_ms - least_ms, rows[i][3] * 900);
+        }
+
+        /* One machine that was cut off returns at once. */
+        end(&f, STORE_KIND_LEASE_KEEP_ALIVE, 1, 20000, STORE_E_UNREACHABLE);
+        store_set_connected(&f.store, false, "");
+        end(&f, STORE_KIND_LEASE_KEEP_ALIVE, 1, 60000, STORE_E_UNREACHABLE);
+        store_set_connected(&f.store, true, "");
+        end(&f, STORE_KIND_LEASE_KEEP_ALIVE, 1, 1, STORE_E_NO_LEASE);
+        ck_assert_uint_eq(rest_ms(&f), 0);
+
+        /* If all have lost their leases, each returns before the first one reports. */
+        end(&f, STORE_KIND_LEASE_KEEP_ALIVE, 1, 60000, STORE_E_UNREACHABLE);
+        end(&f, STORE_KIND_LEASE_KEEP_ALIVE, 1, 1, STORE_E_NO_LEASE);
+        ck_assert(store_postpone(&f.store, &timer));
+        timer_clear(&timer);
+        virtual_env_run_for(&f.env, f.store.loop, store_rest_max_us(&f.store));
+        ck_assert(!store_postpone(&f.store, &timer));
+        ck_assert_uint_gt(rest_ms(&f), 0);
+        (void)loop_free(f.store.loop);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_timeout_follows_the_answers,
                                        test_timeout_follows_the_lease_time,
-                                       test_retries_back_off_by_rounds };
+                                       test_retries_back_off_by_rounds,
+                                       test_rest_follows_failed_renewals };
 
         return tests_run("store load", tests, ELEMENTSOF(tests));
 }
