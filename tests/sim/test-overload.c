@@ -11,7 +11,6 @@
  */
 
 #include <stdio.h>
-#include <sys/param.h>
 
 #include "tests/sim/cluster.h"
 #include "tests/unit/fault.h"
@@ -328,7 +327,7 @@ static void on_ignored(StoreRequest *request, int status, const StoreReply *repl
 }
 
 /* The store refuses renewals until long after all leases have ended, as etcd does while it revokes them. The
- * machines return one by one, and the leader waits for the last. */
+ * machines return one by one, and report afterwards. */
 START_TEST(test_machines_return_in_turns_after_all_leases_have_ended) {
         for (uint64_t seed = 0; seed < count_seeds(); seed++) {
                 Overload o = { .plot = &(Plot){ .name = "outage", .ttl_s = LARGE_TTL_S },
@@ -337,7 +336,7 @@ START_TEST(test_machines_return_in_turns_after_all_leases_have_ended) {
                                .wave.fn = on_wave };
                 Rig *rig = &o.sim.rig;
                 StoreRequest backlog = { 0 }; /* a write that waits */
-                size_t n_at_once = 0;
+                unsigned n_reports, n_returning_s = 0, n_first = 0;
 
                 set_up(&o);
                 memory_store_set_costs(rig->memory, (MemoryCosts){ 0 });
@@ -349,18 +348,21 @@ START_TEST(test_machines_return_in_turns_after_all_leases_have_ended) {
                                                    1, STORE_CALL_TIMEOUT_US, on_ignored),
                                  0);
                 rig_run_ms(rig, (uint64_t)2 * LARGE_TTL_S * 1000);
-                for (unsigned s = 0; s < 5 * RECOVERY_S; s += 10) {
-                        const unsigned n_before = o.n_joined;
-
-                        rig_run_ms(rig, 10000);
-                        n_at_once = MAX(n_at_once, o.n_joined - n_before);
+                n_reports = o.n_reports;
+                for (unsigned s = 0; s < 3 * RECOVERY_S; s++) {
+                        rig_run_ms(rig, 1000);
+                        n_returning_s += o.n_joined > 0 && o.n_joined < N_MACHINES;
+                        if (o.n_reports == n_reports)
+                                n_first = o.n_joined;
                 }
                 if (getenv("OVERLOAD_SEEDS"))
                         (void)printf(
-                                "outage, seed %u: %u leases lost, %zu machines back within 10 s, %u moves\n",
-                                (unsigned)seed, o.n_lost, n_at_once, o.n_withdrawn);
-                PROMISE(&o, n_at_once <= N_MACHINES / 2, "%zu machines returned within 10 s",
-                        n_at_once);
+                                "outage, seed %u: returns took %u s, %u before the first report\n",
+                                (unsigned)seed, n_returning_s, n_first);
+                PROMISE(&o, n_returning_s >= LARGE_TTL_S / 2, "all machines returned within %u s",
+                        n_returning_s);
+                PROMISE(&o, n_first >= N_MACHINES * 3 / 4,
+                        "%u machines were back before the first report", n_first);
                 PROMISE(&o, o.n_lost == N_MACHINES, "%u leases were lost", o.n_lost);
                 o.n_lost = 0;
                 check_recovered(&o);

@@ -192,6 +192,26 @@ START_TEST(test_signs_that_the_store_was_away) {
 }
 END_TEST
 
+/* Machines of a large cluster rest before they return from a common failure. */
+START_TEST(test_large_cluster_gets_longer_to_return) {
+        for (unsigned was_paused = 0; was_paused < 2; was_paused++) {
+                Fixture f;
+
+                set_up(&f, 10, 2);
+                ck_assert_int_eq(
+                        store_lease_grant(f.rig.stores[0], &f.grant, 60, US_PER_S, on_granted), 0);
+                rig_run_ms(&f.rig, 1);
+                for (int64_t lease = 1; !was_paused && lease <= 3; lease++)
+                        pause_set_lease(&f.pause, lease == 2 ? 0 : lease);
+                vanish(&f, 1, was_paused ? 5 : 1);
+                rig_run_ms(&f.rig, was_paused ? 100000 : 0);
+                join(&f, 2, 5, 1);
+                ck_assert_uint_eq(seconds_retained(&f), 45 + MISSING_RETURN_US / US_PER_S);
+                tear_down(&f);
+        }
+}
+END_TEST
+
 /* A record that no machine wrote is no machine. One that left is not missed; one that a list lacks is. */
 START_TEST(test_which_machines_are_missed) {
         Fixture f;
@@ -306,6 +326,7 @@ int main(void) {
                 test_sample_of_leases,
                 test_machine_vanishes_during_a_look,
                 test_signs_that_the_store_was_away,
+                test_large_cluster_gets_longer_to_return,
                 test_which_machines_are_missed,
                 test_when_the_brake_is_written,
                 test_records_of_evictions,

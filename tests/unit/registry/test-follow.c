@@ -641,6 +641,40 @@ START_TEST(test_long_lease_lists_once_for_each_connection) {
 }
 END_TEST
 
+static void on_refused(StoreRequest *request, int status, const StoreReply *reply) {
+        (void)request;
+        (void)reply;
+        ck_assert_int_ne(status, 0);
+}
+
+/* How far behind it is counts when its rest ends, not when it connected. */
+START_TEST(test_watcher_rests_after_a_failed_renewal) {
+        StoreRequest request = { 0 };
+        Fixture f;
+
+        set_up(&f);
+        set_unit(&f, "a.service");
+        start_units(&f);
+        ck_assert_int_eq(store_lease_grant(f.rig.stores[0], &request, 60, US_PER_S, on_granted), 0);
+        rig_run_ms(&f.rig, 1000);
+        expect(&f, "reset +a.service synced");
+        rig_cut(&f.rig, 0, true);
+        rig_run_ms(&f.rig, 1000);
+        store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ .latency_us = 100 * US_PER_MS });
+        ck_assert_int_eq(
+                store_lease_keep_alive(f.rig.stores[0], &request, 1, 10 * US_PER_MS, on_refused),
+                0);
+        rig_run_ms(&f.rig, 1000);
+        set_unit(&f, "b.service");
+        write_elsewhere(&f, 2000);
+        rig_run_ms(&f.rig, 13000);
+        expect(&f, "");
+        rig_run_ms(&f.rig, 2000);
+        expect(&f, "reset +a.service +b.service synced");
+        stop(&f);
+}
+END_TEST
+
 /* Without watches, changes are reported only by the next list; with watches, at once. */
 START_TEST(test_polling) {
         Fixture f;
@@ -850,6 +884,7 @@ int main(void) {
                 test_short_list_resumes_unless_far_behind,
                 test_long_list_is_not_read_again,
                 test_long_lease_lists_once_for_each_connection,
+                test_watcher_rests_after_a_failed_renewal,
                 test_polling,
                 test_restart_while_listing,
                 test_short_list_that_was_held_up_is_repeated_once,

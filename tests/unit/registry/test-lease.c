@@ -554,6 +554,31 @@ START_TEST(test_lease_stop) {
 }
 END_TEST
 
+/* The store refuses renewals until the lease has ended. */
+START_TEST(test_long_lease_is_replaced_after_a_rest) {
+        for (int64_t ttl_s = TTL_S; ttl_s <= 60; ttl_s += 60 - TTL_S) {
+                unsigned n_rest_s = 0;
+                Fixture f;
+
+                set_up(&f);
+                lease_start(&f.lease, f.rig.stores[0], f.rig.loop, ttl_s, 0, on_lease);
+                rig_run_ms(&f.rig, 1);
+                store_memory_set_faults(f.rig.stores[0],
+                                        &(StoreFaults){ .unreachable_ppm = 1000000 });
+                rig_run_ms(&f.rig, 70000);
+                store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ 0 });
+                clear_events(&f);
+                for (unsigned s = 0; s < 60; s++) {
+                        rig_run_ms(&f.rig, 1000);
+                        n_rest_s += f.lease.id == 0;
+                }
+                ck_assert_ptr_nonnull(strstr(f.events, "LH"));
+                ck_assert_int_eq(n_rest_s > 0, ttl_s > TTL_S);
+                stop(&f);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_registry_lease_grant,
@@ -567,6 +592,7 @@ int main(void) {
                 test_adopt_one_of_another_time,
                 test_adopt_without_the_store,
                 test_lost,
+                test_long_lease_is_replaced_after_a_rest,
                 test_set_ttl,
                 test_set_ttl_in_flight,
                 test_set_ttl_refused,
