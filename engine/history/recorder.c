@@ -13,6 +13,10 @@
  * when these are too many is the watch stopped until all are written (BEHIND), since a watch from an earlier
  * revision makes etcd read all later ones.
  *
+ * etcd does that again for each 1,000 revisions that it reports, and writes nothing meanwhile. In a large
+ * cluster such a watch may never catch up, and stall the store until leases expire. So one that is slow and
+ * far behind is given up, and a gap is marked.
+ *
  * If the next revision is compacted, that need not be a gap: the revisions may have been those of doctor
  * runs, or of other users of etcd. CHECKING lists the records at the oldest revision that remains, and
  * marks a gap if one has changed since, or a machine is missing.
@@ -32,6 +36,7 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/registry/changes.h"
+#include "lib/store/load.h"
 #include "lib/store/space.h"
 
 enum {
@@ -45,6 +50,8 @@ enum {
         RETRY_MAX_US = 30 * US_PER_S,
         QUOTA_PERCENT = 80,
         PAGE_KEYS = 2000,
+        FAR_BEHIND = 2000, /* revisions */
+        SLOW_REPORT_US = 3 * US_PER_S,
 };
 
 typedef enum RecorderState {
@@ -69,6 +76,7 @@ struct Recorder {
         int64_t read_at;        /* ...at this revision */
         uint64_t n_machines;    /* CHECKING: how many there were at `revision` */
         uint64_t prompt_us;     /* until then, it is not late for what it has yet to read */
+        uint64_t reported_us;   /* when the watch began, or last reported */
         uint64_t written_us;    /* when the last write began */
         uint64_t due_us;        /* of `timer`, while it waits for more entries */
         uint64_t n_connections; /* the store's count when the watch began */
@@ -257,6 +265,33 @@ static void on_record(RegistryChanges *changes, const Record *record) {
                 recorder->state = RECORDER_WAITING;
 }
 
+static void read_page(Recorder *recorder, RecordKind kind, const char *after);
+
+static bool stalls_store(const Recorder *recorder) {
+        return store_allowance_us(store_of(recorder)) > 0 &&
+               registry_newest_revision(recorder->term->registry) - recorder->revision >
+                       FAR_BEHIND &&
+               loop_now_us(recorder->loop) - recorder->reported_us >= SLOW_REPORT_US;
+}
+
+static void skip_to_present(Recorder *recorder) {
+        const int64_t first = recorder->revision + 1;
+
+        log_line(
+                LOG_WARNING,
+                "Reading the changes since revision %lld would stall the store: the history has a gap",
+                (long long)first);
+        registry_changes_stop(&recorder->changes);
+        recorder->state = RECORDER_LISTING;
+        recorder->read_at = recorder->revision = registry_newest_revision(recorder->term->registry);
+        entries_forget_machines(&recorder->entries);
+        if (entries_add_gap(&recorder->entries, first, recorder->revision,
+                            "there were too many for the store to report", wall_ms(recorder)) < 0)
+                start_over(recorder);
+        else
+                read_page(recorder, RECORD_MACHINE, NULL);
+}
+
 static void on_commit(RegistryChanges *changes, int64_t revision) {
         Recorder *recorder = container_of(changes, Recorder, changes);
         const Batches *batches = &recorder->entries.batches;
@@ -271,6 +306,11 @@ static void on_commit(RegistryChanges *changes, int64_t revision) {
                 start_over(recorder);
                 return;
         }
+        if (stalls_store(recorder)) {
+                skip_to_present(recorder);
+                return;
+        }
+        recorder->reported_us = loop_now_us(recorder->loop);
         if (recorder->n_filled >= FILLED_MAX) {
                 registry_changes_stop(changes);
                 recorder->state = RECORDER_BEHIND;
@@ -278,8 +318,6 @@ static void on_commit(RegistryChanges *changes, int64_t revision) {
         }
         schedule(recorder);
 }
-
-static void read_page(Recorder *recorder, RecordKind kind, const char *after);
 
 static void on_end(RegistryChanges *changes) {
         Recorder *recorder = container_of(changes, Recorder, changes);
@@ -302,6 +340,7 @@ static void watch(Recorder *recorder) {
         static const RegistryChangesFns fns = { on_record, on_commit, on_end, ENTRIES_KINDS };
 
         recorder->state = RECORDER_WATCHING;
+        recorder->reported_us = loop_now_us(recorder->loop);
         recorder->n_connections = store_stats(store_of(recorder)).n_connections;
         if (registry_changes_start(recorder->term->registry, &recorder->changes, recorder->revision,
                                    &fns) < 0)

@@ -71,6 +71,9 @@ uint64_t registry_polling_us(const Registry *registry);
  * revision has been set back (RegistryFollowFns.on_set_back). */
 void registry_note_revision(Registry *registry, int64_t revision);
 
+/* The newest revision that is known, by this or otherwise; 0 if there is none. */
+int64_t registry_newest_revision(const Registry *registry);
+
 /* The number to add to the store's revision to continue the revisions of the stores that held the
  * records before (from the record `origin`); 0 unless they were moved. Numbers that must keep
  * growing across a move, such as generations, are based on the sum. */

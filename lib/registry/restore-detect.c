@@ -288,6 +288,10 @@ void registry_note_revision(Registry *registry, int64_t revision) {
                 history->seen = revision;
 }
 
+int64_t registry_newest_revision(const Registry *registry) {
+        return registry->history.seen;
+}
+
 void restore_detect_note_change(Registry *registry, StoreBytes key, int64_t revision,
                                 bool is_deletion) {
         RestoreDetector *history = &registry->history;
