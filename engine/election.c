@@ -78,13 +78,16 @@ static void election_stand_soon(Election *election) {
         Loop *loop = election_loop(election);
         uint64_t spread_us = ELECTION_SPREAD_US +
                              store_spread_us(registry_store(election->registry));
+        /* If all have lost their leases, the standby may be the last to return. */
+        const uint64_t standby_us = ELECTION_STANDBY_US +
+                                    store_until_returned_us(registry_store(election->registry));
 
         if (election->is_standby)
                 timer_set_in(loop, &election->timer, 0);
         else
                 timer_set_in(loop, &election->timer,
                              env_random_below(loop_env(loop), spread_us) +
-                                     (election->standby ? ELECTION_STANDBY_US : 0));
+                                     (election->standby ? standby_us : 0));
 }
 
 static void election_retry_later(Election *election) {

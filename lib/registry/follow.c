@@ -16,7 +16,7 @@
  *
  * Afterwards the watches resume where they were. But to serve a watch from an old revision, etcd reads
  * all changes of all keys since then, and writes nothing meanwhile. Thousands of such watches stop it for
- * minutes. So a watcher that is far behind and has few records lists them instead. For the same reason,
+ * minutes. So a watcher that is far behind lists instead, as far as the records are few. For the same reason,
  * registry_follow_refresh() leaves the watches on. What they report during the list is dropped, and only one
  * that has got ahead of the list begins again.
  *
@@ -456,28 +456,31 @@ static void follow_stop_listed_watches(RegistryFollow *follow) {
                         store_watch_stop(&follow->parts[i].watch);
 }
 
-/* A position in the future belongs to a history that the store has lost. */
-static bool follow_may_resume(const RegistryFollow *follow) {
-        const int64_t next = follow->registry->history.now + 1;
-
-        for (size_t i = 0; i < follow->n_parts; i++) {
-                int64_t n_behind = next - follow->parts[i].watch.next_revision;
-
-                if (!follow->parts[i].is_list_only &&
-                    (n_behind < 0 || (n_behind > FOLLOW_BEHIND_MAX && !follow_is_long(follow))))
-                        return false;
-        }
-        return true;
+/* How many revisions the watch has missed. Less than 0 if its position is in a history that the store has lost. */
+static int64_t part_count_behind(const RegistryFollowPart *part) {
+        return part->is_list_only
+                       ? 0
+                       : part->follow->registry->history.now + 1 - part->watch.next_revision;
 }
 
 static void follow_resume(RegistryFollow *follow) {
+        bool has_lost = false, is_short_behind = false;
+
         if (!restore_detect_is_trusted(follow->registry)) {
                 follow_wait(follow);
                 return;
         }
 
         follow->is_paused = false;
-        if (!follow_may_resume(follow) || follow_watch(follow, true) < 0)
+        FOREACH_IN_ARRAY (const RegistryFollowPart, part, follow->parts, follow->n_parts) {
+                has_lost |= part_count_behind(part) < 0;
+                is_short_behind |= !part->is_long && part_count_behind(part) > FOLLOW_BEHIND_MAX;
+        }
+        if (!has_lost && is_short_behind && follow->keeps && follow_is_long(follow)) {
+                follow->is_inherited = false;
+                registry_follow_refresh(follow);
+        } else if (has_lost || (is_short_behind && !follow_is_long(follow)) ||
+                   follow_watch(follow, true) < 0)
                 registry_follow_restart(follow);
 }
 

@@ -49,9 +49,9 @@ typedef struct StoreLoad {
         uint64_t behind_from_us, behind_until_us;
         uint64_t
                 unrenewed_us; /* 1 + when the first of the renewals was sent that have failed in a row; or 0 */
-        uint64_t rest_until_us;   /* see store_postpone() */
-        uint64_t reports_from_us; /* by then the others that have lost their leases are back, too */
-        int64_t lease_ttl_s;      /* of the lease that was granted or renewed last */
+        uint64_t rest_until_us; /* see store_postpone() */
+        uint64_t returned_us;   /* by then the others that have lost their leases are back, too */
+        int64_t lease_ttl_s;    /* of the lease that was granted or renewed last */
         uint8_t n_failures[_STORE_KIND_MAX]; /* rounds of requests that have failed in a row */
 } StoreLoad;
 

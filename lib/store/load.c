@@ -31,7 +31,7 @@ void store_load_reset(Store *store) {
         store->load = (StoreLoad){ .since_us = loop_now_us(store->loop),
                                    .behind_from_us = store->load.behind_from_us,
                                    .behind_until_us = store->load.behind_until_us,
-                                   .reports_from_us = store->load.reports_from_us,
+                                   .returned_us = store->load.returned_us,
                                    .lease_ttl_s = store->load.lease_ttl_s };
 }
 
@@ -71,7 +71,7 @@ static void load_note_renewal(Store *store, const StoreRequest *request, int sta
         load->rest_until_us =
                 now_us + (spread_us > 0 ? env_random_below(loop_env(store->loop), spread_us) : 0);
         if (status == STORE_E_NO_LEASE)
-                load->reports_from_us = load->rest_until_us + spread_us;
+                load->returned_us = load->rest_until_us + spread_us;
 }
 
 void store_load_note_end(Store *store, const StoreRequest *request, int status,
@@ -163,11 +163,15 @@ uint64_t store_overload_us(const Store *store) {
 }
 
 uint64_t store_pace_until_us(const StorePace *pace, const Store *store) {
-        return MAX(pace->until_us, MAX(store->load.rest_until_us, store->load.reports_from_us));
+        return MAX(pace->until_us, MAX(store->load.rest_until_us, store->load.returned_us));
 }
 
 uint64_t store_rest_max_us(const Store *store) {
         return store_ttl_share_us(store->load.lease_ttl_s, STORE_SHARE_REST);
+}
+
+uint64_t store_until_returned_us(const Store *store) {
+        return store->load.returned_us - MIN(store->load.returned_us, loop_now_us(store->loop));
 }
 
 bool store_postpone(const Store *store, LoopTimer *timer) {

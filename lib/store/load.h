@@ -64,6 +64,10 @@ bool store_postpone(const Store *store, LoopTimer *timer);
 /* The longest such rest after a renewal has been answered; 0 in a small cluster. */
 uint64_t store_rest_max_us(const Store *store);
 
+/* If this machine has lost its lease to failed renewals: how long until all others that did have ended their
+ * rests. Otherwise 0. */
+uint64_t store_until_returned_us(const Store *store);
+
 /* The pace of a writer that every machine has. etcd refuses renewals while it is a second behind with its
  * writes, so together they must leave it time. Each rests in proportion to how long its last write took. In a
  * large cluster it also begins with few operations, and writes more at once only while that goes quickly.
