@@ -201,6 +201,45 @@ START_TEST(test_compaction_is_a_gap_only_if_something_is_missing) {
 }
 END_TEST
 
+/* A leader begins to keep the history again, this many revisions later. */
+static size_t count_gaps_after(unsigned n_revisions, uint64_t latency_ms) {
+        size_t n_gaps;
+        Sim sim;
+
+        set_up(&sim, 1);
+        sim.machines[0].ttl_s = 60;
+        restart_leader(&sim);
+        sim.keeps_history = false;
+        sim_reload(&sim, 0);
+        for (unsigned i = 0; i < n_revisions; i++)
+                rig_set(&sim.rig, "other", "");
+        sim_submit(&sim, "a.service", plain, JOB_STATE_LAUNCHED);
+        rig_run_ms(&sim.rig, 5000);
+        store_memory_set_faults(sim.rig.stores[sim.machines[0].client],
+                                &(StoreFaults){ .latency_us = latency_ms * US_PER_MS });
+        sim.keeps_history = true;
+        sim_reload(&sim, 0);
+        rig_run_ms(&sim.rig, MINUTE_MS);
+        sim_submit(&sim, "b.service", plain, JOB_STATE_LAUNCHED);
+        rig_run_ms(&sim.rig, MINUTE_MS);
+
+        HISTORY(history, &sim);
+        n_gaps = sim_history_count(&history, EVENT_GAP, NULL);
+        ck_assert_uint_eq(sim_history_count(&history, EVENT_REQUESTED, "a.service"), n_gaps == 0);
+        ck_assert_uint_eq(sim_history_count(&history, EVENT_REQUESTED, "b.service"), 1);
+        ck_assert_uint_eq(history.head.n_machines, 1);
+        store_memory_set_faults(sim.rig.stores[sim.machines[0].client], &(StoreFaults){ 0 });
+        sim_done(&sim);
+        return n_gaps;
+}
+
+START_TEST(test_large_cluster_skips_what_is_far_behind_and_slow) {
+        ck_assert_uint_eq(count_gaps_after(3000, 2000), 1);
+        ck_assert_uint_eq(count_gaps_after(3000, 100), 0);
+        ck_assert_uint_eq(count_gaps_after(1500, 2000), 0);
+}
+END_TEST
+
 START_TEST(test_copied_store_has_a_gap) {
         Sim sim;
 
@@ -482,6 +521,7 @@ int main(void) {
                 test_lost_leader,
                 test_naming_a_standby_is_no_election,
                 test_compaction_is_a_gap_only_if_something_is_missing,
+                test_large_cluster_skips_what_is_far_behind_and_slow,
                 test_copied_store_has_a_gap,
                 test_crash_loop_is_one_entry,
                 test_each_end_counts_once,

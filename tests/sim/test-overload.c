@@ -51,6 +51,7 @@ typedef struct Overload {
         const Plot *plot;
         uint64_t seed;
         LoopTimer wave;
+        bool has_standby;
         unsigned n_waves;
         unsigned n_units;
         unsigned start_ms; /* how long each unit takes at least */
@@ -168,6 +169,7 @@ static void set_up(Overload *o) {
 
         sim_init(sim, o->seed, 0, false);
         sim->keeps_history = true;
+        sim->n_standby_units = o->has_standby ? N_UNITS : 0;
         for (size_t i = 0; i < N_MACHINES; i++) {
                 SimMachine *machine = &sim->machines[sim_add_machine(sim)];
 
@@ -327,21 +329,24 @@ static void on_ignored(StoreRequest *request, int status, const StoreReply *repl
 }
 
 /* The store refuses renewals until long after all leases have ended, as etcd does while it revokes them. The
- * machines return one by one, and report afterwards. */
+ * machines return one by one, leave the lead to the standby, and report afterwards. */
 START_TEST(test_machines_return_in_turns_after_all_leases_have_ended) {
         for (uint64_t seed = 0; seed < count_seeds(); seed++) {
                 Overload o = { .plot = &(Plot){ .name = "outage", .ttl_s = LARGE_TTL_S },
+                               .has_standby = true,
                                .seed = seed,
                                .n_units = 4 * N_UNITS,
                                .wave.fn = on_wave };
                 Rig *rig = &o.sim.rig;
                 StoreRequest backlog = { 0 }; /* a write that waits */
-                unsigned n_reports, n_returning_s = 0, n_first = 0;
+                unsigned n_reports, n_returning_s = 0, n_first = 0, standby = 0;
 
                 set_up(&o);
                 memory_store_set_costs(rig->memory, (MemoryCosts){ 0 });
                 on_wave(&o.wave);
                 rig_run_ms(rig, START_MS);
+                while (!engine_stats(o.sim.machines[standby].engine).is_standby)
+                        ck_assert_uint_lt(++standby, N_MACHINES);
                 memory_store_set_costs(rig->memory, refusing());
                 memory_store_freeze(rig->memory, (uint64_t)2 * LARGE_TTL_S * US_PER_S);
                 ck_assert_int_eq(store_lease_grant(rig->stores[o.sim.machines[0].client], &backlog,
@@ -363,6 +368,8 @@ START_TEST(test_machines_return_in_turns_after_all_leases_have_ended) {
                         n_returning_s);
                 PROMISE(&o, n_first >= N_MACHINES * 3 / 4,
                         "%u machines were back before the first report", n_first);
+                PROMISE(&o, engine_is_leading(o.sim.machines[standby].engine),
+                        "the standby, machine %u, does not lead", standby);
                 PROMISE(&o, o.n_lost == N_MACHINES, "%u leases were lost", o.n_lost);
                 o.n_lost = 0;
                 check_recovered(&o);

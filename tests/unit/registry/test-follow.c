@@ -613,6 +613,28 @@ START_TEST(test_long_list_is_not_read_again) {
 }
 END_TEST
 
+/* Its short keys are listed, and the watch of the long one resumes. */
+START_TEST(test_long_list_far_behind_lists_its_short_keys) {
+        const RegistryFollowKey keys[] = { { .key = { .kind = RECORD_MACHINE } },
+                                           { .key = { .kind = RECORD_UNIT }, .is_long = true } };
+        Fixture f;
+
+        set_up(&f);
+        set_unit(&f, "a.service");
+        start(&f, keys, ELEMENTSOF(keys));
+        rig_run_ms(&f.rig, 1);
+        expect(&f, "reset +a.service synced");
+        registry_follow_keep(f.follow, true);
+        registry_follow_mirror(f.follow, true);
+        reconnect_after(&f, 900, "b.service");
+        expect(&f, "+b.service");
+        reconnect_after(&f, 900, "c.service");
+        expect(&f, "reset synced +c.service");
+        ck_assert_int_eq(registry_follow_scope(f.follow), FOLLOW_LISTS_SHORT);
+        stop(&f);
+}
+END_TEST
+
 static void on_granted(StoreRequest *request, int status, const StoreReply *reply) {
         (void)request;
         (void)reply;
@@ -885,6 +907,7 @@ int main(void) {
                 test_long_list_is_not_read_again,
                 test_long_lease_lists_once_for_each_connection,
                 test_watcher_rests_after_a_failed_renewal,
+                test_long_list_far_behind_lists_its_short_keys,
                 test_polling,
                 test_restart_while_listing,
                 test_short_list_that_was_held_up_is_repeated_once,
