@@ -56,7 +56,7 @@ MUTATIONS = [
      "if (own_writes_noticed(&agent->own, revision, registry_write_is_pending(&agent->write)) && false)",
      "tests/sim/simulate", "no state outlives its unit"),
     ("agent-reports-unknown-as-done", "agent/core/state.c",
-     "        if (status == REGISTRY_E_CONFLICT)\n                registry_follow_restart(&agent->follow);", "        return;",
+     "        if (status == REGISTRY_E_CONFLICT)\n                registry_follow_refresh(&agent->follow);", "        return;",
      "tests/sim/simulate", "states are true"),
     ("agent-leaks-steps", "agent/core/step.c",
      "        free(op->text);\n        free(op);\n", "        free(op->text);\n",

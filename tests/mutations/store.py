@@ -15,6 +15,8 @@ MUTATIONS = [
     ("reports-never-rest", "lib/store/load.c",
      "if (rest_us > 0)", "if (false)",
      "tests/sim/test-overload", "a slow store gets fewer reports"),
+    ("all-return-at-once", "lib/store/load.c", "if (load->unrenewed_us == 0)", "if (true)",
+     "tests/sim/test-overload", "machines return in turns after all leases have ended"),
     ("candidates-write-at-once", "lib/store/load.c",
      "SPREAD_SHARE = 16,", "SPREAD_SHARE = 16000,",
      "tests/sim/test-overload", "an election does not cost a write for each machine"),
