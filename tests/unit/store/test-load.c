@@ -186,11 +186,33 @@ START_TEST(test_rest_follows_failed_renewals) {
 }
 END_TEST
 
+START_TEST(test_large_cluster_paces_long_reports) {
+        for (int64_t ttl_s = 15; ttl_s <= 60; ttl_s += 45) {
+                const bool is_large = ttl_s > 15;
+                StorePace pace = { 0 };
+                Fixture f;
+
+                set_up(&f);
+                grant(&f, ttl_s);
+                ck_assert_uint_eq(store_pace_ops(&pace, &f.store, 8, 120), is_large ? 8 : 120);
+                ck_assert_uint_eq(store_pace_ops(&pace, &f.store, 9, 120), is_large ? 1 : 120);
+                store_pace_note(&pace, &f.store, 250 * US_PER_MS, false);
+                ck_assert_uint_eq(pace.until_us, 0);
+                store_pace_note(&pace, &f.store, 250 * US_PER_MS, true);
+                ck_assert_int_eq(pace.until_us >= f.env.now_us + 2 * US_PER_S, is_large);
+                ck_assert_uint_le(pace.until_us, f.env.now_us + 6 * US_PER_S);
+                ck_assert_uint_eq(store_pace_ops(&pace, &f.store, 100, 120), is_large ? 16 : 120);
+                (void)loop_free(f.store.loop);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_timeout_follows_the_answers,
                                        test_timeout_follows_the_lease_time,
                                        test_retries_back_off_by_rounds,
-                                       test_rest_follows_failed_renewals };
+                                       test_rest_follows_failed_renewals,
+                                       test_large_cluster_paces_long_reports };
 
         return tests_run("store load", tests, ELEMENTSOF(tests));
 }
