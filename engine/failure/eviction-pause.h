@@ -40,10 +40,9 @@ typedef struct EvictionPause {
         StrList given_up;  /* machines with an evict/ record */
         LoopTimer timer;   /* when to decide again */
         StoreListener connection;
-        uint64_t
-                fresh_until_us; /* others may still be returning: the store has come back, or this machine got a new lease after losing one */
-        uint64_t awaited_us;    /* after a restore, missing machines have until then; else 0 */
-        char *predecessor;      /* owned: the previous leader, or NULL */
+        uint64_t fresh_until_us;  /* until then, others may be returning from an outage */
+        uint64_t awaited_us;      /* after a restore, missing machines have until then; else 0 */
+        char *predecessor;        /* owned: the previous leader, or NULL */
         uint64_t written_version; /* MissingSet.version at which engine/brake was last written */
         LoopTimer write_delay;    /* set while it may not be written again */
         int64_t lease;            /* this machine's; 0 = none */

@@ -47,8 +47,7 @@ typedef struct StoreLoad {
         uint64_t failed_us; /* requests from this time on are a new round; see `n_failures` */
         /* Beginning and end of a series of writes and renewals that took a second or more. */
         uint64_t behind_from_us, behind_until_us;
-        uint64_t
-                unrenewed_us; /* 1 + when the first of the renewals was sent that have failed in a row; or 0 */
+        uint64_t unrenewed_us;  /* 1 + since when renewals have failed; 0 = they succeed */
         uint64_t rest_until_us; /* see store_postpone() */
         uint64_t returned_us;   /* by then the others that have lost their leases are back, too */
         int64_t lease_ttl_s;    /* of the lease that was granted or renewed last */
