@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
-PAGES = ["*.md", "docs/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
+PAGES = ["*.md", "docs/*.md", "docs/reference/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
 PRODUCT = ["agent", "api", "engine", "fleetctl", "fleetd", "lib", "machine", "programs"]
 
 
@@ -43,7 +43,19 @@ class Pages(unittest.TestCase):
 
     def test_the_index_lists_every_page(self):
         index = prose(TOP / "docs/README.md")
-        self.assertEqual([page.name for page in TOP.glob("docs/*.md") if f"({page.name})" not in index], ["README.md"])
+        names = [str(page.relative_to(TOP / "docs")) for page in (TOP / "docs").rglob("*.md")]
+        self.assertEqual([name for name in names if f"({name})" not in index], ["README.md"])
+
+    def test_the_packages_install_every_page(self):
+        pages = set((TOP / "docs").rglob("*.md"))
+        lists = {
+            "deb": (TOP / "packaging/debian/fleet.docs").read_text(encoding="utf-8"),
+            "rpm": " ".join(re.findall(r"^%doc (.*)", (TOP / "packaging/rpm/fleet.spec").read_text(encoding="utf-8"), re.MULTILINE)),
+        }
+        for package, patterns in lists.items():
+            with self.subTest(package):
+                listed = {path for pattern in patterns.split() for path in TOP.glob(pattern)}
+                self.assertEqual({page for page in pages if page not in listed and page.parent not in listed}, set())
 
     def test_the_product_has_every_message_of_troubleshooting(self):
         tables = re.findall(r"^\| message \|.*?\n\n", prose(TOP / "docs/troubleshooting.md"), re.MULTILINE | re.DOTALL)
