@@ -175,7 +175,11 @@ static int append_specifier(const char *unit_name, const UnitNameParts *parts, c
         }
 }
 
+/* "%n" can stand for 256 bytes, so a value of 1 MiB could otherwise become one of 128 MiB. */
+enum { SPECIFIER_GROWTH_MAX_BYTES = 128 * 1024 };
+
 int specifier_expand(const char *value, const char *unit_name, char **ret_value) {
+        const char *const first = value;
         _cleanup_(buf_done) Buf out = buf_make(SIZE_MAX / 4);
         UnitNameParts parts;
         char *expanded;
@@ -192,7 +196,9 @@ int specifier_expand(const char *value, const char *unit_name, char **ret_value)
                 if (r < 0 || !*value)
                         continue;
 
-                r = unit_name ? append_specifier(unit_name, &parts, value[1], &out) : -ENOENT;
+                r = unit_name && out.n_bytes < (size_t)(value - first) + SPECIFIER_GROWTH_MAX_BYTES
+                            ? append_specifier(unit_name, &parts, value[1], &out)
+                            : -ENOENT;
                 if (r == -ENOENT) {
                         r = buf_append(&out, value, 1);
                         value++;

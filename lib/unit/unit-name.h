@@ -63,6 +63,7 @@ bool unit_glob_is_valid(const char *pattern);
 /* Specifiers in the values of a unit file stand for parts of the unit's name. */
 
 /* `ret_value` = a copy of `value` with the specifiers %n %N %p %i replaced for the unit of this
- * name (rule 5.3 of tests/compatibility.md); they all stay if that is NULL or cannot be split. A
- * continued value becomes one line, as for systemd. The caller frees it. Returns 0 or -ENOMEM. */
+ * name (rule 5.3 of tests/compatibility.md); they all stay if that is NULL or cannot be split, and
+ * the remaining ones stay once the value has grown by 128 KiB. A continued value becomes one line, as for
+ * systemd. The caller frees it. Returns 0 or -ENOMEM. */
 int specifier_expand(const char *value, const char *unit_name, char **ret_value);

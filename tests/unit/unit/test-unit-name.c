@@ -206,11 +206,34 @@ START_TEST(test_every_byte) {
 }
 END_TEST
 
+START_TEST(test_specifiers_grow_a_value_only_so_far) {
+        enum { N_SPECIFIERS = 50000, NAME_BYTES = 9, GROWTH_BYTES = 128 * 1024 };
+        _cleanup_(freep) char *value = calloc(N_SPECIFIERS + 1, 2), *expanded = NULL;
+        size_t n_bytes;
+
+        ck_assert_ptr_nonnull(value);
+        for (size_t i = 0; i < (size_t)2 * N_SPECIFIERS; i++)
+                value[i] = "%n"[i % 2];
+        ck_assert_int_eq(specifier_expand(value, "a.service", &expanded), 0);
+        n_bytes = strlen(expanded) - strlen(value);
+        ck_assert_uint_ge(n_bytes, GROWTH_BYTES);
+        ck_assert_uint_lt(n_bytes, GROWTH_BYTES + NAME_BYTES);
+        ck_assert(begins_with(expanded, "a.servicea.service"));
+        ck_assert_str_eq(expanded + strlen(expanded) - 4, "%n%n");
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_unit_name_check,        test_check_length, test_split,
-                test_split_without_dot,      test_mangle,       test_suffixes,
-                test_unit_name_survives_oom, test_every_byte,
+                test_unit_name_check,
+                test_check_length,
+                test_split,
+                test_split_without_dot,
+                test_mangle,
+                test_suffixes,
+                test_unit_name_survives_oom,
+                test_every_byte,
+                test_specifiers_grow_a_value_only_so_far,
         };
 
         return tests_run("unit-name", tests, ELEMENTSOF(tests));
