@@ -8,6 +8,8 @@
  * order is made by sorting when it is needed, so that a file of 100,000 one-line sections costs n
  * log n and not n squared.
  *
+ * Consecutive options of one section share the string with its name, which may be half of the file.
+ *
  * Invariant: the array of options has room for the next power of two at or above n_options, so it
  * needs no field for the capacity. Nothing here checks what an option says: a value that contains a
  * newline prints as it is, so code that takes options from a peer must parse the printed form again
@@ -26,8 +28,8 @@
 
 /* One option's place in the canonical form. */
 typedef struct CanonicalEntry {
-        const UnitOption *option; /* borrowed; its address stands for its place in the file */
-        const UnitOption *first;  /* the first option of the same section, once known */
+        uint32_t option; /* index in the file */
+        uint32_t first;  /* index of the first option of the same section, once known */
 } CanonicalEntry;
 
 int unit_file_new(UnitFile **ret_file) {
@@ -35,8 +37,9 @@ int unit_file_new(UnitFile **ret_file) {
         return *ret_file ? 0 : -ENOMEM;
 }
 
-static void unit_option_done(UnitOption *option) {
-        free(option->section);
+static void unit_option_done(UnitOption *option, bool is_section_shared) {
+        if (!is_section_shared)
+                free(option->section);
         free(option->name);
         free(option->value);
         free(option->source);
@@ -46,8 +49,7 @@ UnitFile *unit_file_free(UnitFile *file) {
         if (!file)
                 return NULL;
 
-        for (size_t i = 0; i < file->n_options; i++)
-                unit_option_done(&file->options[i]);
+        unit_file_remove(file, NULL, NULL);
         free(file->options);
         free(file);
         return NULL;
@@ -55,6 +57,8 @@ UnitFile *unit_file_free(UnitFile *file) {
 
 int unit_file_add(UnitFile *file, const char *section, const char *name, const char *value) {
         UnitOption option;
+        bool is_shared;
+        char *last;
         int r;
 
         assert(file);
@@ -63,13 +67,15 @@ int unit_file_add(UnitFile *file, const char *section, const char *name, const c
         if (r < 0)
                 return r;
 
+        last = file->n_options > 0 ? file->options[file->n_options - 1].section : NULL;
+        is_shared = last && (last == section || streq(last, section));
         option = (UnitOption){
-                .section = strdup(section),
+                .section = is_shared ? last : strdup(section),
                 .name = strdup(name),
                 .value = strdup(value),
         };
         if (!option.section || !option.name || !option.value) {
-                unit_option_done(&option);
+                unit_option_done(&option, is_shared);
                 return -ENOMEM;
         }
 
@@ -120,32 +126,41 @@ size_t unit_file_bytes(const UnitFile *file) {
 }
 
 void unit_file_remove(UnitFile *file, const char *section, const char *name) {
+        const char *kept_section = NULL;
         size_t n_kept = 0;
 
-        for (size_t i = 0; i < file->n_options; i++)
-                if (unit_option_is(&file->options[i], section, name))
-                        unit_option_done(&file->options[i]);
-                else
-                        file->options[n_kept++] = file->options[i];
+        for (size_t i = 0; i < file->n_options; i++) {
+                UnitOption *option = &file->options[i];
+                const char *next_section = i + 1 < file->n_options ? option[1].section : NULL;
+
+                if (unit_option_is(option, section, name)) {
+                        unit_option_done(option, option->section == kept_section ||
+                                                         option->section == next_section);
+                        continue;
+                }
+                kept_section = option->section;
+                file->options[n_kept++] = *option;
+        }
         file->n_options = n_kept;
 }
 
-static int compare_addresses(const UnitOption *a, const UnitOption *b) {
+static int compare_indexes(uint32_t a, uint32_t b) {
         return (a > b) - (a < b);
 }
 
-static int compare_by_section(const void *a, const void *b) {
+static int compare_by_section(const void *a, const void *b, void *userdata) {
         const CanonicalEntry *x = a, *y = b;
-        int c = strcmp(x->option->section, y->option->section);
+        const UnitOption *options = userdata;
+        int c = strcmp(options[x->option].section, options[y->option].section);
 
-        return c != 0 ? c : compare_addresses(x->option, y->option);
+        return c != 0 ? c : compare_indexes(x->option, y->option);
 }
 
 static int compare_by_appearance(const void *a, const void *b) {
         const CanonicalEntry *x = a, *y = b;
-        int c = compare_addresses(x->first, y->first);
+        int c = compare_indexes(x->first, y->first);
 
-        return c != 0 ? c : compare_addresses(x->option, y->option);
+        return c != 0 ? c : compare_indexes(x->option, y->option);
 }
 
 /* Puts the options in canonical order; the caller frees the array of n_options. */
@@ -156,12 +171,12 @@ static int unit_file_order(const UnitFile *file, CanonicalEntry **ret_entries) {
                 return -ENOMEM;
 
         for (size_t i = 0; i < file->n_options; i++)
-                entries[i].option = &file->options[i];
-        qsort(entries, file->n_options, sizeof(*entries), compare_by_section);
+                entries[i].option = (uint32_t)i;
+        qsort_r(entries, file->n_options, sizeof(*entries), compare_by_section, file->options);
 
         for (size_t i = 0; i < file->n_options; i++) {
-                bool is_first = i == 0 ||
-                                !streq(entries[i].option->section, entries[i - 1].option->section);
+                bool is_first = i == 0 || !streq(file->options[entries[i].option].section,
+                                                 file->options[entries[i - 1].option].section);
 
                 entries[i].first = is_first ? entries[i].option : entries[i - 1].first;
         }
@@ -171,13 +186,14 @@ static int unit_file_order(const UnitFile *file, CanonicalEntry **ret_entries) {
         return 0;
 }
 
-static int print_entry(const CanonicalEntry *entry, bool is_first_of_all, Buf *out) {
-        const char *const parts[] = { entry->option->name, "=", entry->option->value, "\n" };
+static int print_entry(const UnitFile *file, const CanonicalEntry *entry, Buf *out) {
+        const UnitOption *option = &file->options[entry->option];
+        const char *const parts[] = { option->name, "=", option->value, "\n" };
         int r = 0;
 
         if (entry->option == entry->first) {
-                const char *const header[] = { is_first_of_all ? "[" : "\n[",
-                                               entry->option->section, "]\n" };
+                const char *const header[] = { entry->option == 0 ? "[" : "\n[", option->section,
+                                               "]\n" };
 
                 for (size_t i = 0; r == 0 && i < ELEMENTSOF(header); i++)
                         r = buf_append_string(out, header[i]);
@@ -197,7 +213,7 @@ int unit_file_print(const UnitFile *file, Buf *out) {
 
         r = unit_file_order(file, &entries);
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                r = print_entry(&entries[i], i == 0, out);
+                r = print_entry(file, &entries[i], out);
 
         if (r < 0 && out->data) {
                 out->n_bytes = n_before;
@@ -278,7 +294,8 @@ bool unit_file_equals(const UnitFile *a, const UnitFile *b) {
                 return false;
 
         for (i = 0; i < a->n_options; i++)
-                if (!options_equal(ordered_a[i].option, ordered_b[i].option))
+                if (!options_equal(&a->options[ordered_a[i].option],
+                                   &b->options[ordered_b[i].option]))
                         return false;
         return true;
 }

@@ -126,6 +126,18 @@ START_TEST(test_unit_file_remove) {
 }
 END_TEST
 
+/* Options share the name of their section, which outlives the removal of any of them. */
+START_TEST(test_section_is_stored_once) {
+        for (char name[] = "A"; *name <= 'C'; ++*name) {
+                _cleanup_(unit_file_freep) UnitFile *file = parse("[S]\nA=1\nB=2\n[S]\nC=3\n");
+
+                unit_file_remove(file, "S", name);
+                ck_assert_ptr_eq(file->options[0].section, file->options[1].section);
+                ck_assert_str_eq(file->options[0].section, "S");
+        }
+}
+END_TEST
+
 /* A copy has its own strings, and the lines of the original. */
 START_TEST(test_unit_file_copy) {
         UnitFile *file = parse("x\n[S]\nA=1\n\nB=2\n");
@@ -256,6 +268,7 @@ int main(void) {
                 test_hash_is_valid,          test_many_sections,
                 test_unit_file_survives_oom, test_equality_without_memory,
                 test_small_differences,      test_copy_keeps_lines,
+                test_section_is_stored_once,
         };
 
         return tests_run("unit-file", tests, ELEMENTSOF(tests));
