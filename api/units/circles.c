@@ -16,8 +16,9 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        READ_MAX = 4096,     /* names, and units, after which the search ends */
-        INSTANCES_MAX = 256, /* that are read of one template */
+        READ_MAX = 4096,              /* names, and units, after which the search ends */
+        NAMED_MAX_BYTES = 768 * 1024, /* the same for the memory of the names: 4,096 of 16 bytes */
+        INSTANCES_MAX = 256,          /* that are read of one template */
 };
 
 static void clear_units(Circles *circles) {
@@ -131,12 +132,18 @@ static int find_circle(ApiCall *call) {
 
 int write_check_circles(ApiCall *call) {
         WriteCall *write = write_of(call);
+        StartOrder *order = &write->circles.order;
 
         circles_done(&write->circles);
+        order->max_named_bytes = NAMED_MAX_BYTES;
+        /* All units come before their contents, so that the limit never hides one from another. */
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
                 if (change->status == 201 &&
-                    start_order_add(&write->circles.order, change->asked.name,
-                                    change->asked.options, true) < 0)
+                    start_order_add(order, change->asked.name, NULL, true) < 0)
+                        return -ENOMEM;
+        FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
+                if (change->status == 201 &&
+                    start_order_add(order, change->asked.name, change->asked.options, true) < 0)
                         return -ENOMEM;
         return find_circle(call);
 }

@@ -9,8 +9,8 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
-int unit_read_words(const UnitFile *file, const char *section, const char *key, const char *name,
-                    StrList *ret_words) {
+int unit_visit_words(const UnitFile *file, const char *section, const char *key, const char *name,
+                     UnitWordFn visit, void *userdata) {
         const UnitOption *option = NULL;
         int r = 0;
 
@@ -19,30 +19,51 @@ int unit_read_words(const UnitFile *file, const char *section, const char *key, 
 
                 r = specifier_expand(option->value, name, &value);
                 for (char *rest = value, *word; r == 0 && (word = strsep(&rest, " \t\""));)
-                        r = *word ? strlist_add(ret_words, word) : 0;
+                        r = *word ? visit(word, userdata) : 0;
         }
         return r;
 }
 
+static int add_word(const char *word, void *list) {
+        return strlist_add(list, word);
+}
+
+int unit_read_words(const UnitFile *file, const char *section, const char *key, const char *name,
+                    StrList *ret_words) {
+        return unit_visit_words(file, section, key, name, add_word, ret_words);
+}
+
 /* A socket with Accept=yes starts an instance for each connection, and needs no service at first. */
-static int add_activated(const UnitFile *file, const char *name, StrList *ret_names) {
+static int visit_activated(const UnitFile *file, const char *name, UnitWordFn visit,
+                           void *userdata) {
         _cleanup_(freep) char *other = NULL;
         int r = unit_activates(file, name, &other);
 
         if (r < 0 || !other || unit_name_is_template(other))
                 return r;
-        return strlist_add(ret_names, other);
+        return visit(other, userdata);
 }
 
 /* A container needs the pod or container that it joins. */
-static int add_joined(const UnitFile *file, const char *name, StrList *ret_names) {
+static int visit_joined(const UnitFile *file, const char *name, UnitWordFn visit, void *userdata) {
         _cleanup_(strlist_done) StrList named = { 0 };
         int r = quadlet_named(file, name, &named) == -ENOMEM ? -ENOMEM : 0;
 
         for (size_t i = 0; r == 0 && i < named.n_items; i++)
                 if (!quadlet_is_resource(quadlet_kind(named.items[i])))
-                        r = strlist_add(ret_names, named.items[i]);
+                        r = visit(named.items[i], userdata);
         return r;
+}
+
+int unit_visit_needed(const UnitFile *file, const char *name, UnitWordFn visit, void *userdata) {
+        static const char keys[][10] = { "Requires", "BindsTo", "Requisite" };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(keys); i++)
+                r = unit_visit_words(file, "Unit", keys[i], name, visit, userdata);
+        if (r == 0)
+                r = visit_activated(file, name, visit, userdata);
+        return r ?: visit_joined(file, name, visit, userdata);
 }
 
 void unit_needs_done(UnitNeeds *needs) {
@@ -76,16 +97,11 @@ bool unit_needs_stop_with(const UnitNeeds *needs, const char *other) {
 }
 
 int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs) {
-        static const char keys[][10] = { "Requires", "BindsTo", "Requisite" };
         UnitNeeds needs = { 0 };
         int r = unit_read_words(file, "Unit", "PartOf", name, &needs.part_of);
 
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(keys); i++)
-                r = unit_read_words(file, "Unit", keys[i], name, &needs.to_start);
         if (r == 0)
-                r = add_activated(file, name, &needs.to_start);
-        if (r == 0)
-                r = add_joined(file, name, &needs.to_start);
+                r = unit_visit_needed(file, name, add_word, &needs.to_start);
         if (r < 0) {
                 unit_needs_done(&needs);
                 return r;

@@ -21,6 +21,16 @@ typedef struct UnitNeeds {
 int unit_read_words(const UnitFile *file, const char *section, const char *key, const char *name,
                     StrList *ret_words);
 
+/* Takes a word, which is valid until it returns. A result other than 0 ends the visit. */
+typedef int (*UnitWordFn)(const char *word, void *userdata);
+
+/* Pass those words to `visit`, without keeping a list. Returns its last result, or -ENOMEM. */
+int unit_visit_words(const UnitFile *file, const char *section, const char *key, const char *name,
+                     UnitWordFn visit, void *userdata);
+
+/* The same for the names of UnitNeeds.to_start. */
+int unit_visit_needed(const UnitFile *file, const char *name, UnitWordFn visit, void *userdata);
+
 /* Read the needs of the unit `name` with this file; specifiers are expanded. Returns 0 or
  * -ENOMEM. */
 int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs);
@@ -58,14 +68,18 @@ int unit_needs_templates(const UnitFile *file, const char *name, StrList *ret_na
 /* A zeroed one is empty. */
 typedef struct StartOrder {
         HashMap nodes;
-        StrList named;     /* the units that those added follow, each once; it only grows */
-        bool has_wait_for; /* one of those added has the option */
+        /* The templates that those added follow, and the units that were not yet added then. It has each
+         * once, and only grows. */
+        StrList named;
+        size_t n_named_bytes; /* about the memory that these take */
+        size_t max_named_bytes; /* beyond this, names that the graph lacks are ignored; 0 = no limit */
+        bool has_wait_for;      /* one of those added has the option */
 } StartOrder;
 
 /* Free everything and zero the struct. */
 void start_order_done(StartOrder *order);
 
-/* Add a unit, unless it was added before. `file` may be NULL. Circles are reported only if they have a
+/* Add a unit, unless it was added with a file before. `file` may be NULL. Circles are reported only if they have a
  * unit with `is_new`. Returns 0 or -ENOMEM. */
 int start_order_add(StartOrder *order, const char *name, const UnitFile *file, bool is_new);
 

@@ -44,10 +44,19 @@ struct Node {
         char *name;    /* owned; NULL until the unit is added */
         Edge *edges;   /* owned array */
         size_t n_edges;
-        Visit visits[2]; /* without WaitFor=, and with it */
+        Visit visits[2];      /* without WaitFor=, and with it */
+        const Node *named_by; /* the last unit that has named it, or NULL... */
+        Link named_as;        /* ...and how */
         bool is_new;
-        bool is_named;
+        bool has_file;
 };
+
+/* Where the names in an option get their edges. */
+typedef struct Linker {
+        StartOrder *order;
+        Node *from;
+        Link link;
+} Linker;
 
 void start_order_done(StartOrder *order) {
         FOREACH_IN_MAP_SAFE (Node, node, &order->nodes, node) {
@@ -89,36 +98,53 @@ static bool counts(const char *name, Link link) {
                 (!streq(strrchr(name, '.'), ".target") && !unit_name_is_template(name)));
 }
 
-static int add_edges(StartOrder *order, Node *from, const StrList *names, Link link) {
-        for (size_t i = 0; i < names->n_items; i++) {
-                Node *to;
+static int link_name(const char *name, void *userdata) {
+        const Linker *linker = userdata;
+        StartOrder *order = linker->order;
+        const bool is_full = order->max_named_bytes > 0 &&
+                             order->n_named_bytes > order->max_named_bytes;
+        Node *to;
 
-                if (!counts(names->items[i], link))
-                        continue;
-                to = node_get(order, names->items[i]);
-                if ((link == LINK_BEFORE ? add_edge(to, from, link) : add_edge(from, to, link)) <
-                            0 ||
-                    (!to->is_named && strlist_add(&order->named, names->items[i]) < 0))
+        if (!counts(name, linker->link))
+                return 0;
+        to = is_full ? node_find(order, name) : node_get(order, name);
+        if (!to)
+                return is_full ? 0 : -ENOMEM;
+        if (to->named_by == linker->from && to->named_as == linker->link)
+                return 0;
+        if (!to->named_by && (!to->name || unit_name_is_template(name))) {
+                if (strlist_add(&order->named, name) < 0)
                         return -ENOMEM;
-                to->is_named = true;
-                order->has_wait_for |= link == LINK_WAIT_FOR;
+                order->n_named_bytes += sizeof(Node) + 2 * strlen(name);
         }
-        return 0;
+        to->named_by = linker->from;
+        to->named_as = linker->link;
+        order->has_wait_for |= linker->link == LINK_WAIT_FOR;
+        if (linker->link == LINK_BEFORE)
+                return add_edge(to, linker->from, LINK_BEFORE);
+        return add_edge(linker->from, to, linker->link);
 }
 
 static int add_file(StartOrder *order, Node *node, const UnitFile *file) {
-        _cleanup_(strlist_done) StrList awaited = { 0 }, after = { 0 }, before = { 0 };
-        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        const char *name = node->name;
+        int r;
 
-        if (wait_for_read(file, node->name, &awaited) < 0 ||
-            unit_needs(file, node->name, &needs) < 0 ||
-            unit_needs_after(file, node->name, &after) < 0 ||
-            unit_needs_before(file, node->name, &before) < 0 ||
-            add_edges(order, node, &before, LINK_BEFORE) < 0 ||
-            add_edges(order, node, &awaited, LINK_WAIT_FOR) < 0 ||
-            add_edges(order, node, &needs.to_start, LINK_NEEDS) < 0)
-                return -ENOMEM;
-        return add_edges(order, node, &after, LINK_AFTER);
+        if (!file || node->has_file)
+                return 0;
+        node->has_file = true;
+        r = unit_visit_words(file, "Unit", "Before", name, link_name,
+                             &(Linker){ order, node, LINK_BEFORE });
+        if (r == 0)
+                r = wait_for_read(file, name, &awaited);
+        for (size_t i = 0; r == 0 && i < awaited.n_items; i++)
+                r = link_name(awaited.items[i], &(Linker){ order, node, LINK_WAIT_FOR });
+        if (r == 0)
+                r = unit_visit_needed(file, name, link_name, &(Linker){ order, node, LINK_NEEDS });
+        if (r == 0)
+                r = unit_visit_words(file, "Unit", "After", name, link_name,
+                                     &(Linker){ order, node, LINK_AFTER });
+        return r;
 }
 
 int start_order_add(StartOrder *order, const char *name, const UnitFile *file, bool is_new) {
@@ -126,7 +152,7 @@ int start_order_add(StartOrder *order, const char *name, const UnitFile *file, b
         Node *node = node_get(order, name);
 
         if (node && node->name)
-                return 0;
+                return add_file(order, node, file);
         if (!node || !(node->name = strdup(name)))
                 return -ENOMEM;
         node->is_new = is_new;
@@ -134,7 +160,7 @@ int start_order_add(StartOrder *order, const char *name, const UnitFile *file, b
             (unit_name_template(name, &template) < 0 ||
              add_edge(node_get(order, template), node, LINK_INSTANCE) < 0))
                 return -ENOMEM;
-        return file ? add_file(order, node, file) : 0;
+        return add_file(order, node, file);
 }
 
 bool start_order_has(const StartOrder *order, const char *name) {

@@ -93,9 +93,26 @@ START_TEST(test_circles_of_wait_for) {
 }
 END_TEST
 
+/* Beyond the limit, only names that the graph lacks are ignored. */
+START_TEST(test_limit_of_names_hides_no_added_unit) {
+        _cleanup_(unit_file_freep) UnitFile *a = parse("[Unit]\nAfter=x.path y.path b.service\n");
+        _cleanup_(unit_file_freep) UnitFile *b = parse(WAITS("a.service"));
+        _cleanup_(start_order_done) StartOrder order = { .max_named_bytes = 1 };
+        const char *name = NULL;
+
+        ck_assert_int_eq(start_order_add(&order, "b.service", NULL, true), 0);
+        ck_assert_int_eq(start_order_add(&order, "a.service", a, true), 0);
+        ck_assert_int_eq(start_order_add(&order, "b.service", b, true), 0);
+        ck_assert_uint_eq(order.named.n_items, 1);
+        ck_assert_str_eq(order.named.items[0], "x.path");
+        ck_assert_int_eq(start_order_check(&order, &name, NULL), -ELOOP);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_wait_for_is_read, test_bad_wait_for_is_refused,
-                                       test_circles_of_wait_for };
+                                       test_circles_of_wait_for,
+                                       test_limit_of_names_hides_no_added_unit };
 
         return tests_run("start-order", tests, ELEMENTSOF(tests));
 }
