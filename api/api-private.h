@@ -228,7 +228,7 @@ bool api_call_check_type(ApiCall *call);
 bool api_call_check_unit(ApiCall *call);
 bool api_call_check_machine(ApiCall *call);
 bool api_call_check_set(ApiCall *call);
-/* The body must be a value of this schema. */
+/* The body must be a value of this schema. It is freed either way. */
 bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value);
 /* api_call_check_type(), then api_call_decode(). */
 bool api_call_decode_json(ApiCall *call, const Schema *schema, void *ret_value);

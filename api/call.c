@@ -147,6 +147,7 @@ bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value) {
         const char *body = http_exchange_body(call->exchange, &n_bytes);
         int r = schema_decode_body(schema, body, n_bytes, ret_value, &diag);
 
+        http_exchange_drop_body(call->exchange);
         if (r == -EBADMSG)
                 api_call_error(call, 400, "unable to decode body: %s", diag.message);
         else if (r == -E2BIG && *diag.message)

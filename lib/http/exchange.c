@@ -176,6 +176,13 @@ const char *http_exchange_body(const HttpExchange *exchange, size_t *ret_n_bytes
         return exchange->body;
 }
 
+void http_exchange_drop_body(HttpExchange *exchange) {
+        (void)evbuffer_drain(evhttp_request_get_input_buffer(exchange->request),
+                             exchange->n_body_bytes);
+        exchange->body = "";
+        exchange->n_body_bytes = 0;
+}
+
 void http_exchange_set_tag(HttpExchange *exchange, unsigned tag) {
         exchange->tag = tag;
 }

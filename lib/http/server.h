@@ -107,6 +107,8 @@ const char *http_exchange_header(const HttpExchange *exchange, const char *name)
 unsigned http_exchange_count_header(const HttpExchange *exchange, const char *name);
 /* The body: contiguous, may be empty, never NULL. */
 const char *http_exchange_body(const HttpExchange *exchange, size_t *ret_n_bytes);
+/* Free the body before the reply; it is empty afterwards. */
+void http_exchange_drop_body(HttpExchange *exchange);
 
 /* The percent-decoded value of a query parameter: the `index`-th (from 0) of that name, or NULL if
  * there are fewer, it is malformed, or memory is short. The caller frees it. */

@@ -155,6 +155,10 @@ const char *http_exchange_body(const HttpExchange *exchange, size_t *ret_n_bytes
         return exchange->body;
 }
 
+void http_exchange_drop_body(HttpExchange *exchange) {
+        *exchange->body = '\0';
+}
+
 void http_reply(HttpExchange *exchange, int status, const char *content_type, const Buf *body) {
         http_reply_begin(exchange, status, content_type);
         if (body)
