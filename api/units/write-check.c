@@ -23,6 +23,7 @@
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
+#include "lib/unit/outline.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -30,70 +31,67 @@
  * longer. */
 enum { TEXT_MAX_BYTES = 2 * UNIT_FILE_MAX_BYTES };
 
-static int reparse(const UnitFile *file, Buf *text, UnitFile **ret_file, Diag *diag) {
-        int r;
-
-        buf_clear(text);
-        r = unit_file_print(file, text);
-        if (r == -ENOBUFS)
-                r = -EFBIG;
-        if (r == 0)
-                r = unit_file_parse(text->data ? text->data : "", text->n_bytes, ret_file, diag);
-        if (r == 0 && (*ret_file)->ignored_line > 0)
-                r = diag_set(diag, -EBADMSG, "line %u: an option needs a \"=\"",
-                             (*ret_file)->ignored_line);
-        if (r == -EFBIG)
-                diag_set(diag, r, "the unit file is larger than %d bytes", UNIT_FILE_MAX_BYTES);
-        return r;
-}
-
-static int check_requirements(UnitWrite *change, const UnitFile *file) {
+static int check_requirements(UnitWrite *change, const UnitFile *file, Diag *diag) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         int r = requirements_new(&requirements, file, NULL);
 
         if (r < 0)
                 return r;
         change->scope = requirements->global ? UNIT_SCOPE_GLOBAL : UNIT_SCOPE_SINGLE;
-        return requirements_check(requirements, file, &change->diag);
+        return requirements_check(requirements, file, diag);
+}
+
+static int check_options(UnitWrite *change, const UnitFile *file, Diag *diag) {
+        int r = check_requirements(change, file, diag);
+
+        if (r == 0)
+                r = secret_check_pinned(file, diag);
+        if (r == 0)
+                r = quadlet_check(file, change->asked.name, diag);
+        if (r == 0)
+                r = endpoint_check(file, change->asked.name, diag);
+        if (r == 0)
+                r = health_check_validate(file, change->asked.name, diag);
+        return r;
+}
+
+/* Parse and check the printed options. If they parse, the text is made canonical, even if a rule is
+ * broken: the unit may have this content already. */
+static int check_text(UnitWrite *change, Diag *diag) {
+        _cleanup_(unit_outline_done) UnitOutline outline = { 0 };
+        int r = unit_outline_parse(change->text.data, change->text.n_bytes, &outline, diag);
+
+        if (r == -EFBIG)
+                return diag_set(diag, r, "the unit file is larger than %d bytes",
+                                UNIT_FILE_MAX_BYTES);
+        if (r < 0)
+                return r;
+        if (outline.file.ignored_line > 0)
+                return diag_set(diag, -EBADMSG, "line %u: an option needs a \"=\"",
+                                outline.file.ignored_line);
+
+        r = check_options(change, &outline.file, diag);
+        unit_outline_done(&outline); /* before the next step takes as much memory */
+        return unit_text_normalize(&change->text) ?: r;
 }
 
 int unit_write_prepare(UnitWrite *change) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        Diag diag = { 0 };
         int r;
 
         change->text = buf_make(TEXT_MAX_BYTES);
         if (!change->asked.options || change->asked.options->n_options == 0)
                 return 0;
 
-        r = reparse(change->asked.options, &change->text, &file, &change->diag);
-        if (r == 0) {
-                buf_clear(&change->text);
-                r = requirements_spell_out(file);
-        }
-        if (r == 0)
-                r = unit_file_print(file, &change->text);
-        if (r == 0)
-                r = check_requirements(change, file);
-        if (r == 0)
-                r = secret_check_pinned(file, &change->diag);
-        if (r == 0)
-                r = quadlet_check(file, change->asked.name, &change->diag);
-        if (r == 0)
-                r = endpoint_check(file, change->asked.name, &change->diag);
-        if (r == 0)
-                r = health_check_validate(file, change->asked.name, &change->diag);
+        r = unit_file_print(change->asked.options, &change->text) ?: check_text(change, &diag);
         if (r == -ENOMEM)
                 return r;
-        if (r < 0)
-                change->fault = change->diag.message;
-
-        if (change->text.n_bytes == 0) {
-                /* Only empty sections or the like: treat it as no options at all. */
-                change->fault = NULL;
+        /* Only empty sections or the like: treat it as no options at all. */
+        if (change->text.n_bytes == 0)
                 return 0;
-        }
+
         unit_text_hash(change->text.data, change->text.n_bytes, change->hash);
-        return 0;
+        return r < 0 ? text_copy(diag.message, &change->fault) : 0;
 }
 
 /* Decide the desired state to store: the requested one, or `otherwise`. Returns 0 or an HTTP

@@ -25,6 +25,7 @@ static void unit_write_done(UnitWrite *change) {
         unit_record_done(&change->sent);
         versions_record_done(&change->versions);
         buf_done(&change->text);
+        free_text(change->fault);
         free(change->template);
         free_text(change->former_set);
 }

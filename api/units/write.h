@@ -20,17 +20,16 @@ typedef struct UnitWrite {
         Unit asked; /* owned: the request as decoded; the name is set */
         Buf text;   /* owned: canonical text of the options; empty without options */
         char hash[UNIT_HASH_BYTES]; /* of the text */
-        const char *fault;          /* the option rule that is broken, or NULL; owned by `diag` */
-        Diag diag;
-        UnitScope scope;         /* as the options say */
-        UnitRecord record;       /* owned: the record to write */
-        int64_t mod_revision;    /* of the record on which this was decided; 0 = there is none */
-        int64_t create_revision; /* of that record */
-        int status;              /* the answer on success: 201 or 204 */
-        bool puts_file;          /* the text must be written */
-        bool carries_file;       /* the first change in the request with this text: the one that
+        const char *fault;          /* owned: the option rule that is broken, or NULL */
+        UnitScope scope;            /* as the options say */
+        UnitRecord record;          /* owned: the record to write */
+        int64_t mod_revision;       /* of the record on which this was decided; 0 = there is none */
+        int64_t create_revision;    /* of that record */
+        int status;                 /* the answer on success: 201 or 204 */
+        bool puts_file;             /* the text must be written */
+        bool carries_file;          /* the first change in the request with this text: the one that
                                  writes it */
-        bool is_no_request;      /* at most the set changes: the record stays as it is */
+        bool is_no_request;         /* at most the set changes: the record stays as it is */
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty = none is */
         VersionsRecord versions;      /* owned: the unit's versions   */
         bool puts_versions;

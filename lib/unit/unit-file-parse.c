@@ -16,7 +16,7 @@
  * This file does not check what options mean.
  */
 
-#include "lib/unit/unit-file.h"
+#include "lib/unit/unit-file-parse.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -33,8 +33,10 @@ typedef struct Cursor {
         unsigned joined_line; /* number of the first line in `joined` */
         Buf joined;           /* a line with those that continue it, and a blank at the end */
         char *section;        /* owned; the section that options belong to, NULL before the first */
-        UnitFile *file;       /* borrowed; gets the options */
-        Diag *diag;           /* or NULL */
+        bool has_option;      /* one has followed the section's header */
+        UnitFile *file;       /* borrowed; for `take` */
+        UnitOptionFn take;
+        Diag *diag; /* or NULL */
 } Cursor;
 
 static bool is_end_of_line(char c) {
@@ -136,14 +138,15 @@ static int cursor_read_section(Cursor *cursor, char *header) {
                 return cursor_fail(cursor, strchr(header, ']') ? "found garbage after section name"
                                                                : "unable to find end of section");
         *last = '\0';
+        cursor->has_option = false;
         free(cursor->section);
         cursor->section = strdup(header + 1);
         return cursor->section ? 0 : -ENOMEM;
 }
 
 static int cursor_read_option(Cursor *cursor, char *name, char *value) {
+        const bool is_first = !cursor->has_option;
         size_t n;
-        int r;
 
         value += strspn(value, blanks);
         n = strlen(value);
@@ -153,10 +156,11 @@ static int cursor_read_option(Cursor *cursor, char *name, char *value) {
                 value[n++] = ' ';
         value[n] = '\0';
 
-        r = unit_file_add(cursor->file, cursor->section, trim(name), value);
-        if (r == 0)
-                cursor->file->options[cursor->file->n_options - 1].line = cursor->joined_line;
-        return r;
+        cursor->has_option = true;
+        return cursor->take(
+                cursor->file,
+                &(UnitOption){ cursor->section, trim(name), value, .line = cursor->joined_line },
+                is_first);
 }
 
 static int cursor_read_joined(Cursor *cursor) {
@@ -187,24 +191,21 @@ static int cursor_read_joined(Cursor *cursor) {
         return 0;
 }
 
-int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        Cursor cursor = { .diag = diag, .joined = buf_make(2 * UNIT_FILE_MAX_BYTES) };
-        int r;
+int unit_file_scan(const char *text, size_t n_bytes, UnitFile *file, UnitOptionFn take,
+                   Diag *diag) {
+        Cursor cursor = { .file = file,
+                          .take = take,
+                          .diag = diag,
+                          .joined = buf_make(2 * UNIT_FILE_MAX_BYTES) };
+        int r = 0;
 
         assert(text || n_bytes == 0);
-        assert(ret_file);
 
         if (n_bytes > UNIT_FILE_MAX_BYTES)
                 return diag_set(diag, -EFBIG,
                                 "the unit file has %zu bytes, more than the maximum of %d", n_bytes,
                                 UNIT_FILE_MAX_BYTES);
 
-        r = unit_file_new(&file);
-        if (r < 0)
-                return r;
-
-        cursor.file = file;
         cursor.next = n_bytes > 0 ? text : "";
         cursor.end = cursor.next + n_bytes;
         while (r == 0 && cursor.next < cursor.end) {
@@ -214,9 +215,28 @@ int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag 
         }
         buf_done(&cursor.joined);
         free(cursor.section);
-        if (r < 0)
-                return r;
+        return r;
+}
 
-        *ret_file = TAKE(file);
-        return 0;
+static int add_option(UnitFile *file, const UnitOption *option, bool is_first) {
+        /* With the file's own string, unit_file_add() need not compare a long name again. */
+        const char *section = is_first ? option->section
+                                       : file->options[file->n_options - 1].section;
+        const int r = unit_file_add(file, section, option->name, option->value);
+
+        if (r == 0)
+                file->options[file->n_options - 1].line = option->line;
+        return r;
+}
+
+int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        int r;
+
+        assert(ret_file);
+
+        r = unit_file_new(&file) ?: unit_file_scan(text, n_bytes, file, add_option, diag);
+        if (r == 0)
+                *ret_file = TAKE(file);
+        return r;
 }

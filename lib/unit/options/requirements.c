@@ -14,7 +14,7 @@
  *
  * requirements_check() compares every peer with every glob, and the engine compares every glob with
  * the units of a machine. An API request may bring a megabyte of them, so the check first limits
- * their number and length. fleet 1.0 had no such limit.
+ * their number and length. fleet 1.0 had no such limit. Reading stops after one value too many.
  */
 
 #include "lib/unit/options/requirements.h"
@@ -91,9 +91,12 @@ static int read_machine_id(Reader *reader, const Key *key, const char *value) {
 
 static int read_metadata(Reader *reader, const Key *key, const char *value) {
         Requirements *requirements = reader->requirements;
-        int r = ARRAY_RESERVE(requirements->metadata, requirements->n_metadata + 1);
+        int r;
 
         (void)key;
+        if (requirements->n_metadata > MAX_VALUES)
+                return 0;
+        r = ARRAY_RESERVE(requirements->metadata, requirements->n_metadata + 1);
         if (r == 0)
                 r = comparison_parse(value, &requirements->metadata[requirements->n_metadata]);
         requirements->n_metadata += r == 0;
@@ -103,7 +106,7 @@ static int read_metadata(Reader *reader, const Key *key, const char *value) {
 static int add_words(StrList *words, const char *value, const char *separators) {
         int r = 0;
 
-        while (r == 0 && *(value += strspn(value, separators))) {
+        while (r == 0 && words->n_items <= MAX_VALUES && *(value += strspn(value, separators))) {
                 size_t n_bytes = strcspn(value, separators);
 
                 r = strlist_add_bytes(words, value, n_bytes);
@@ -114,7 +117,9 @@ static int add_words(StrList *words, const char *value, const char *separators) 
 
 /* A StrList with an item for each part. */
 static int read_list(Reader *reader, const Key *key, const char *value) {
-        return strlist_add(member_of(reader, key), value);
+        StrList *list = member_of(reader, key);
+
+        return list->n_items <= MAX_VALUES ? strlist_add(list, value) : 0;
 }
 
 /* A StrList with an item for each word. */
@@ -354,8 +359,8 @@ Requirements *requirements_free(Requirements *requirements) {
 
 static int check_list(const char *key, const StrList *values, Diag *diag) {
         if (values->n_items > MAX_VALUES)
-                return diag_set(diag, -EINVAL, "%s has %zu values, more than the maximum of %d",
-                                key, values->n_items, MAX_VALUES);
+                return diag_set(diag, -EINVAL, "%s has more than the maximum of %d values", key,
+                                MAX_VALUES);
 
         for (size_t i = 0; i < values->n_items; i++)
                 if (strlen(values->items[i]) > UNIT_NAME_MAX_BYTES)
@@ -375,11 +380,10 @@ static int check_sizes(const Requirements *requirements, Diag *diag) {
                 r = check_list("Replaces", &requirements->replaces, diag);
         if (r == 0 && requirements->n_metadata > MAX_VALUES)
                 r = diag_set(diag, -EINVAL,
-                             "MachineMetadata has %zu values, more than the maximum of %d",
-                             requirements->n_metadata, MAX_VALUES);
+                             "MachineMetadata has more than the maximum of %d values", MAX_VALUES);
         if (r == 0 && requirements->spread.n_items > REQUIREMENTS_SPREAD_MAX)
-                r = diag_set(diag, -EINVAL, "Spread has %zu keys, more than the maximum of %d",
-                             requirements->spread.n_items, REQUIREMENTS_SPREAD_MAX);
+                r = diag_set(diag, -EINVAL, "Spread has more than the maximum of %d keys",
+                             REQUIREMENTS_SPREAD_MAX);
         return r;
 }
 
@@ -471,17 +475,23 @@ int requirements_check(const Requirements *requirements, const UnitFile *file, D
         return r;
 }
 
+const char *requirements_spelling(const UnitOption *option) {
+        if (strcasecmp(option->value, "y") == 0 && streq(option->section, fleet_section) &&
+            key_has_flag(option->name, KEY_SPELL_OUT))
+                return "true";
+        return option->value;
+}
+
 int requirements_spell_out(UnitFile *file) {
         for (size_t i = 0; i < file->n_options; i++) {
                 UnitOption *option = &file->options[i];
+                const char *spelling = requirements_spelling(option);
                 char *value;
 
-                if (!streq(option->section, fleet_section) ||
-                    !key_has_flag(option->name, KEY_SPELL_OUT) ||
-                    strcasecmp(option->value, "y") != 0)
+                if (spelling == option->value)
                         continue;
 
-                value = strdup("true");
+                value = strdup(spelling);
                 if (!value)
                         return -ENOMEM;
                 free(option->value);

@@ -62,6 +62,9 @@ int requirements_check(const Requirements *requirements, const UnitFile *file, D
  * false. For files that come from a user. Returns 0 or -ENOMEM. */
 int requirements_spell_out(UnitFile *file);
 
+/* The value that this gives an option: its own, or a static string. */
+const char *requirements_spelling(const UnitOption *option);
+
 /* Append to `ret_keys` the names of the options in [X-Fleet] that fleet does not know, for
  * warnings. Returns 0 or -ENOMEM. */
 int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys);

@@ -57,7 +57,7 @@ START_TEST(test_preferences_that_are_refused) {
                 { "MachineMetadata", "cores<=%i", "" },
                 { "MachineMetadata", "arch!=arm64", "" },
                 { "Spread", "a b c", "" },
-                { "Spread", "a b c d", "Spread has 4 keys, more than the maximum of 3" },
+                { "Spread", "a b c d", "Spread has more than the maximum of 3 keys" },
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {

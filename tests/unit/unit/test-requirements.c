@@ -242,9 +242,9 @@ START_TEST(test_check_bounds_the_work) {
                 requirements = read_options(options.data, NULL);
                 ck_assert_int_eq(requirements_check(requirements, &no_file, &diag),
                                  n == 256 ? 0 : -EINVAL);
-                ck_assert_str_eq(
-                        diag.message,
-                        n == 256 ? "" : "Conflicts has 257 values, more than the maximum of 256");
+                ck_assert_str_eq(diag.message,
+                                 n == 256 ? ""
+                                          : "Conflicts has more than the maximum of 256 values");
         }
 }
 END_TEST
