@@ -30,6 +30,17 @@ uint64_t text_digest(uint64_t digest, const void *bytes, size_t n_bytes) {
         return digest;
 }
 
+bool text_has_word(const char *words, const char *word) {
+        for (const char *c = words ?: ""; *c; c += strspn(c, " ")) {
+                const size_t n_bytes = strcspn(c, " ");
+
+                if (n_bytes == strlen(word) && memcmp(c, word, n_bytes) == 0)
+                        return true;
+                c += n_bytes;
+        }
+        return false;
+}
+
 int boolean_parse(const char *text) {
         static const char *const words[][2] = {
                 { "0", "1" },        { "no", "yes" }, { "n", "y" },

@@ -5,6 +5,7 @@
  * files and JSON can hold. */
 
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -18,6 +19,9 @@ uint64_t text_digest(uint64_t digest, const void *bytes, size_t n_bytes);
 /* Yes or no, as systemd spells it. Returns 1 for 1, yes, y, true, t and on, 0 for their opposites, in
  * upper or lower case, or -EINVAL for anything else. */
 int boolean_parse(const char *text);
+
+/* Is `word` one of `words`, which are separated by spaces? NULL has none. */
+bool text_has_word(const char *words, const char *word);
 
 /* The length of the UTF-8 sequence at `text`, of which `n_bytes` bytes can be read; 0 if it is
  * invalid, cut off, or a NUL. Reads no byte after the first one that does not fit, so for a

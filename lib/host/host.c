@@ -142,6 +142,35 @@ void host_note_cancelled_job(Host *host, const char *name) {
                 entry->unit.was_interrupted = entry->unit.was_stopped = true;
 }
 
+void host_relations_done(HostRelations *relations) {
+        for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++)
+                free(TAKE(relations->names[i]));
+}
+
+static void unit_forget_relations(HostUnit *unit) {
+        if (unit->relations)
+                host_relations_done(unit->relations);
+        free(TAKE(unit->relations));
+}
+
+void host_entry_set_relations(Host *host, HostEntry *entry, HostRelations *relations) {
+        HostUnit *unit = &entry->unit;
+        bool is_changed = false, has_any = false;
+
+        for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++) {
+                is_changed |= !streq(host_unit_related(unit, i) ?: "", relations->names[i] ?: "");
+                has_any |= relations->names[i] != NULL;
+        }
+        if (is_changed) {
+                unit_forget_relations(unit);
+                unit->relations = has_any ? calloc(1, sizeof(*relations)) : NULL;
+                for (HostRelation i = 0; unit->relations && i < _HOST_RELATION_MAX; i++)
+                        unit->relations->names[i] = TAKE(relations->names[i]);
+                host_entry_changed(host, entry);
+        }
+        host_relations_done(relations);
+}
+
 void host_entry_remove(Host *host, HostEntry *entry) {
         assert(!entry->unit.is_gone);
 
@@ -153,6 +182,7 @@ void host_entry_remove(Host *host, HostEntry *entry) {
         entry->unit.hash[0] = '\0';
         entry->unit.check = HOST_CHECK_NONE;
         host_facts_done(&entry->unit);
+        unit_forget_relations(&entry->unit);
         host_entry_changed(host, entry);
         if (!list_node_is_linked(&entry->changed))
                 pool_release(entry);
@@ -661,6 +691,7 @@ Host *host_free(Host *host) {
         host_report_changes(host);
         FOREACH_IN_MAP_SAFE (HostEntry, entry, &host->units, unit.node) {
                 host_facts_done(&entry->unit);
+                unit_forget_relations(&entry->unit);
                 pool_release(entry);
         }
         FOREACH_IN_MAP_SAFE (HostOrigin, origin, &host->origins, unit.node)

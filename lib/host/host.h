@@ -64,6 +64,20 @@ typedef enum HostCheck {
         HOST_CHECK_FAILING, /* also while the unit is restarted for that, until it passes again */
 } HostCheck;
 
+/* How a unit depends on other units of the host, according to the service manager. */
+typedef enum HostRelation {
+        HOST_NEEDS,  /* their stop or restart takes it along */
+        HOST_AFTER,  /* it starts after them, and stops before them */
+        HOST_BEFORE, /* the reverse */
+        _HOST_RELATION_MAX,
+} HostRelation;
+
+/* For each HostRelation the units' names, sorted and separated by spaces; or NULL. They are read when
+ * the unit is started, so a relation to a unit that came later shows only in that unit's lists. */
+typedef struct HostRelations {
+        char *names[_HOST_RELATION_MAX];
+} HostRelations;
+
 /* A unit as the host sees it. Owned by the host, valid until the next change is reported. Strings
  * are interned or owned by the host, never NULL. */
 struct HostUnit {
@@ -90,11 +104,18 @@ struct HostUnit {
         bool awaits_facts : 1;          /* it may have changed unnoticed; see host_check_facts() */
         bool was_reported_inactive : 1; /* before that */
         bool was_stopped : 1;           /* a job has stopped it since it last ran, or is doing so */
-        bool has_job : 1;         /* it is down or stopping, and has a job that may start it */
-        uint32_t n_auto_restarts; /* seen so far, by Restart= or for its check */
-        uint32_t since_s;         /* see facts.h */
-        HostFacts *facts;         /* likewise; NULL if it has no others */
+        bool has_job : 1;          /* it is down or stopping, and has a job that may start it */
+        bool awaits_relations : 1; /* `relations` is about to be read again */
+        uint32_t n_auto_restarts;  /* seen so far, by Restart= or for its check */
+        uint32_t since_s;          /* see facts.h */
+        HostFacts *facts;          /* likewise; NULL if it has no others */
+        HostRelations *relations;  /* NULL if it has none */
 };
+
+/* One of its lists of related units, or NULL. Takes NULL. */
+static inline const char *host_unit_related(const HostUnit *unit, HostRelation relation) {
+        return unit && unit->relations ? unit->relations->names[relation] : NULL;
+}
 
 /* Has the unit ended, and is the service manager about to start it again (Restart=)? */
 bool host_unit_is_restarting(const HostUnit *unit);

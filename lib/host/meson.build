@@ -36,6 +36,7 @@ host = static_library('host', [
     'systemd/proof.c',
     'systemd/operations/quadlet.c',
     'systemd/refresh.c',
+    'systemd/relations.c',
     'systemd/operations/reload-unit.c',
     'systemd/signal.c',
     'systemd/slices.c',

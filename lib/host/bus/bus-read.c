@@ -99,3 +99,9 @@ int systemd_read_failed_command(sd_bus_message *reply, SystemdCommand *ret_comma
         }
         return r;
 }
+
+bool systemd_enter_strings(sd_bus_message *reply) {
+        return !sd_bus_message_is_method_error(reply, NULL) &&
+               sd_bus_message_enter_container(reply, 'v', "as") > 0 &&
+               sd_bus_message_enter_container(reply, 'a', "s") > 0;
+}

@@ -37,6 +37,9 @@ uint32_t systemd_read_job(sd_bus_message *message);
 /* Read the answer to Get. Returns false, and keeps the value, if it is an error or of another type. */
 bool systemd_read_value(sd_bus_message *reply, const char *type, void *ret_value);
 
+/* Go to the first string in the answer to Get. Returns false if it is an error, or no array of strings. */
+bool systemd_enter_strings(sd_bus_message *reply);
+
 /* The type of a property such as ExecStop. */
 static const char systemd_commands_type[] = "a(sasbttttuii)";
 

@@ -6,6 +6,9 @@
  *
  * If such a unit has Before= itself, it pulls in that service, which gets the same Before=.
  *
+ * Only systemd knows the order that comes from a target, or from a drop-in of the machine. So it is asked
+ * before each start, and a second drop-in adds what is missing.
+ *
  * That service ends at once if NAME has no such check, so a drop-in that is left over does no harm. */
 
 #include <stdio.h>
@@ -19,6 +22,7 @@
 #define PREFIX "fleet-after@"
 
 static const char drop_in_name[] = "90-fleet-after.conf";
+static const char rest_drop_in_name[] = "91-fleet-after.conf";
 
 /* Not part of the package, since the drop-ins outlast a downgrade. Then the program is missing (203) or
  * prints its usage (1). */
@@ -36,22 +40,31 @@ static const char template_text[] =
         "ExecStart=" FLEET_HEALTH " %t %i.service\n"
         "SuccessExitStatus=1 203\n";
 
-static int print_dependencies(const HostSystemd *host, const char *name, const UnitFile *file,
-                              Buf *out) {
-        _cleanup_(strlist_done) StrList after = { 0 };
-        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
-        int r = unit_needs_after(file, name, &after) ?: unit_needs(file, name, &needs);
+static int write_template(const HostSystemd *host) {
+        char path[PATH_MAX];
 
-        for (size_t i = 0; r == 0 && i < after.n_items; i++) {
+        (void)snprintf(path, sizeof(path), "%s/" PREFIX ".service", host->link_directory);
+        return file_has_text(path, template_text)
+                       ? 0
+                       : file_write(path, template_text, strlen(template_text), 0644);
+}
+
+/* Appends what makes the unit wait for the checks of those in `after` that are active early. */
+static int print_dependencies(const HostSystemd *host, const char *name, const UnitFile *file,
+                              const StrList *after, Buf *out) {
+        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+        int r = unit_needs(file, name, &needs);
+
+        for (size_t i = 0; r == 0 && i < after->n_items; i++) {
                 _cleanup_(freep) char *owner = links_resolve_alias(host->link_directory,
-                                                                   after.items[i]);
-                const char *other = owner ?: after.items[i];
+                                                                   after->items[i]);
+                const char *other = owner ?: after->items[i];
 
                 if (!systemd_checks_is_active_early(host, other) || streq(other, name) ||
                     strlen(PREFIX) + strlen(other) > UNIT_NAME_MAX_BYTES)
                         continue;
                 r = buf_printf(out, "[Unit]\n%s=" PREFIX "%s\nAfter=" PREFIX "%s\n",
-                               strlist_has(&needs.to_start, after.items[i]) ||
+                               strlist_has(&needs.to_start, after->items[i]) ||
                                                strlist_has(&needs.to_start, other)
                                        ? "Requires"
                                        : "Wants",
@@ -89,23 +102,28 @@ static int bind_before(const HostSystemd *host, const char *name, const UnitFile
                        : drop_in_write(host->link_directory, waiter, drop_in_name, text.data);
 }
 
-int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file) {
+static int bind_by_file(HostSystemd *host, const char *name, const UnitFile *file) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
+        _cleanup_(strlist_done) StrList after = { 0 };
         char path[PATH_MAX];
         int r = bind_before(host, name, file, &text);
 
         if (r == 0 && file && host->checks && !unit_name_is_template(name))
-                r = print_dependencies(host, name, file, &text);
+                r = unit_needs_after(file, name, &after)
+                            ?: print_dependencies(host, name, file, &after, &text);
         if (r < 0 || text.n_bytes == 0)
                 return r ?: drop_in_remove(host->link_directory, name, drop_in_name);
 
-        (void)snprintf(path, sizeof(path), "%s/" PREFIX ".service", host->link_directory);
-        if (!file_has_text(path, template_text))
-                r = file_write(path, template_text, strlen(template_text), 0644);
+        r = write_template(host);
         (void)drop_in_locate(host->link_directory, name, drop_in_name, path);
         if (r < 0 || file_has_text(path, text.data))
                 return r;
         return drop_in_write(host->link_directory, name, drop_in_name, text.data) ?: 1;
+}
+
+int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file) {
+        (void)drop_in_remove(host->link_directory, name, rest_drop_in_name);
+        return bind_by_file(host, name, file);
 }
 
 int systemd_after_renew(HostSystemd *host, const char *name) {
@@ -117,5 +135,45 @@ int systemd_after_renew(HostSystemd *host, const char *name) {
             (!strstr(text, "After") && !strstr(text, "Before")) ||
             unit_file_parse(text, n_bytes, &file, NULL) < 0)
                 return 0;
-        return systemd_after_bind(host, name, file);
+        return bind_by_file(host, name, file);
+}
+
+/* Lists the units in the property After that are active early, and whose checks are not awaited yet. */
+static int read_unawaited(const HostSystemd *host, sd_bus_message *reply, StrList *ret_names) {
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        const char *name;
+        int r = 0;
+
+        if (!systemd_enter_strings(reply))
+                return -EBADMSG;
+        while (r == 0 && sd_bus_message_read_basic(reply, 's', &name) > 0)
+                if (begins_with(name, PREFIX))
+                        r = strlist_add(&awaited, name + strlen(PREFIX));
+                else if (systemd_checks_is_active_early(host, name))
+                        r = strlist_add(ret_names, name);
+        for (size_t i = 0; i < awaited.n_items; i++)
+                strlist_remove(ret_names, awaited.items[i]);
+        return r;
+}
+
+int systemd_after_complete(HostSystemd *host, const char *name, sd_bus_message *reply) {
+        _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(strlist_done) StrList after = { 0 };
+        _cleanup_(freep) char *present = NULL;
+        char path[PATH_MAX];
+        int r = read_unawaited(host, reply, &after);
+
+        if (r < 0 || after.n_items == 0)
+                return r;
+        (void)drop_in_locate(host->link_directory, name, rest_drop_in_name, path);
+        if (file_read(path, UNIT_FILE_MAX_BYTES, &present, NULL) == 0)
+                r = buf_append_string(&text, present);
+        r = r ?: unit_directory_parse(&host->directory, name, &file);
+        r = r ?: print_dependencies(host, name, file, &after, &text);
+        if (r < 0 || text.n_bytes == 0)
+                return r;
+        r = write_template(host);
+        r = r ?: drop_in_write(host->link_directory, name, rest_drop_in_name, text.data);
+        return r < 0 ? r : 1;
 }

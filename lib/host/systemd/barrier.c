@@ -14,22 +14,41 @@
  * A barrier costs systemd about as much as the update of a unit. So beyond a few, the hold of a running
  * unit gets one only if systemd's answer before the stop shows that it depends on others, or they on it.
  *
- * A batch is one barrier for the starts that begin in the same turn of the loop. It ends when systemd
- * has all their jobs, so their order does not depend on the order of the calls. */
+ * A batch is the starts and stops that begin in the same turn of the loop. None of their jobs runs
+ * until systemd has them all, so their order does not depend on the order of the calls. One barrier
+ * delays the starts. Only a stop job can delay another stop, so a second barrier is After= the units
+ * that stop. It is started, and then gets a stop job that lasts until the barrier is killed. */
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
+#include "lib/host/files/guard.h"
 #include "lib/host/systemd/state.h"
 #include "lib/unit/unit-name.h"
 
 #define PREFIX "fleet-barrier-"
 
 static const char hold_description[] = "fleet: delays the start of ";
-static const char batch_description[] = "fleet: starts units together";
-static const char batch_limit[] = "10"; /* seconds; in case this daemon dies meanwhile */
+
+/* How long the barriers of a batch last if this daemon dies. */
+#define BATCH_SECONDS "10"
+
+typedef struct BarrierKind {
+        char type[8];    /* Type= */
+        char order[7];   /* Before or After */
+        char seconds[9]; /* the argument of sleep(1) */
+        char mode[20];   /* of its start job */
+        int stop_signal; /* KillSignal= */
+} BarrierKind;
+
+static const BarrierKind for_hold = { "oneshot", "Before", "infinity", "fail", SIGTERM };
+static const BarrierKind for_starts = { "oneshot", "Before", BATCH_SECONDS, "fail", SIGTERM };
+/* Its start must not wait for the jobs of its units, and its stop must not end its process. */
+static const BarrierKind for_stops = { "simple", "After", BATCH_SECONDS, "ignore-dependencies",
+                                       SIGCONT };
 
 /* Over a message bus, each hold takes two of the jobs that job.c leaves spare. */
 enum { BUS_HOLDS_MAX = SYSTEMD_BUS_JOBS_MAX / 4 };
@@ -49,8 +68,12 @@ typedef struct Hold {
 } Hold;
 
 struct SystemdBatch {
-        BarrierName barrier;
-        size_t n_ops; /* whose jobs systemd does not have yet */
+        HostSystemd *host;
+        BarrierName starts, stops; /* empty if it needs none */
+        size_t n_ops;              /* whose jobs systemd does not have yet */
+        List ops;                  /* SystemdOp.node; those that have not begun */
+        ListNode node;             /* in HostSystemd.batches, until `stops` has started */
+        sd_bus_slot *slot;         /* owned; the call that starts `stops`, or NULL */
 };
 
 /* Barriers */
@@ -75,26 +98,28 @@ static void barrier_end(HostSystemd *host, const BarrierName *barrier) {
         stop(host, barrier->text, "ignore-dependencies");
 }
 
-static int append_properties(sd_bus_message *call, const char *description, const char *seconds) {
+static int append_properties(sd_bus_message *call, const BarrierKind *kind,
+                             const char *description) {
         const char *const texts[][2] = {
                 { "Description", description },
-                { "Type", "oneshot" },
+                { "Type", kind->type },
                 { "CollectMode", "inactive-or-failed" },
                 { "StandardOutput", "null" },
         };
-        int r = sd_bus_message_append(call, "(sv)(sv)(sv)", "DefaultDependencies", "b", false,
-                                      "IgnoreOnIsolate", "b", true, "LogLevelMax", "i", 4);
+        int r = sd_bus_message_append(call, "(sv)(sv)(sv)(sv)", "DefaultDependencies", "b", false,
+                                      "IgnoreOnIsolate", "b", true, "LogLevelMax", "i", 4,
+                                      "KillSignal", "i", kind->stop_signal);
 
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(texts); i++)
                 r = sd_bus_message_append(call, "(sv)", texts[i][0], "s", texts[i][1]);
         /* The last argument is the prefix "-": the signal that ends it is no failure. */
         return r < 0 ? r
                      : sd_bus_message_append(call, "(sv)", "ExecStart", "a(sasb)", 1, "/bin/sleep",
-                                             2, "/bin/sleep", seconds, true);
+                                             2, "/bin/sleep", kind->seconds, true);
 }
 
-/* Begins the call that starts a barrier. The caller appends the names of Before=, as strings. */
-static int barrier_open(HostSystemd *host, const char *description, const char *seconds,
+/* Begins the call that starts a barrier. The caller appends the names of its units, as strings. */
+static int barrier_open(HostSystemd *host, const BarrierKind *kind, const char *description,
                         BarrierName *ret_barrier, sd_bus_message **ret_call) {
         uint64_t id;
         int r;
@@ -103,29 +128,27 @@ static int barrier_open(HostSystemd *host, const char *description, const char *
         (void)snprintf(ret_barrier->text, sizeof(ret_barrier->text),
                        PREFIX "%016" PRIx64 ".service", id);
         r = systemd_manager_call(host, ret_call, "StartTransientUnit", "ss", ret_barrier->text,
-                                 "fail");
+                                 kind->mode);
         if (r >= 0)
                 r = sd_bus_message_open_container(*ret_call, 'a', "(sv)");
         if (r >= 0)
-                r = append_properties(*ret_call, description, seconds);
+                r = append_properties(*ret_call, kind, description);
         if (r >= 0)
                 r = sd_bus_message_open_container(*ret_call, 'r', "sv");
         if (r >= 0)
-                r = sd_bus_message_append_basic(*ret_call, 's', "Before");
+                r = sd_bus_message_append_basic(*ret_call, 's', kind->order);
         if (r >= 0)
                 r = sd_bus_message_open_container(*ret_call, 'v', "as");
         return r < 0 ? r : sd_bus_message_open_container(*ret_call, 'a', "s");
 }
 
 /* `r` is the result of composing the call so far. */
-static void barrier_send(HostSystemd *host, sd_bus_message *call, int r) {
+static int barrier_close(sd_bus_message *call, int r) {
         enum { OPEN_CONTAINERS = 4 };
 
         for (int i = 0; r >= 0 && i < OPEN_CONTAINERS; i++)
                 r = sd_bus_message_close_container(call);
-        if (r >= 0)
-                r = sd_bus_message_append(call, "a(sa(sv))", 0);
-        send_or_disconnect(host, call, r);
+        return r < 0 ? r : sd_bus_message_append(call, "a(sa(sv))", 0);
 }
 
 /* Holds */
@@ -144,10 +167,10 @@ static void hold_begin(HostSystemd *host, Hold *hold) {
         int r;
 
         (void)snprintf(description, sizeof(description), "%s%s", hold_description, hold->node.key);
-        r = barrier_open(host, description, "infinity", &hold->barrier, &call);
+        r = barrier_open(host, &for_hold, description, &hold->barrier, &call);
         if (r >= 0)
                 r = sd_bus_message_append_basic(call, 's', hold->node.key);
-        barrier_send(host, call, r);
+        send_or_disconnect(host, call, barrier_close(call, r));
 }
 
 void systemd_hold(Host *base, const char *name) {
@@ -315,23 +338,145 @@ void systemd_holds_clear(HostSystemd *host) {
 
 /* Batches */
 
-void systemd_batch_begin(HostSystemd *host, const List *ops) {
-        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
-        SystemdBatch *batch = calloc(1, sizeof(*batch));
-        int r;
+static bool op_starts(const SystemdOp *op) {
+        return op->base.verb != HOST_VERB_STOP;
+}
 
-        if (!batch)
+static bool op_stops(const SystemdOp *op) {
+        const SystemdUnit *unit = systemd_op_unit(op);
+
+        return op->base.verb != HOST_VERB_START && unit && !systemd_unit_is_down(&unit->base.unit);
+}
+
+/* No barrier may delay the guard when it stops an Exclusive unit. */
+static bool op_stops_freely(const SystemdOp *op) {
+        return op_stops(op) &&
+               !guard_is_bound(systemd_of_op(op)->link_directory, host_op_name(&op->base));
+}
+
+static size_t count_ops(const List *ops, bool (*counts)(const SystemdOp *op)) {
+        size_t n = 0;
+
+        FOREACH_IN_LIST (const SystemdOp, op, ops, node)
+                n += counts(op);
+        return n;
+}
+
+/* Completes the call that barrier_open() has begun with the result `r`. */
+static int append_units(sd_bus_message *call, int r, const List *ops,
+                        bool (*is_delayed)(const SystemdOp *op)) {
+        FOREACH_IN_LIST (const SystemdOp, op, ops, node)
+                if (r >= 0 && is_delayed(op))
+                        r = sd_bus_message_append_basic(call, 's', host_op_name(&op->base));
+        return barrier_close(call, r);
+}
+
+/* The stops that no barrier delays are requested last, so they find the jobs of the others. */
+static void begin_ops(List *ops) {
+        List first = { 0 }, last = { 0 };
+        ListNode *node;
+
+        while ((node = list_pop(ops))) {
+                const SystemdOp *op = container_of(node, SystemdOp, node);
+
+                list_append(op_stops(op) && !op_stops_freely(op) ? &last : &first, node);
+        }
+        while ((node = list_pop(&first) ?: list_pop(&last))) {
+                SystemdOp *op = container_of(node, SystemdOp, node);
+
+                op->then(op);
+        }
+}
+
+/* The barrier for the stops runs, or has failed to start. */
+static void batch_continue(SystemdBatch *batch) {
+        list_remove(&batch->node);
+        batch->slot = sd_bus_slot_unref(batch->slot);
+        stop(batch->host, batch->stops.text, "replace");
+        begin_ops(&batch->ops);
+}
+
+static int on_stops_asked(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+        SystemdBatch *batch = userdata;
+
+        (void)ret_error;
+        if (!systemd_reply_is_void(batch->host) && sd_bus_message_is_method_error(reply, NULL))
+                batch_continue(batch);
+        return 0;
+}
+
+void systemd_batch_on_job(HostSystemd *host, const char *name) {
+        FOREACH_IN_LIST (SystemdBatch, batch, &host->batches, node)
+                if (streq(batch->stops.text, name)) {
+                        batch_continue(batch);
+                        return;
+                }
+}
+
+static void batch_delay_starts(SystemdBatch *batch) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        const int r = barrier_open(batch->host, &for_starts, "fleet: starts units together",
+                                   &batch->starts, &call);
+
+        send_or_disconnect(batch->host, call, append_units(call, r, &batch->ops, op_starts));
+}
+
+/* Returns 0 if batch_continue() follows, or a negative errno. */
+static int batch_delay_stops(SystemdBatch *batch) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        int r = barrier_open(batch->host, &for_stops, "fleet: stops units together", &batch->stops,
+                             &call);
+
+        r = append_units(call, r, &batch->ops, op_stops_freely);
+        if (r >= 0)
+                r = sd_bus_call_async(batch->host->bus, &batch->slot, call, on_stops_asked, batch,
+                                      SYSTEMD_CALL_TIMEOUT_US);
+        if (r < 0)
+                return r;
+        list_append(&batch->host->batches, &batch->node);
+        return 0;
+}
+
+void systemd_batch_add(SystemdOp *op, SystemdThen then) {
+        HostSystemd *host = systemd_of_op(op);
+
+        op->then = then;
+        list_append(&host->to_batch, &op->node);
+        loop_defer(host->base.loop, &host->flush);
+}
+
+/* Without memory, the operations begin without barriers. */
+void systemd_batch_flush(HostSystemd *host) {
+        const ListNode *first = list_first(&host->to_batch);
+        SystemdBatch *batch = NULL;
+
+        if (first && list_next(&host->to_batch, first))
+                batch = calloc(1, sizeof(*batch));
+        if (!batch) {
+                begin_ops(&host->to_batch);
                 return;
-        r = barrier_open(host, batch_description, batch_limit, &batch->barrier, &call);
-        FOREACH_IN_LIST (SystemdOp, op, ops, node) {
+        }
+
+        batch->host = host;
+        list_splice(&batch->ops, &host->to_batch);
+        FOREACH_IN_LIST (SystemdOp, op, &batch->ops, node) {
                 op->batch = batch;
                 batch->n_ops++;
-                if (r >= 0)
-                        r = sd_bus_message_append_basic(call, 's', host_op_name(&op->base));
         }
-        barrier_send(host, call, r);
-        if (batch->n_ops == 0)
-                free(batch);
+        if (count_ops(&batch->ops, op_starts) > 0)
+                batch_delay_starts(batch);
+        if (count_ops(&batch->ops, op_stops) < 2 || batch_delay_stops(batch) < 0)
+                begin_ops(&batch->ops);
+}
+
+static void barrier_kill(HostSystemd *host, const BarrierName *barrier) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        int r;
+
+        if (!host->bus)
+                return;
+        r = systemd_manager_call(host, &call, "KillUnit", "ssi", barrier->text, "main", SIGKILL);
+        send_or_disconnect(host, call, r);
 }
 
 void systemd_batch_leave(HostSystemd *host, SystemdOp *op) {
@@ -339,6 +484,11 @@ void systemd_batch_leave(HostSystemd *host, SystemdOp *op) {
 
         if (!batch || --batch->n_ops > 0)
                 return;
-        barrier_end(host, &batch->barrier);
+        if (*batch->stops.text)
+                barrier_kill(host, &batch->stops);
+        if (*batch->starts.text)
+                barrier_end(host, &batch->starts);
+        list_remove(&batch->node);
+        sd_bus_slot_unref(batch->slot);
         free(batch);
 }

@@ -73,6 +73,15 @@ bool systemd_checks_is_active_early(const HostSystemd *host, const char *name) {
         return checked && checked->is_active_early;
 }
 
+bool systemd_checks_any_active_early(const HostSystemd *host) {
+        if (!host->checks)
+                return false;
+        FOREACH_IN_MAP (const CheckedUnit, checked, &host->checks->units, node)
+                if (checked->is_active_early)
+                        return true;
+        return false;
+}
+
 bool systemd_checks_is_starting(const HostSystemd *host, const char *name) {
         const CheckedUnit *checked = checked_find(host, name);
 

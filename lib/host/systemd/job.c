@@ -261,6 +261,8 @@ void systemd_job_credit_return(HostSystemd *host, SystemdOp *op) {
 
         op->has_job_credit = false;
         set_n_jobs(host, host->n_jobs - 1);
+        if (host->reading)
+                loop_defer(host->base.loop, &host->flush);
         node = list_pop(&host->job_waiters);
         if (node) {
                 SystemdOp *next = container_of(node, SystemdOp, node);

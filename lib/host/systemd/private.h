@@ -22,7 +22,8 @@
  *                checks.c    health checks
  *                names.c     the names of units, and keeping their resolver running
  *                after.c     After= a unit whose check systemd does not wait for
- *                barrier.c   delaying starts that systemd has a job for
+ *                barrier.c   delaying starts and stops that systemd has a job for
+ *                relations.c reading which units depend on which
  *                timer.c     the stamps of timers, and keeping them from firing because of a reload
  *   calls        call.c      sending calls, and what their errors mean
  */
@@ -61,6 +62,7 @@ typedef struct HostSystemd HostSystemd;
 typedef struct SystemdBatch SystemdBatch;
 typedef struct SystemdChecks SystemdChecks;
 typedef struct SystemdOp SystemdOp;
+typedef struct SystemdReading SystemdReading;
 
 /* The state of the connection. */
 typedef enum SystemdConnection {
@@ -138,7 +140,7 @@ struct SystemdOp {
         SystemdOnStage on_stage;
         SystemdOnJob on_job;
         SystemdThen on_queued; /* systemd has the job, which has not ended; or NULL */
-        SystemdThen then;      /* after probe.c */
+        SystemdThen then;      /* after probe.c, after.c or the wait for its batch */
         SystemdBatch *batch;   /* shared; until systemd has the job (barrier.c), or NULL */
         /* Called when the unit's states were read; NULL = not waiting for them. */
         void (*on_refreshed)(SystemdOp *op, const sd_bus_error *error);
@@ -224,7 +226,10 @@ struct HostSystemd {
 
         HashMap holds;          /* barrier.c */
         SystemdCall holds_call; /* lists them */
-        List starts; /* SystemdOp.node; starts and restarts that begin in the next flush */
+        List to_batch;          /* SystemdOp.node; starts and stops that begin in the next flush */
+        List batches;           /* SystemdBatch.node; those that wait for a barrier to start */
+
+        SystemdReading *reading; /* owned; NULL while relations.c has nothing to read */
 
         SystemdCall timer_call; /* timer.c */
         char *timer_name;       /* owned; the timer that it asks about, or NULL */

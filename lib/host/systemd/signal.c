@@ -126,6 +126,7 @@ static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {
                 if (sd_bus_message_read(signal, "uoss", &id, NULL, &unit, &result) < 0)
                         return;
                 systemd_names_on_job(host, unit, result);
+                systemd_batch_on_job(host, unit);
                 systemd_on_job_removed(host, id, unit, result);
         } else if (streq(member, "Reloading")) {
                 if (sd_bus_message_read(signal, "b", &is_active) < 0 || is_active)
@@ -133,6 +134,9 @@ static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {
                 host->n_reloads++;
                 if (host->connection >= SYSTEMD_CONNECTION_SYNCING)
                         systemd_refresh_all(host);
+                /* Whoever else asks for a reload may have changed a drop-in. */
+                if (!host->stages[SYSTEMD_STAGE_RELOAD].slot)
+                        systemd_relations_renew_all(host);
         }
 }
 

@@ -149,6 +149,9 @@ CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name);
 /* See CheckSpec.is_active_early; false for a unit without a check. */
 bool systemd_checks_is_active_early(const HostSystemd *host, const char *name);
 
+/* Is any unit active early? */
+bool systemd_checks_any_active_early(const HostSystemd *host);
+
 /* systemd reports these states, or NULL, of the unit. While it is active early and its check has yet to
  * pass, replace them by the ones that it would have in fleet-await. */
 void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const char **active,
@@ -217,11 +220,28 @@ int systemd_holds_adopt(HostSystemd *host);
 /* The connection has ended: forget the holds. They stay in force. */
 void systemd_holds_clear(HostSystemd *host);
 
-/* Delay the starts of these operations (SystemdOp.node) until all have left the batch. */
-void systemd_batch_begin(HostSystemd *host, const List *ops);
+/* Put a start, restart or stop into the next batch. `then` asks for its job, which systemd runs only
+ * when all operations have left the batch. */
+void systemd_batch_add(SystemdOp *op, SystemdThen then);
+
+/* Begin that batch. */
+void systemd_batch_flush(HostSystemd *host);
+
+/* A job of any unit has ended. */
+void systemd_batch_on_job(HostSystemd *host, const char *name);
 
 /* systemd has the operation's job, or will not get it soon. May be called repeatedly. */
 void systemd_batch_leave(HostSystemd *host, SystemdOp *op);
+
+/* relations.c. Without memory, a unit keeps the relations that it has. */
+
+/* Have HostUnit.relations read again: of one unit, or of all that are not down. */
+void systemd_relations_renew(HostSystemd *host, const char *name);
+void systemd_relations_renew_all(HostSystemd *host);
+
+/* Continue reading; or give it up, because the connection has ended. */
+void systemd_relations_flush(HostSystemd *host);
+void systemd_relations_clear(HostSystemd *host);
 
 /* after.c */
 
@@ -231,3 +251,7 @@ int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file
 
 /* The same for a unit that is in place. A file that cannot be read changes nothing. */
 int systemd_after_renew(HostSystemd *host, const char *name);
+
+/* Add what the unit's file does not show. `reply` has its property After. Returns 1 if systemd must
+ * reload for that, 0, or a negative errno. */
+int systemd_after_complete(HostSystemd *host, const char *name, sd_bus_message *reply);

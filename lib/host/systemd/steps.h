@@ -128,9 +128,6 @@ void systemd_stop_begin(SystemdOp *op);
 void systemd_prepare_begin(SystemdOp *op);
 void systemd_reload_unit_begin(SystemdOp *op);
 
-/* Begin the operations in HostSystemd.starts. */
-void systemd_starts_flush(HostSystemd *host);
-
 /* systemd reports that the unit is down. */
 void systemd_stop_on_down(HostSystemd *host, const char *name);
 

@@ -61,6 +61,7 @@ static void connection_ready(HostSystemd *host) {
                 FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
                         host_entry_changed(&host->base, entry);
         systemd_names_connect(host);
+        systemd_relations_renew_all(host);
         host->is_adopted = true;
         host_set_ready(&host->base, true, NULL);
 }
@@ -208,6 +209,7 @@ static void connection_drop(HostSystemd *host) {
         systemd_manager_drop(host);
         systemd_facts_drop(host);
         systemd_holds_clear(host);
+        systemd_relations_clear(host);
         loop_defer_cancel(&host->flush);
         loop_defer_cancel(&host->reconnect);
         bus_glue_detach(&host->glue);
@@ -336,10 +338,11 @@ static void on_flush(LoopDeferred *deferred) {
         if (host->connection == SYSTEMD_CONNECTION_RELOADING && !host->setup_call.slot &&
             connection_reload(host) < 0)
                 systemd_disconnect(host);
-        systemd_starts_flush(host);
+        systemd_batch_flush(host);
         systemd_calls_flush(host);
         systemd_stages_flush(host);
         systemd_refresh_flush(host);
+        systemd_relations_flush(host);
 }
 
 static int host_systemd_start(Host *base) {

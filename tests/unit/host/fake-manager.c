@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/base/text.h"
 #include "tests/unit/host/fake-private.h"
 
 static int read_names(sd_bus_message *call, int (*fn)(FakeSystemd *systemd, const char *name),
@@ -271,6 +272,37 @@ static unsigned number_of(const FakeUnit *unit, const char *setting, unsigned ot
         return line ? (unsigned)strtoul(line + strlen(setting), NULL, 10) : otherwise;
 }
 
+/* The unit that the file's first line with this key names, and one of the machine's own. */
+static void do_get_related(const FakeUnit *unit, sd_bus_message *call, const char *key) {
+        _cleanup_(freep) char *prefix = text_format("\n%s=", key), *name = NULL;
+        const char *line = unit->text ? strstr(unit->text, prefix) : NULL;
+
+        if (line)
+                name = strndup(line + strlen(prefix), strcspn(line + strlen(prefix), "\n"));
+        fake_answer(unit->systemd, call, "v", "as", name ? 2 : 1, "sysinit.target", name);
+}
+
+bool fake_manager_answer_relation(FakeSystemd *systemd, sd_bus_message *call) {
+        _cleanup_(freep) char *name = NULL;
+        const char *key = "";
+        FakeUnit *unit;
+
+        if (streq(sd_bus_message_get_member(call), "Get"))
+                ck_assert_int_gt(sd_bus_message_read(call, "ss", NULL, &key), 0);
+        ck_assert_int_ge(sd_bus_message_rewind(call, true), 0);
+        if (!STREQ_ANY(key, "Requires", "Requisite", "BindsTo", "PartOf", "After", "Before"))
+                return false;
+
+        ck_assert_int_gt(sd_bus_path_decode(sd_bus_message_get_path(call),
+                                            "/org/freedesktop/systemd1/unit", &name),
+                         0);
+        unit = fake_unit_get(systemd, name);
+        fake_unit_load(unit);
+        do_get_related(unit, call, key);
+        fake_units_collect(systemd);
+        return true;
+}
+
 static void do_get_of_unit(FakeUnit *unit, sd_bus_message *call, const char *property) {
         FakeSystemd *systemd = unit->systemd;
 
@@ -385,9 +417,22 @@ static void do_list_barriers(FakeSystemd *systemd, sd_bus_message *call) {
 static void do_start_barrier(FakeSystemd *systemd, sd_bus_message *call) {
         const char *name;
 
+        ck_assert_int_gt(sd_bus_message_read(call, "s", &name), 0);
+        ck_assert(begins_with(name, "fleet-barrier-"));
+        if (!sd_bus_message_get_expect_reply(call))
+                return;
+        fake_answer(systemd, call, "o", "/org/freedesktop/systemd1/job/0");
+        fake_sent(sd_bus_emit_signal(systemd->bus, fake_manager_path, fake_manager_interface,
+                                     "JobRemoved", "uoss", 0, "/org/freedesktop/systemd1/job/0",
+                                     name, "done"));
+}
+
+static void do_kill_barrier(FakeSystemd *systemd, sd_bus_message *call) {
+        const char *name;
+
         (void)systemd;
         ck_assert_int_gt(sd_bus_message_read(call, "s", &name), 0);
-        ck_assert(begins_with(name, "fleet-barrier-") && !sd_bus_message_get_expect_reply(call));
+        ck_assert(begins_with(name, "fleet-barrier-"));
 }
 
 static void do_ping(FakeSystemd *systemd, sd_bus_message *call) {
@@ -413,6 +458,7 @@ static const struct {
         { "ListUnitsByNames", do_list },
         { "ListUnitsByPatterns", do_list_barriers },
         { "StartTransientUnit", do_start_barrier },
+        { "KillUnit", do_kill_barrier },
         { "StartUnit", do_start },
         { "RestartUnit", do_restart },
         { "StopUnit", do_stop },

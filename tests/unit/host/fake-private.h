@@ -117,6 +117,10 @@ void fake_answer_error(FakeSystemd *systemd, sd_bus_message *call, const char *n
 /* Carry out a call, and answer it. */
 void fake_manager_carry_out(FakeSystemd *systemd, sd_bus_message *call);
 
+/* Answer the call if it asks how a unit depends on others. The host does that in the background, at any
+ * time, so these calls are neither written down nor held. Returns whether it was such a call. */
+bool fake_manager_answer_relation(FakeSystemd *systemd, sd_bus_message *call);
+
 /* Read all files of loaded units, as at the start of a reload. */
 void fake_manager_read_files(FakeSystemd *systemd);
 

@@ -40,6 +40,8 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *ret
         if (!sd_bus_message_is_method_call(message, NULL, NULL))
                 return 0;
 
+        if (fake_manager_answer_relation(systemd, message))
+                return 1;
         write_down(systemd, message);
         fake_call_receive(systemd, message);
         return 1;

@@ -84,6 +84,10 @@ static bool reload_may_help(const SystemdOp *op, const HostUnit *unit) {
 }
 
 static void load_done(SystemdOp *op) {
+        const SystemdUnit *unit = systemd_op_unit(op);
+
+        if (unit && !systemd_unit_is_down(&unit->base.unit))
+                systemd_relations_renew(systemd_of_op(op), unit->base.unit.name);
         systemd_reload_unit_close(op);
         attached_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base));
         secret_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base),

@@ -2,8 +2,8 @@
 
 /* Starting and restarting.
  *
- *   (stop a timer) ─> (check what is loaded: probe.c) ─> the job (job.c) ─┬─> (proof.c) ─> done
- *                                                                         └─> why.c ─> failed
+ *   (after.c) ─> (stop a timer) ─> (what is loaded? probe.c) ─> job.c ─┬─> (proof.c) ─> done
+ *                                                                      └─> why.c ─> failed
  *
  * The starts of one turn are a batch, and each ends the hold of its unit (barrier.c). If the stop of a
  * held unit has left a job, the start waits for that one: a second transaction would run the oneshot
@@ -41,8 +41,8 @@ static void on_job(SystemdOp *op, const char *result) {
         HostEntry *entry = host_entry_find(op->base.request->host, host_op_name(&op->base));
         HostUnit *unit = entry ? &entry->unit : NULL;
 
-        if (unit && !streq(result, "canceled"))
-                unit->was_stopped = false;
+        if (unit)
+                unit->was_stopped = streq(result, "canceled");
         if (!systemd_job_succeeded(result)) {
                 systemd_explain(op, result);
                 return;
@@ -62,6 +62,7 @@ static void on_job(SystemdOp *op, const char *result) {
 static void on_queued(SystemdOp *op) {
         systemd_batch_leave(systemd_of_op(op), op);
         systemd_release(op->base.request->host, host_op_name(&op->base), HOST_RELEASE_START);
+        systemd_relations_renew(systemd_of_op(op), host_op_name(&op->base));
 }
 
 static void on_held_unit(SystemdOp *op, sd_bus_message *reply) {
@@ -137,18 +138,27 @@ static void start(SystemdOp *op) {
                 systemd_slices_renew(op, start_job);
 }
 
-void systemd_start_begin(SystemdOp *op) {
-        HostSystemd *host = systemd_of_op(op);
-
-        list_append(&host->starts, &op->node);
-        loop_defer(host->base.loop, &host->flush);
+static void on_ordered(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
+        (void)id;
+        (void)error;
+        start(op);
 }
 
-void systemd_starts_flush(HostSystemd *host) {
-        ListNode *node = list_first(&host->starts);
+/* If the drop-in cannot be written or loaded, the unit starts without waiting for those checks. */
+static void on_order(SystemdOp *op, sd_bus_message *reply) {
+        if (systemd_after_complete(systemd_of_op(op), host_op_name(&op->base), reply) > 0)
+                systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, on_ordered);
+        else
+                start(op);
+}
 
-        if (node && list_next(&host->starts, node))
-                systemd_batch_begin(host, &host->starts);
-        while ((node = list_pop(&host->starts)))
-                start(container_of(node, SystemdOp, node));
+static void on_batched(SystemdOp *op) {
+        if (systemd_op_unit(op) && systemd_checks_any_active_early(systemd_of_op(op)))
+                systemd_op_get(op, systemd_unit_interface, "After", on_order);
+        else
+                start(op);
+}
+
+void systemd_start_begin(SystemdOp *op) {
+        systemd_batch_add(op, on_batched);
 }

@@ -111,7 +111,7 @@ static void on_held_unit(SystemdOp *op, sd_bus_message *reply) {
         systemd_job_ask(op, on_restart_ended);
 }
 
-void systemd_stop_begin(SystemdOp *op) {
+static void stop(SystemdOp *op) {
         const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
 
         if (!unit) {
@@ -125,4 +125,8 @@ void systemd_stop_begin(SystemdOp *op) {
                 systemd_op_get(op, systemd_unit_interface, NULL, on_held_unit);
         else
                 systemd_job_ask(op, on_job);
+}
+
+void systemd_stop_begin(SystemdOp *op) {
+        systemd_batch_add(op, stop);
 }

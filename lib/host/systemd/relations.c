@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Reads from systemd how fleet's units depend on each other (HostUnit.relations). Its answer covers every
+ * source: a unit's file, the machine's drop-ins, [Install] sections, mounts, slices and Quadlet.
+ *
+ * Each property takes a call, because GetAll makes systemd search its directories of unit files. There
+ * is one call at a time, and none while systemd has many of our jobs, so no start is slowed down. */
+
+#include <sys/param.h>
+
+#include "lib/base/collections/foreach.h"
+#include "lib/host/files/origin.h"
+#include "lib/host/systemd/state.h"
+
+enum {
+        RELATED_MAX = 32, /* names in a list; the units that are left out name this one in theirs */
+        BUSY_JOBS = 16,
+};
+
+static const struct {
+        char name[10];
+        HostRelation relation;
+} properties[] = {
+        { "Requires", HOST_NEEDS }, { "Requisite", HOST_NEEDS }, { "BindsTo", HOST_NEEDS },
+        { "PartOf", HOST_NEEDS },   { "After", HOST_AFTER },     { "Before", HOST_BEFORE },
+};
+
+struct SystemdReading {
+        StrList waiting; /* the units with HostUnit.awaits_relations */
+        char *name;      /* owned; the unit that is being read, or NULL */
+        size_t i_property;
+        StrList found[_HOST_RELATION_MAX];
+        SystemdCall call;
+};
+
+void systemd_relations_renew(HostSystemd *host, const char *name) {
+        HostEntry *entry = host_entry_find(&host->base, name);
+
+        if (!entry || entry->unit.awaits_relations || !systemd_name_can_be_loaded(name) ||
+            (host->base.units.n_nodes == 1 && !entry->unit.relations))
+                return;
+        if (!host->reading)
+                host->reading = calloc(1, sizeof(*host->reading));
+        if (!host->reading || strlist_add(&host->reading->waiting, name) < 0)
+                return;
+        entry->unit.awaits_relations = true;
+        loop_defer(host->base.loop, &host->flush);
+}
+
+/* systemd would have to load a unit that is down again for each call. */
+void systemd_relations_renew_all(HostSystemd *host) {
+        FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
+                if (!systemd_unit_is_down(&entry->unit))
+                        systemd_relations_renew(host, entry->unit.name);
+}
+
+static void forget_unit(SystemdReading *reading) {
+        free(TAKE(reading->name));
+        reading->i_property = 0;
+        for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++)
+                strlist_done(&reading->found[i]);
+}
+
+/* systemd lists the names in any order. Returns NULL if there are none, or no memory. */
+static char *join_first(StrList *names) {
+        StrList first = *names;
+
+        strlist_sort(names);
+        first.n_items = MIN(first.n_items, RELATED_MAX);
+        return first.n_items > 0 ? strlist_join(&first, " ") : NULL;
+}
+
+static void end_unit(HostSystemd *host) {
+        SystemdReading *reading = host->reading;
+        HostEntry *entry = host_entry_find(&host->base, reading->name);
+        HostRelations relations = { 0 };
+
+        if (entry) {
+                for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++)
+                        relations.names[i] = join_first(&reading->found[i]);
+                host_entry_set_relations(&host->base, entry, &relations);
+        }
+        forget_unit(reading);
+}
+
+static void on_property(HostSystemd *host, sd_bus_message *reply) {
+        SystemdReading *reading = host->reading;
+        StrList *found = &reading->found[properties[reading->i_property].relation];
+        const bool has_names = systemd_enter_strings(reply);
+        const char *name;
+
+        while (has_names && sd_bus_message_read_basic(reply, 's', &name) > 0) {
+                const HostOrigin *origin = host_origin_of(&host->base, name);
+
+                if (host_entry_find(&host->base, name))
+                        (void)strlist_add(found, origin ? origin->unit.name : name);
+        }
+        if (!has_names)
+                forget_unit(reading);
+        else if (++reading->i_property == ELEMENTSOF(properties))
+                end_unit(host);
+        loop_defer(host->base.loop, &host->flush);
+}
+
+/* A call would make systemd load a file that is being replaced or removed. */
+static bool can_ask(const HostSystemd *host, const char *name) {
+        const HostOp *op = host_op_find(&host->base, name);
+
+        return host_entry_find(&host->base, name) &&
+               (!op || (op->verb != HOST_VERB_LOAD && op->verb != HOST_VERB_UNLOAD));
+}
+
+/* Returns false if no unit is left. */
+static bool choose_unit(HostSystemd *host) {
+        SystemdReading *reading = host->reading;
+
+        while (!reading->name || !can_ask(host, reading->name)) {
+                HostEntry *entry;
+
+                forget_unit(reading);
+                if (reading->waiting.n_items == 0)
+                        return false;
+                reading->name = reading->waiting.items[--reading->waiting.n_items];
+                entry = host_entry_find(&host->base, reading->name);
+                if (entry)
+                        entry->unit.awaits_relations = false;
+        }
+        return true;
+}
+
+void systemd_relations_flush(HostSystemd *host) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        SystemdReading *reading = host->reading;
+
+        if (!reading || reading->call.slot || host->n_jobs > BUSY_JOBS)
+                return;
+        if (!choose_unit(host) ||
+            systemd_unit_call(host, &call, reading->name, systemd_unit_interface,
+                              properties[reading->i_property].name) < 0 ||
+            systemd_call_send(host, &reading->call, call, SYSTEMD_CALL_TIMEOUT_US, on_property) < 0)
+                systemd_relations_clear(host);
+}
+
+void systemd_relations_clear(HostSystemd *host) {
+        SystemdReading *reading = TAKE(host->reading);
+
+        if (!reading)
+                return;
+        for (size_t i = 0; i < reading->waiting.n_items; i++) {
+                HostEntry *entry = host_entry_find(&host->base, reading->waiting.items[i]);
+
+                if (entry)
+                        entry->unit.awaits_relations = false;
+        }
+        systemd_call_drop(&reading->call);
+        forget_unit(reading);
+        strlist_done(&reading->waiting);
+        free(reading);
+}
