@@ -162,6 +162,7 @@ UnitState list_state_of(const Record *record) {
                 .is_stale = record->state.is_stale,
                 .is_stopped = record->state.is_stopped,
                 .secrets = record->state.secrets,
+                .relations = record->state.relations,
                 .facts = record->state.facts,
         };
 }

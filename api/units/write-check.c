@@ -209,6 +209,7 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
                 return;
         record->healthy_ms = asked->healthy_ms;
         record->starts_once = asked->starts_once && record->desired == JOB_STATE_LOADED;
+        record->follows_job = asked->follows_job;
         record->is_judged = false;
         record->keeps = 0;
         /* A unit that is launched only now has nothing to keep. */

@@ -262,7 +262,8 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .restart = record->restart,
                                          .healthy_ms = record->healthy_ms,
                                          .desired = record->desired,
-                                         .starts_once = record->starts_once };
+                                         .starts_once = record->starts_once,
+                                         .follows_job = record->follows_job };
         if (!rollout && !unit->extra->rollout &&
             record->restarts.n_entries + unit->extra->restarts.n_entries == 0)
                 return 0;

@@ -212,6 +212,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                 wanted->healthy_ms = assignment->stored->healthy_ms;
                 wanted->keeps = assignment->stored->keeps;
                 wanted->starts_once = assignment->stored->starts_once;
+                wanted->follows_job = assignment->stored->follows_job;
                 return;
         }
         if (generation_before == wanted->generation)
@@ -221,6 +222,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         is_concerned = generation_before > 0 || streq(wanted->file, record->file);
         wanted->healthy_ms = is_concerned ? record->healthy_ms : 0;
         wanted->starts_once = is_concerned && record->starts_once;
+        wanted->follows_job = generation_before > 0 && record->follows_job;
         wanted->keeps = assignment_keeps(assignment, generation_before);
         if (known->from && !known->is_return && !streq(known->from, assignment->machine->id))
                 assignment_watch_successor(assignment);

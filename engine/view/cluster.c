@@ -215,6 +215,7 @@ UnitRecord cluster_unit_record(const ClusterUnit *unit) {
                               .healthy_ms = unit->record.healthy_ms,
                               .desired = unit->record.desired,
                               .starts_once = unit->record.starts_once,
+                              .follows_job = unit->record.follows_job,
                               .restarts = unit->extra->restarts,
                               .rollout = unit->extra->rollout };
 

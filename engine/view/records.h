@@ -38,6 +38,7 @@ typedef struct ClusterRequest {
         uint32_t healthy_ms;
         JobState desired : 8;
         bool starts_once;
+        bool follows_job;
 } ClusterRequest;
 
 /* Of a ScheduleRecord. */
@@ -58,6 +59,7 @@ typedef struct ClusterSchedule {
         bool is_short : 1;
         bool is_unconfirmed : 1;
         bool starts_once : 1;
+        bool follows_job : 1;
 } ClusterSchedule;
 
 /* Of a PlacementRecord, without what describes one write, and is no reason for another. */

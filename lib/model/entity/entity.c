@@ -87,6 +87,7 @@ static const Field unit_fields[] = {
         { "replacesUpto", MEMBER(Unit, replaces_upto) },
         { "restart", MEMBER(Unit, restart) },
         { "set", MEMBER(Unit, set), FIELD_NULLABLE },
+        { "followsJob", MEMBER(Unit, follows_job) },
         { "startOnce", MEMBER(Unit, starts_once) },
         { "upto", MEMBER(Unit, upto) },
         { "why", MEMBER(Unit, why) },

@@ -49,7 +49,8 @@ typedef struct Unit {
         /* Our additions for updates (docs/api.md). */
         /* "healthyMs": the healthy period; in replies, only until the update has ended. */
         uint32_t healthy_ms;
-        bool keeps_running;  /* "keepRunning", in requests: new content starts and stops nothing */
+        bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
+        bool follows_job; /* "followsJob", in requests: its start repeats no job that has just run */
         bool starts_once;    /* "startOnce", in requests: start it, although it stays loaded */
         bool has_failed;     /* "failed", in replies: the last update to this content has failed */
         bool must_run;       /* "mustRun", in waits: it has failed if it ends */
@@ -84,6 +85,19 @@ DECLARE_ENTITY(Machine, machine)
 /* Its host name, borrowed from its facts; or NULL. */
 const char *machine_hostname(const Machine *machine);
 
+/* How a unit depends on the other units of its machine, according to systemd there. Each list has names
+ * that are separated by spaces, and may be incomplete or NULL. */
+typedef struct UnitRelations {
+        const char *needs;  /* their stop or restart takes it along */
+        const char *after;  /* it starts after them */
+        const char *before; /* they start after it */
+} UnitRelations;
+
+/* Does any of the lists have a name? */
+static inline bool unit_relations_any(const UnitRelations *relations) {
+        return relations->needs || relations->after || relations->before;
+}
+
 /* UnitState. Strings are owned; each may be NULL. */
 typedef struct UnitState {
         const char *name;
@@ -99,7 +113,8 @@ typedef struct UnitState {
         bool is_stale;       /* our addition ("stale"): as in StateRecord */
         bool is_stopped;     /* our addition ("stopped"): as in StateRecord */
         HeldSecrets secrets; /* our additions ("secrets", "secretsAt"): as in StateRecord */
-        UnitFacts facts;     /* our additions, on request */
+        UnitRelations relations; /* our additions ("needs", "after", "before") */
+        UnitFacts facts;         /* our additions, on request */
 } UnitState;
 DECLARE_ENTITY(UnitState, unit_state)
 

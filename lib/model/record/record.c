@@ -67,6 +67,7 @@ static const Field schedule_fields[] = {
         { "desired", MEMBER(ScheduleRecord, desired) },
         { "exclusive", MEMBER(ScheduleRecord, exclusive_s) },
         { "file", MEMBER(ScheduleRecord, file), FIELD_REQUIRED },
+        { "followsJob", MEMBER(ScheduleRecord, follows_job) },
         { "generation", MEMBER(ScheduleRecord, generation), FIELD_ALWAYS },
         { "healthyMs", MEMBER(ScheduleRecord, healthy_ms), .max = UPDATE_HEALTHY_MAX_MS },
         { "keeps", MEMBER(ScheduleRecord, keeps) },
@@ -137,12 +138,15 @@ static int state_finish(void *value, Diag *diag) {
 
 static const Field state_fields[] = {
         { "active", MEMBER(StateRecord, active), FIELD_NOT_NULL },
+        { "after", MEMBER(StateRecord, relations.after) },
+        { "before", MEMBER(StateRecord, relations.before) },
         { "differs", MEMBER(StateRecord, is_differing) },
         { "endpoint", MEMBER(StateRecord, endpoint) },
         { "fell", MEMBER(StateRecord, fell) },
         { "generation", MEMBER(StateRecord, generation), FIELD_ALWAYS },
         { "hash", MEMBER(StateRecord, hash) },
         { "load", MEMBER(StateRecord, load), FIELD_NOT_NULL },
+        { "needs", MEMBER(StateRecord, relations.needs) },
         { "provisional", MEMBER(StateRecord, is_provisional) },
         { "secrets", MEMBER(StateRecord, secrets.pins) },
         { "secretsAt", MEMBER(StateRecord, secrets.at_s) },

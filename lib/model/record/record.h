@@ -52,6 +52,7 @@ typedef struct ScheduleRecord {
         bool is_leaving;   /* the machine is leaving, and the unit has no other place */
         bool is_short;     /* the unit asked for more memory while the machine was away */
         bool starts_once;  /* as in UnitRecord */
+        bool follows_job;  /* likewise */
         bool has_wait_for; /* the content has WaitFor= */
         bool has_secrets;  /* the content has Secret= */
         bool is_outgoing;  /* a global unit's new content excludes this machine: it keeps the former
@@ -118,6 +119,7 @@ typedef struct StateRecord {
         const char *fell;
         uint64_t endpoint;   /* endpoint_record_digest() of its endpoint; 0 = it has none */
         HeldSecrets secrets; /* only with `is_differing` */
+        UnitRelations relations;
         UnitFacts facts;
 } StateRecord;
 DECLARE_RECORD(StateRecord, state_record)

@@ -320,6 +320,7 @@ static const Field unit_fields[] = {
         { "desired", MEMBER(UnitRecord, desired) },
         { "file", MEMBER(UnitRecord, file), FIELD_REQUIRED },
         { "former", offsetof(UnitRecord, rollout) },
+        { "followsJob", MEMBER(UnitRecord, follows_job) },
         { "generation", MEMBER(UnitRecord, generation), FIELD_ALWAYS },
         { "global" },
         { "healthyMs", MEMBER(UnitRecord, healthy_ms), .max = UPDATE_HEALTHY_MAX_MS },

@@ -81,6 +81,7 @@ typedef struct UnitRecord {
         UnitScope scope : 3;
         UnitEdit edit : 4;
         bool is_claimed : 1; /* `by` is only what the client has said */
+        bool follows_job;    /* the command that made the last request has run a job before it */
         bool starts_once;    /* it is loaded, but the last request starts it; until the verdict */
         bool is_judged;      /* the record was last written by that verdict, not by a request */
         JobState desired;    /* what the user asked for */
