@@ -162,6 +162,9 @@ static StateRecord unit_state(const AgentUnit *unit) {
                 if (state.is_stopped && host_unit->has_job)
                         state.generation = 0;
                 state.facts = host_unit_facts(host_unit);
+                state.relations = (UnitRelations){ host_unit_related(host_unit, HOST_NEEDS),
+                                                   host_unit_related(host_unit, HOST_AFTER),
+                                                   host_unit_related(host_unit, HOST_BEFORE) };
                 memcpy(state.hash, host_unit->hash, sizeof(state.hash));
                 /* After a restart of the daemon, a unit that is on the host was at least loaded. */
                 if (state.state == JOB_STATE_INACTIVE)
@@ -196,6 +199,9 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = digest_string(digest, state->hash);
         digest = digest_string(digest, state->waits);
         digest = digest_string(digest, state->why);
+        digest = digest_string(digest, state->relations.needs);
+        digest = digest_string(digest, state->relations.after);
+        digest = digest_string(digest, state->relations.before);
         digest = text_digest(digest, &state->is_stuck, state->is_stuck);
         digest = text_digest(digest, &state->is_differing, state->is_differing);
         digest = text_digest(digest, &state->is_stopped, state->is_stopped);
@@ -338,11 +344,23 @@ static bool report_has_only_facts(const AgentUnit *unit, const HostUnit *host_un
         return difference != 0 && difference >> DIGEST_FACTS_BITS == 0;
 }
 
+/* Has systemd stopped the unit since its last report? An apply that follows must know, to start it. */
+static bool report_has_stop(const AgentUnit *unit, const HostUnit *host_unit) {
+        StateRecord state;
+
+        if (!host_unit || !host_unit->was_stopped || host_unit->has_job ||
+            agent_unit_is_running(unit))
+                return false;
+        state = unit_state(unit);
+        return state.is_stopped && (state_digest(&state) ^ unit->digest) >> DIGEST_FACTS_BITS != 0;
+}
+
 /* The earliest time at which the unit may be reported if it has only changed by itself. */
 static uint64_t unit_paced_us(const AgentUnit *unit, const HostUnit *host_unit) {
         const uint64_t facts_us = unit->state_since_us + STATE_FACTS_US;
 
-        if (!report_is_unsolicited(unit) || unit->agent->is_closing)
+        if (!report_is_unsolicited(unit) || unit->agent->is_closing ||
+            report_has_stop(unit, host_unit))
                 return 0;
         return facts_us > unit->pace.due_us && report_has_only_facts(unit, host_unit)
                        ? facts_us

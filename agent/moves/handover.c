@@ -107,16 +107,20 @@ static void handover_let_go(Handover *handover) {
 }
 
 /* The unit itself need not run here any more, but other units may still need it. */
-static void handover_relieve(Handover *handover) {
+static void handover_relieve(Handover *handover, bool was_relieved) {
         const AgentUnit *unit = handover->base.unit, *keeper = NULL;
 
         handover->base.is_relieved = true;
         if (handover->is_planned && !handover->is_awaited && !agent_timer_is_persistent(unit))
                 keeper = agent_needs_keeper(unit) ?: agent_await_later_stop(unit);
-        if (keeper)
-                agent_wait_say(&handover->base, "runs on: %s still needs it here", keeper->name);
-        else
+        if (!keeper) {
                 handover_let_go(handover);
+                return;
+        }
+        agent_wait_say(&handover->base, "runs on: %s still needs it here", keeper->name);
+        /* It may wait for a unit that it has kept here until now, such as the target of its PartOf=. */
+        if (!was_relieved)
+                agent_needs_release(unit);
 }
 
 /* Is it a service that is not a oneshot? */
@@ -228,6 +232,7 @@ static HandoverWatch handover_wanted_watch(const Handover *handover) {
 static void handover_check(Handover *handover) {
         HandoverWatch watch = handover_wanted_watch(handover);
         AgentMove move = successor_progress(handover);
+        const bool was_relieved = handover->base.is_relieved;
 
         handover->base.is_relieved = false;
         if (watch != handover->watch)
@@ -242,7 +247,7 @@ static void handover_check(Handover *handover) {
                                "runs on: the run that the timer began has not ended");
         else if (handover->place != PLACE_MACHINE || handover->must_end ||
                  (!is_here(handover) && move == AGENT_MOVE_OVER))
-                handover_relieve(handover);
+                handover_relieve(handover, was_relieved);
         else {
                 handover->base.unit->move = move == AGENT_MOVE_STUCK ? move : AGENT_MOVE_OPEN;
                 handover_explain(handover);

@@ -6,13 +6,12 @@
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
-#include "lib/unit/needs.h"
+#include "lib/base/text.h"
 
 /* A unit that runs here, and is no longer scheduled here. */
 typedef struct Leaving {
         ListNode node; /* in leaving_units_of() */
         AgentUnit *unit;
-        StrList after, before;
         const struct Leaving *later; /* whose stop it waits for, or NULL */
 } Leaving;
 
@@ -30,23 +29,31 @@ static void leaving_free(AgentUnit *unit) {
                         earlier->later = NULL;
                         agent_mark_work(earlier->unit);
                 }
-        strlist_done(&leaving->after);
-        strlist_done(&leaving->before);
         free(leaving);
 }
 
-/* Without memory or a readable file, the unit stops in any order. */
+/* Without memory, the unit stops in any order. */
 static void leaving_new(AgentUnit *unit) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        Leaving *leaving;
+        Leaving *leaving = calloc(1, sizeof(*leaving));
 
-        if (agent_unit_read(unit, &file) < 0 || !(leaving = calloc(1, sizeof(*leaving))))
+        if (!leaving)
                 return;
         leaving->unit = unit;
-        (void)unit_needs_after(file, unit->name, &leaving->after);
-        (void)unit_needs_before(file, unit->name, &leaving->before);
         list_append(leaving_units_of(unit->agent), &leaving->node);
         *leaving_slot(unit) = leaving;
+}
+
+static bool starts_after(const AgentUnit *later, const AgentUnit *earlier) {
+        return text_has_word(host_unit_related(agent_host_unit(later), HOST_AFTER),
+                             earlier->name) ||
+               text_has_word(host_unit_related(agent_host_unit(earlier), HOST_BEFORE), later->name);
+}
+
+/* The stop of a unit takes along those that need it, before their own turn. */
+static bool stops_first(const AgentUnit *unit, const AgentUnit *other) {
+        return starts_after(unit, other) ||
+               (text_has_word(host_unit_related(agent_host_unit(unit), HOST_NEEDS), other->name) &&
+                !starts_after(other, unit));
 }
 
 /* In a cycle, one of them has to stop first. */
@@ -63,9 +70,8 @@ const AgentUnit *agent_await_later_stop(const AgentUnit *unit) {
                 return NULL;
         own->later = NULL;
         FOREACH_IN_LIST (const Leaving, other, leaving_units_of(unit->agent), node)
-                if ((unit_is_among(&other->after, unit->name) ||
-                     unit_is_among(&own->before, other->unit->name)) &&
-                    !other->unit->is_stuck && !waits_for(other, own)) {
+                if (stops_first(other->unit, unit) && !other->unit->is_stuck &&
+                    !waits_for(other, own)) {
                         own->later = other;
                         return other->unit;
                 }

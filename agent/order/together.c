@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: units that arrive together start together. systemd orders only the jobs that it has, and
- * knows only the files that are loaded. So a start waits a moment for the units that are still being
- * loaded. Then all starts go to the host in one turn, which hands them to systemd as one batch. */
+/* The agent: requests that arrive together reach systemd together. systemd orders only the jobs that it
+ * has, and knows only the files that are loaded. So a start, a restart and the stop for an update wait a
+ * moment for the units whose content is still being fetched or loaded. Then all go to the host in one
+ * turn, which hands them to systemd as one batch. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
+#include "agent/moves/wait.h"
 
 enum { TOGETHER_US = 2 * US_PER_S /* after the beginning of the latest load */ };
 
 typedef enum Gathering {
         GATHERING_NONE,
         GATHERING_LOADS,
+        GATHERING_LATE, /* it still loads, but nothing waits for it any more */
         GATHERING_WAITS,
         GATHERING_STARTS, /* in this turn */
         _GATHERING_MAX,
@@ -20,7 +23,7 @@ typedef enum Gathering {
 typedef struct Together {
         size_t n_units[_GATHERING_MAX]; /* in each state but the first */
         uint64_t loaded_by_us;          /* when the latest load no longer counts */
-        uint64_t until_us;              /* the same, when the first unit began to wait */
+        uint64_t until_us; /* the same, when the first unit began to wait; 0 = in this turn */
         LoopTimer timer;
 } Together;
 
@@ -63,6 +66,8 @@ static void together_turn(Agent *agent) {
         change_all(agent, GATHERING_STARTS, GATHERING_NONE);
         if (together->n_units[GATHERING_WAITS] == 0)
                 return;
+        if (together->until_us == 0)
+                together->until_us = together->loaded_by_us;
         if (loop_now_us(agent->loop) >= together->until_us ||
             (!has_work && together->n_units[GATHERING_LOADS] == 0))
                 change_all(agent, GATHERING_WAITS, GATHERING_STARTS);
@@ -70,21 +75,43 @@ static void together_turn(Agent *agent) {
                 timer_set_at(agent->loop, &together->timer, has_work ? 0 : together->until_us);
 }
 
+/* After a stop for an update, the unit has its job already. A start of what runs only awaits it. */
+static bool goes_with_others(const AgentUnit *unit, AgentStep step) {
+        if (unit->was_stopped)
+                return false;
+        if (step == AGENT_STEP_START)
+                return !agent_unit_is_running(unit);
+        return (step == AGENT_STEP_RESTART || step == AGENT_STEP_STOP) &&
+               agent_unit_is_to_run(unit) && unit->bar == AGENT_BAR_NONE;
+}
+
+static void await_load(const AgentUnit *unit) {
+        Together *together = together_of(unit->agent);
+        const uint64_t now_us = loop_now_us(unit->agent->loop);
+
+        if (now_us >= together->loaded_by_us)
+                change_all(unit->agent, GATHERING_LOADS, GATHERING_LATE);
+        set_gathering(unit, GATHERING_LOADS);
+        together->loaded_by_us = now_us + TOGETHER_US;
+}
+
+/* A job that moves here is loaded as soon as its former machine has unloaded it. */
 static void together_planned(AgentUnit *unit, AgentStep step) {
-        if (step != AGENT_STEP_START)
+        if (step == AGENT_STEP_WAIT && agent_must_wait(unit) && unit->assignment.exclusive_s == 0) {
+                if (*gathering_of(unit) == GATHERING_NONE)
+                        await_load(unit);
+        } else if (!goes_with_others(unit, step))
                 set_gathering(unit, GATHERING_NONE);
 }
 
-/* After a stop for an update, the unit has its job already. A start of what runs only awaits it. */
 static AgentStep together_filter(AgentUnit *unit, AgentStep step) {
         Together *together = together_of(unit->agent);
 
-        if (step != AGENT_STEP_START || *gathering_of(unit) == GATHERING_STARTS ||
-            unit->was_stopped || agent_unit_is_running(unit))
+        if (!goes_with_others(unit, step) || *gathering_of(unit) == GATHERING_STARTS)
                 return step;
 
         if (together->n_units[GATHERING_WAITS] == 0)
-                together->until_us = together->loaded_by_us;
+                together->until_us = 0;
         set_gathering(unit, GATHERING_WAITS);
         together->timer.fn = agent_wake;
         timer_set_at(unit->agent->loop, &together->timer, 0);
@@ -93,12 +120,9 @@ static AgentStep together_filter(AgentUnit *unit, AgentStep step) {
 }
 
 static int together_begin(AgentOp *op) {
-        Agent *agent = op->unit->agent;
-
-        if (op->step == AGENT_STEP_LOAD || op->step == AGENT_STEP_PREPARE) {
-                set_gathering(op->unit, GATHERING_LOADS);
-                together_of(agent)->loaded_by_us = loop_now_us(agent->loop) + TOGETHER_US;
-        }
+        if (op->step == AGENT_STEP_LOAD || op->step == AGENT_STEP_PREPARE ||
+            op->step == AGENT_STEP_REPLACE)
+                await_load(op->unit);
         return 0;
 }
 

@@ -382,20 +382,33 @@ const AgentUnit *agent_needs_keeper(const AgentUnit *other) {
         return find_keeper(other);
 }
 
+static void release_from(const AgentUnit *unit);
+
 static void release_named(const Agent *agent, const StrList *names) {
         for (size_t i = 0; i < names->n_items; i++) {
                 AgentUnit *other = agent_find_meant(agent, names->items[i]);
 
-                if (other && agent_wait(other) && agent_wait(other)->is_relieved)
-                        agent_mark_work(other);
+                if (!other || !agent_wait(other) || !agent_wait(other)->is_relieved)
+                        continue;
+                agent_mark_work(other);
+                release_from(other);
         }
+}
+
+static void release_from(const AgentUnit *unit) {
+        if (!needs_of(unit) || needs_of(unit)->is_visited)
+                return;
+        needs_of(unit)->is_visited = true;
+        release_named(unit->agent, &needs_of(unit)->names.to_start);
+        release_named(unit->agent, &needs_of(unit)->names.part_of);
 }
 
 void agent_needs_release(const AgentUnit *unit) {
         if (!needs_of(unit))
                 return;
-        release_named(unit->agent, &needs_of(unit)->names.to_start);
-        release_named(unit->agent, &needs_of(unit)->names.part_of);
+        FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(unit->agent)->needing, node)
+                needs->is_visited = false;
+        release_from(unit);
 }
 
 /* Hooks */

@@ -3,9 +3,9 @@
 /* The agent: a job runs once for one change, however many units require it.
  *
  * An apply runs a job first, and then starts the units that follow it. Each such start is a transaction of
- * its own, and would run the job again. So while the agent starts a unit, systemd skips the jobs that have
- * succeeded here since that unit's previous request. Any other job that the unit requires runs as on
- * systemd. */
+ * its own, and would run the job again. So while the agent starts a unit whose request says that it follows
+ * a job, systemd skips the jobs that have succeeded here since that unit's previous request. Any other job
+ * that the unit requires runs as on systemd. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
@@ -106,19 +106,15 @@ static void once_clear(AgentUnit *unit) {
         end_start(unit);
 }
 
-/* An apply loads a new unit before its job runs, and updates one afterwards. A restart follows no job of an
- * earlier request. */
+/* An apply loads a new unit before its job runs, so such a unit has a previous request, too. */
 static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const uint32_t now = skipping_of(unit->agent)->n_runs;
-        const bool may_follow_job = former->generation > 0 &&
-                                    (former->desired != JOB_STATE_LAUNCHED ||
-                                     !streq(former->file, unit->assignment.file));
         Once *once = once_of(unit);
 
         if (former->generation == unit->assignment.generation)
                 return;
         once_clear(unit);
-        once->since = may_follow_job ? once->requested : now;
+        once->since = unit->assignment.follows_job ? once->requested : now;
         once->requested = now;
 }
 

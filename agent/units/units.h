@@ -19,7 +19,7 @@ bool agent_needs_visit(const AgentUnit *other, bool (*visit)(AgentUnit *unit, Ag
  * `other`; or NULL. */
 const AgentUnit *agent_needs_keeper(const AgentUnit *other);
 
-/* The unit's handover has ended: mark the units that it may have kept here. */
+/* The unit need not run here any more: mark the units that it may have kept here. */
 void agent_needs_release(const AgentUnit *unit);
 
 /* Read the unit's file: what it needs, and whether it is a job. Returns false if there is no memory
