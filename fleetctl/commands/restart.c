@@ -8,12 +8,14 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/wait.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-name.h"
 
@@ -33,6 +35,7 @@ typedef struct Work {
         const Cli *cli; /* borrowed */
         Found found;
         Snapshot snapshot; /* shows where the copies of global units are */
+        Page neighbours;   /* all states of the machines that have several of the units */
         Filter filter;
         Changes changes;
         size_t n_refused;
@@ -42,6 +45,7 @@ static void work_done(Work *work) {
         changes_done(&work->changes);
         found_done(&work->found);
         snapshot_done(&work->snapshot);
+        page_done(&work->neighbours);
         filter_done(&work->filter);
 }
 
@@ -116,6 +120,27 @@ static int read_snapshot(Work *work, Diag *diag) {
         return r;
 }
 
+/* Two units may depend on each other through a third that is not restarted. */
+static int read_neighbours(Work *work, Diag *diag) {
+        _cleanup_(strlist_done) StrList seen = { 0 }, shared = { 0 };
+        bool has_relations = false;
+
+        FOREACH_IN_ARRAY (const Change, change, work->changes.items, work->changes.n_items) {
+                const char *machine = change->current->machine_id;
+                const UnitState *state = states_find(&work->snapshot.states, change->name, machine);
+
+                if (!machine || !state)
+                        continue;
+                has_relations |= unit_relations_any(&state->relations);
+                xstrlist_add_once(strlist_has(&seen, machine) ? &shared : &seen, machine);
+        }
+        if (!has_relations || shared.n_items == 0)
+                return 0;
+        work->changes.states = &work->neighbours;
+        return client_list(work->cli->client, LIST_STATES, (ListScope){ .machines = &shared },
+                           &work->neighbours, diag);
+}
+
 static int gather_changes(Work *work, Diag *diag) {
         int r = read_snapshot(work, diag);
 
@@ -125,7 +150,8 @@ static int gather_changes(Work *work, Diag *diag) {
         for (size_t i = 0; i < work->found.n_units; i++)
                 add_unit(work, i);
         changes_examine(&work->changes, &work->snapshot);
-        return newer_check(work->cli->client, &work->changes, &work->snapshot, diag);
+        return read_neighbours(work, diag)
+                       ?: newer_check(work->cli->client, &work->changes, &work->snapshot, diag);
 }
 
 static int restart_all(const Work *work) {

@@ -80,6 +80,7 @@ typedef struct Change {
 typedef struct Changes {
         Change *items; /* owned array */
         size_t n_items;
+        const Page *states; /* borrowed, or NULL; they say how units depend on each other */
 } Changes;
 
 /* Make room for `n_max` changes. */

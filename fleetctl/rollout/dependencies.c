@@ -4,6 +4,7 @@
  * that a machine has, its systemd decides the order. */
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/graph.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/activation.h"
@@ -24,6 +25,25 @@ Step *rollout_find_step(const Rollout *rollout, const char *name) {
 static void add(Step *step, Dependency dependency) {
         if (step && dependency.step && dependency.step != step)
                 *XARRAY_APPEND(step->dependencies, step->n_dependencies) = dependency;
+}
+
+static bool search(Step *step, const Step *goal) {
+        if (step == goal)
+                return true;
+        if (step->is_visited)
+                return false;
+        step->is_visited = true;
+        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
+                if (search(dependency->step, goal))
+                        return true;
+        return false;
+}
+
+/* Does the step wait for `goal`, directly or through others? */
+static bool leads_to(const Rollout *rollout, Step *step, const Step *goal) {
+        FOREACH_STEP (other, rollout)
+                other->is_visited = false;
+        return search(step, goal);
 }
 
 /* --- order --- */
@@ -114,41 +134,40 @@ static bool may_be_delayed(const Change *change) {
 }
 
 /* systemd orders only the jobs that it has, so it must get the earlier unit's job no later. A unit that is
- * down gets its job with its start, and only other starts wait for that. */
+ * down and gets new content has its job only after the load, and a stop does not wait long for that. */
 static bool keeps_order(const Step *step, const Step *earlier) {
         return start_on_one_machine(step, earlier) && !may_be_delayed(earlier->change) &&
-               (health_is_up(earlier->health) || step->change->kind == CHANGE_STATE);
+               (health_is_up(earlier->health) || earlier->change->kind != CHANGE_CONTENT ||
+                step->change->kind == CHANGE_STATE);
 }
 
-/* Appends the units whose restart systemd extends to this one, as it runs now. */
-static void add_needed(const Change *change, StrList *names) {
-        static const char keys[][10] = { "Requires", "Requisite", "BindsTo", "PartOf" };
-        _cleanup_(strlist_done) StrList words = { 0 };
+/* One dependency that systemd has, on a unit of the same machine. It is of the content that runs, so
+ * one that only orders gives way to the new contents. */
+static void add_reported(const Rollout *rollout, Step *step, const char *name, bool is_needed) {
+        Step *other = rollout_find_step(rollout, name);
 
-        if (!change->current || !change->current->options)
-                return;
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                must(unit_read_words(change->current->options, "Unit", keys[i], change->name,
-                                     &words));
-        for (size_t i = 0; i < words.n_items; i++)
-                xstrlist_add_once(names, words.items[i]);
+        if (is_needed && start_on_one_machine(step, other))
+                add(step, (Dependency){ other, .must_succeed = true });
+        else if (other && !other->change->is_global && !leads_to(rollout, other, step))
+                add(step, (Dependency){ other });
 }
 
-/* The restart may reach it through units that do not change. */
-static void find_needed(const Rollout *rollout, Step *step) {
-        const Changes *changes = rollout->changes;
-        _cleanup_(strlist_done) StrList names = { 0 };
+/* The needs come first, since an order gives way to them, too. */
+static void find_reported(const Rollout *rollout) {
+        _cleanup_(graph_done) Graph graph = { 0 };
 
-        add_needed(step->change, &names);
-        for (size_t i = 0; i < names.n_items; i++) {
-                Step *other = rollout_find_step(rollout, names.items[i]);
+        graph_make(rollout->changes->states, &graph);
+        for (GraphEdges edges = GRAPH_NEEDS; edges <= GRAPH_ALL; edges++)
+                FOREACH_STEP (step, rollout) {
+                        _cleanup_(strlist_done) StrList names = { 0 };
+                        const Change *change = step->change;
 
-                if (start_on_one_machine(step, other))
-                        add(step, (Dependency){ other, .must_succeed = true });
-                FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
-                        if (quadlet_is_same_service(names.items[i], change->name))
-                                add_needed(change, &names);
-        }
+                        if (change->current && change->current->machine_id)
+                                graph_list_earlier(&graph, change->current->machine_id,
+                                                   change->name, edges, &names);
+                        for (size_t i = 0; i < names.n_items; i++)
+                                add_reported(rollout, step, names.items[i], edges == GRAPH_NEEDS);
+                }
 }
 
 /* Apart from its ties, a restart follows the order of its arguments. */
@@ -167,25 +186,9 @@ static void find_ties(const Rollout *rollout, Step *step) {
 
 /* --- units that must not start yet --- */
 
-static bool search(Step *step, const Step *goal) {
-        if (step == goal)
-                return true;
-        if (step->is_visited)
-                return false;
-        step->is_visited = true;
-        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
-                if (search(dependency->step, goal))
-                        return true;
-        return false;
-}
-
 /* A step cannot wait for one that waits for it. */
 static void add_pulled(const Rollout *rollout, Step *step, Step *pulled) {
-        if (!step || !pulled || !pulled->is_staged)
-                return;
-        FOREACH_STEP (other, rollout)
-                other->is_visited = false;
-        if (!search(pulled, step))
+        if (step && pulled && pulled->is_staged && !leads_to(rollout, pulled, step))
                 add(step, (Dependency){ pulled, .is_pulled = true });
 }
 
@@ -252,12 +255,11 @@ static void find_staged(Rollout *rollout) {
 void rollout_find_dependencies(Rollout *rollout) {
         if (rollout->policy->order == ROLLOUT_BY_TEMPLATE)
                 return;
-        FOREACH_STEP (step, rollout) {
+        FOREACH_STEP (step, rollout)
                 if (step->change->file)
                         find_dependencies(rollout, step);
-                if (starts_in_place(step))
-                        find_needed(rollout, step);
-        }
+        if (rollout->changes->states)
+                find_reported(rollout);
         FOREACH_STEP (step, rollout)
                 find_ties(rollout, step);
         find_staged(rollout);

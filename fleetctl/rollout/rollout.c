@@ -375,6 +375,19 @@ static void advance_stopped(Rollout *rollout, Step *step) {
         free(dropped.items);
 }
 
+/* systemd would run a job again for each unit that requires it, unless the request says that it has just
+ * run. */
+static void note_jobs(const Rollout *rollout, Requests *requests) {
+        bool has_run_job = false;
+
+        FOREACH_STEP (step, rollout)
+                has_run_job |= step_is_gate(step, rollout->policy) && step->is_accepted &&
+                               step->state == STEP_DONE && !step->keeps_running;
+        FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items)
+                request->unit.follows_job = has_run_job && request->kind == REQUEST_CHANGE &&
+                                            request->step->change->desired == JOB_STATE_LAUNCHED;
+}
+
 void rollout_decide(Rollout *rollout, Requests *requests) {
         const RolloutPolicy *policy = rollout->policy;
 
@@ -395,6 +408,7 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
         count(rollout);
         revert_others(rollout);
         begin_turn(rollout, requests);
+        note_jobs(rollout, requests);
 }
 
 void rollout_stop(Rollout *rollout, const Request *unsent, size_t n_unsent) {

@@ -81,6 +81,26 @@ static UnitFile *read_former(const Run *run, Step *step) {
         return NULL;
 }
 
+/* A copy that systemd has stopped, or whose start it has cancelled, says nothing about its content. */
+static void excuse_if_stopped(const Run *run, Step *step) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+        const UnitState *state;
+
+        if (step->failure != WAIT_END_FAILED || step->change->is_global)
+                return;
+        FOREACH_STEP (other, &run->rollout)
+                if (other != step && other->service == step->service &&
+                    other->failure != WAIT_END_NONE)
+                        return;
+        xstrlist_add(&names, step->change->name);
+        if (client_list(run->cli->client, LIST_STATES, (ListScope){ .units = &names }, &states,
+                        &(Diag){ 0 }) < 0)
+                return;
+        state = states_find(&states, step->change->name, NULL);
+        step->service->is_blameless |= state && state->is_stopped && !state->fell;
+}
+
 /* A failed read does not block the revert. */
 static void answer_former(const Run *run, Step *step) {
         const Change *change = step->change;
@@ -88,6 +108,7 @@ static void answer_former(const Run *run, Step *step) {
         UnitFile *former = NULL;
         Diag diag = { 0 };
 
+        excuse_if_stopped(run, step);
         if (change->current && change->predecessors.n_items == 0 &&
             (change->kind != CHANGE_CONTENT || change_leaves_bad_version(change)))
                 former = read_former(run, step);

@@ -88,7 +88,7 @@ static void describe_reverted(const Step *step, bool is_one, Buf *out) {
         else if (step->service->is_blameless)
                 xbuf_printf(
                         out,
-                        "%s the former version %.*s again, because a unit that it depends on has failed",
+                        "%s the former version %.*s again, because a unit that it depends on has failed, or systemd has stopped it",
                         is_one ? "has" : "have", UNIT_HASH_SHORT, step->former_hash);
         else if (step->failure == WAIT_END_NONE ||
                  (change->workload == WORKLOAD_SERVICE &&

@@ -28,6 +28,13 @@ def server(*unit, start_s=0.2, stop_s=0.3, fleet=()):
                             "ExecStart=/bin/sleep infinity", f"ExecStop={shell(note('stopping'), f'sleep {stop_s}', note('stopped'))}"], fleet)
 
 
+def active_early(*unit):
+    """A service whose start job ends before its check has passed, because it has RuntimeDirectory=."""
+    late = shell("sleep 0.5", note("started"), "touch /run/store/ready", "exec sleep infinity")
+    return unit_file(unit, ["RuntimeDirectory=store", f"ExecStartPre={shell(note('starting'))}", f"ExecStart={late}"],
+                     ["HealthCheck=exec test -e /run/store/ready"])
+
+
 def job(*unit, status=0):
     return unit_file(unit, ["Type=oneshot", f"ExecStart={shell(note('starting'), 'sleep 0.5', note('started'), f'exit {status}')}"])
 
@@ -53,6 +60,14 @@ class DependencyTest(ClusterTest):
             (self.folder / f"{name}.service").write_text(text)
         if target:
             (self.folder / "app.target").write_text(unit_file([target]))
+
+    def add_drop_in(self, name, *unit):
+        """Give the service a drop-in that only the machines have."""
+        for machine in self.machines:
+            folder = machine.root / f"etc/systemd/system/{name}.service.d"
+            folder.mkdir()
+            self.addCleanup(shutil.rmtree, folder)
+            (folder / "machine.conf").write_text(unit_file(unit))
 
     def edit(self, old, new, *names):
         self.put(**{name: (self.folder / f"{name}.service").read_text().replace(old, new) for name in names})
@@ -120,6 +135,28 @@ class Updates(DependencyTest):
         self.assert_started_in_turn("db", "web")
         result.ok()
 
+    def test_a_restart_follows_what_only_systemd_knows(self):
+        self.add_drop_in("api", *needs("db"))
+        self.put(db=server(), api=server(), web=server(*needs("api")))
+        self.apply().ok()
+        self.run_to_end("restart", "--healthy-for=0", "web", "db").ok()
+        self.assert_started_in_turn("db", "api", "web")
+
+    def test_a_restart_takes_two_units_in_turns_that_a_third_needs(self):
+        self.put(left=server(), right=server(), web=server(*needs("left"), *needs("right")))
+        self.apply().ok()
+        self.run_to_end("restart", "--healthy-for=0", "right", "left").ok()
+        self.assertLess(self.events("").index("started right"), self.events("").index("stopping left"))
+
+    def test_units_that_are_only_ordered_stop_in_reverse(self):
+        self.put(early=server(stop_s=0), late=server("After=early.service"))
+        self.apply().ok()
+        for run in (lambda: self.update("early", "late"), lambda: self.run_to_end("restart", "--healthy-for=0", "early", "late"),
+                    lambda: self.run_to_end("stop", "early", "late")):
+            run().ok()
+            self.assertEqual(self.events("stop"), ["stopping late", "stopped late", "stopping early", "stopped early"])
+        wait_for(lambda: not self.barriers(), 5, "the barriers have ended")
+
     def test_an_update_of_two_starts_each_once(self):
         self.put(db=server(), web=server(*needs("db")))
         self.apply().ok()
@@ -140,6 +177,13 @@ class Updates(DependencyTest):
         self.assertFalse(self.home.is_active("client"))
         self.apply().ok()
         self.assert_runs("client", 1)
+
+    def test_apply_knows_at_once_what_a_stop_took_along(self):
+        self.put(vpn=server(start_s=0, stop_s=0), client=server("BindsTo=vpn.service", "After=vpn.service", start_s=0, stop_s=0))
+        self.apply().ok()
+        for _ in range(5):  # after four reports in a row, a unit is reported once a second
+            self.home.exec("sh", "-c", f"fleetctl stop vpn && fleetctl apply --healthy-for=0 {FOLDER}").ok()
+            self.assert_runs("client", 1)
 
     def test_apply_starts_what_was_stopped_during_its_start(self):
         script = shell('trap "exit 0" TERM', "while test -e /run/pause; do sleep 0.05; done", "systemd-notify --ready", "sleep infinity & wait")
@@ -164,6 +208,14 @@ class Updates(DependencyTest):
         self.assertEqual(result.rc, 1, str(result))
         self.assertIn("systemd has stopped it", result.err)
         self.assert_runs("db", 1)
+
+    def test_a_cancelled_start_is_no_verdict_on_the_version(self):
+        self.put(web=server())
+        self.apply().ok()
+        self.edit("[Service]\n", "[Service]\nExecStartPre=systemctl stop --no-block web\nExecStartPre=sleep 60\n", "web")
+        self.assertEqual(self.update("web").rc, 1)
+        self.assert_runs("web", 1)
+        self.assertNotIn("failed", self.home.fleetctl("history", "web").ok())
 
     def test_an_upheld_service_ends_with_its_unit(self):
         self.put(target="Upholds=worker.service", worker=unit_file([], ["ExecStart=/bin/sleep 7002"]))
@@ -250,6 +302,11 @@ class Updates(DependencyTest):
         self.assert_started_in_turn("migrate", "web", "api")
         self.assertIn("its start runs migrate.service again", self.update("web", version=3).ok())
         self.assert_started_in_turn("migrate", "web")
+        self.edit("sleep 0.4", "sleep 0.3", "migrate")
+        self.apply().ok()
+        self.assert_started_in_turn("migrate")
+        self.update("web", version=4).ok()
+        self.assert_started_in_turn("migrate", "web")
 
 
 class FirstStarts(DependencyTest):
@@ -272,18 +329,18 @@ class FirstStarts(DependencyTest):
         self.assert_started_in_turn("prepare", "back", "edge")
 
     def test_units_of_one_request_start_in_an_order_that_only_the_machine_knows(self):
-        drop_in = self.home.root / "etc/systemd/system/zone.service.d/order.conf"
-        drop_in.parent.mkdir()
-        self.addCleanup(shutil.rmtree, drop_in.parent)
-        drop_in.write_text("[Unit]\nBefore=app.service\n")
+        self.add_drop_in("zone", "Before=app.service")
         self.put(zone=server(), app=server())
         self.apply().ok()
         self.assert_started_in_turn("zone", "app")
 
     def test_before_waits_for_a_check_that_systemd_does_not_know(self):
-        late = shell("sleep 0.5", note("started"), "touch /run/store/ready", "exec sleep infinity")
-        self.put(store=unit_file(["Before=cache.service"], ["RuntimeDirectory=store", f"ExecStartPre={shell(note('starting'))}", f"ExecStart={late}"],
-                                 ["HealthCheck=exec test -e /run/store/ready"]), cache=server())
+        self.put(store=active_early("Before=cache.service"), cache=server())
+        self.apply().ok()
+        self.assert_started_in_turn("store", "cache")
+
+    def test_a_target_waits_for_such_a_check(self):
+        self.put(target="Wants=store.service", store=active_early(), cache=server("After=app.target"))
         self.apply().ok()
         self.assert_started_in_turn("store", "cache")
 
@@ -306,10 +363,21 @@ class Moves(DependencyTest):
 
     def test_a_drain_stops_a_sidecar_last(self):
         other = self.machines[0]
-        self.put(proxy=server(), main=server("Wants=proxy.service", "After=proxy.service", start_s=0.5, fleet=["MachineOf=proxy.service"]))
+        self.put(proxy=server(), main=server("Wants=proxy.service", start_s=0.5, fleet=["MachineOf=proxy.service"]))
+        self.add_drop_in("main", "After=proxy.service")
         self.home.fleetctl("drain", other.name).ok()
         self.apply().ok()
         self.home.fleetctl("undrain", other.name).ok()
         self.addCleanup(self.home.fleetctl, "undrain", self.home.name)
         self.run_to_end("drain", "--wait", self.home.name).ok()
         self.assertEqual(self.events("stop"), ["stopping main", "stopped main", "stopping proxy", "stopped proxy"])
+
+    def test_a_drain_moves_a_service_that_is_part_of_its_target(self):
+        self.put(web=server("PartOf=app.target", fleet=["HealthyFor=3"]))  # so the target may go first
+        (self.folder / "app.target").write_text(unit_file(["Wants=web.service"], fleet=["MachineOf=web.service"]))
+        self.home.fleetctl("drain", self.machines[0].name).ok()
+        self.apply().ok()
+        self.home.fleetctl("undrain", self.machines[0].name).ok()
+        self.addCleanup(self.home.fleetctl, "undrain", self.home.name)
+        self.run_to_end("drain", "--wait", self.home.name).ok()
+        self.assertFalse(self.home.is_active("web"))

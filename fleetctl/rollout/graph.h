@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* How the units of each machine depend on each other, as their states report it from systemd. Pure. */
+
+#include "lib/base/collections/hash-map.h"
+#include "lib/base/collections/strlist.h"
+#include "lib/model/entity/entity.h"
+
+/* A zeroed one is empty. */
+typedef struct Graph {
+        HashMap nodes;
+        size_t n_searches;
+} Graph;
+
+/* Which dependencies a search follows. */
+typedef enum GraphEdges {
+        GRAPH_NEEDS, /* those along which systemd extends a restart */
+        GRAPH_ALL,   /* also those that only order */
+} GraphEdges;
+
+/* Make the graph of these states. It borrows nothing from them. */
+void graph_make(const Page *states, Graph *ret_graph);
+
+/* Free everything. */
+void graph_done(Graph *graph);
+
+/* Append the units that this one depends on, directly or through others; each once. */
+void graph_list_earlier(Graph *graph, const char *machine, const char *name, GraphEdges edges,
+                        StrList *ret_names);
