@@ -5,21 +5,7 @@ from collections import namedtuple
 
 from draw import CRASHES, LOGGING
 
-Difference = namedtuple("Difference", "kind number step units text")
-
-
-def _waits_for_a_job(unit):
-    return any(earlier.kind == "job" for earlier in unit.after)
-
-
-# The differences that are meant: name -> whether a Difference is one. docs/compatibility.md gives the reason for each.
-ACCEPTED = {
-    "the old process runs until its job has succeeded": lambda d: d.kind == "stop-order" and d.step.verb == "change" and _waits_for_a_job(d.units[1]),
-}
-
-
-def accepted_as(difference):
-    return next((name for name, applies in ACCEPTED.items() if applies(difference)), None)
+Difference = namedtuple("Difference", "kind number step units found expected")
 
 
 def _lines(outcome, event, unit):
@@ -58,7 +44,10 @@ def _facts(story, step, outcome):
     return facts
 
 
-def _describe(kind, units, found, expected):
+def describe_difference(difference):
+    kind, _, _, units, found, expected = difference
+    if kind == "hang":
+        return found
     names = [unit.name for unit in units]
     if kind == "start-order":
         return f"{names[1]} begins before {names[0]} is ready"
@@ -75,13 +64,13 @@ def compare(story, outcomes, first, second):
             break
         n_compared = number
         if outcome.running is None:
-            differences.append(Difference("hang", number, step, (), outcome.output.splitlines()[0]))
+            differences.append(Difference("hang", number, step, (), outcome.output.splitlines()[0], None))
             break
         found, expected, again = (_facts(story, step, each) for each in (outcome, one, other))
         for (kind, units), value in expected.items():
             is_binding = value == again[kind, units] and value is not None and value is not False  # an order that systemd breaks binds nobody
             if is_binding and found[kind, units] not in (value, None):
-                differences.append(Difference(kind, number, step, units, _describe(kind, units, found[kind, units], value)))
+                differences.append(Difference(kind, number, step, units, found[kind, units], value))
         if not (outcome.running == one.running == other.running and outcome.has_succeeded == one.has_succeeded):
             break
     return differences, n_compared

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 NAMES = ("api", "auth", "cache", "db", "edge", "index", "mail", "proxy", "queue", "web")
 SUFFIXES = {"job": "service", "setup": "service", "timed": "service"}  # of the kinds that are not named after theirs
 WITH_PROCESS = ("service", "container")
+TAKES_ALONG = ("Requires", "Requisite", "BindsTo", "PartOf")
 ENDING = ("job", "timed")  # a job runs for a request, and a timed one for its timer
 LOGGING = (*WITH_PROCESS, *ENDING, "setup")  # setup: a oneshot service with RemainAfterExit=yes
 NEEDS = ("Requires", "Wants", "BindsTo", "Upholds")
@@ -22,6 +23,7 @@ class Unit:
     kind: str
     lines: list = field(default_factory=list)  # (section, key, value); the section "machine" is [Unit] in a drop-in that only the machines have
     after: list = field(default_factory=list)  # the units that it is ordered after, by whichever setting
+    needs: list = field(default_factory=list)  # those whose restart systemd extends to it
     start_s: float = 0  # a job's run, like every stop, lasts long enough for one systemctl to queue all that it was asked for
     stop_s: float = 0
     has_check: bool = False
@@ -90,6 +92,7 @@ class Story:
             for user in self._some(services):
                 user.lines.append(("Service", "Slice", base.name) if base.kind == "slice" else ("Unit", "RequiresMountsFor", f"/{base.stem}"))
                 user.after.append(base)
+                user.needs.append(base)
         related = self.of_kind(*LOGGING, "target")
         for index, later in enumerate(related[1:], 1):
             for earlier in self._random.sample(related[:index], min(index, self._random.choice((1, 1, 2)))):
@@ -103,6 +106,7 @@ class Story:
         if earlier.kind == later.kind == "container" and self._chance(0.3) and not any(key == "Network" for _, key, _ in later.lines):
             later.lines.append(("Container", "Network", earlier.file))
             later.after.append(earlier)
+            later.needs.append(earlier)
             return
         if earlier.kind in ENDING:  # the other settings need a unit that stays active
             key = self._weighted(Requires=2, Wants=1, After=3)
@@ -128,6 +132,8 @@ class Story:
             other.lines.append(("Install", {"Requires": "RequiredBy", "Wants": "WantedBy"}[key], unit.name))
         else:
             unit.lines.append(("machine" if self._chance(0.1) else "Unit", key, other.name))
+        if key in TAKES_ALONG:
+            unit.needs.append(other)
         other.is_upheld |= key == "Upholds"
         other.is_needed |= key in NEEDS and unit.kind not in ENDING and self.units.index(other) < self.units.index(unit)
 

@@ -20,7 +20,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent.parent
 KINDS = {"console", "sh", "ini", "ini-unit", "json", "c", "text", "fleetctl"}
-PAGES = ["README.md", "docs/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
+PAGES = ["README.md", "docs/*.md", "docs/reference/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
 MANUALS = {"fleet.conf.5.in": "ini", "fleet.unit.5.in": "ini-unit", "fleetctl.1.in": "fleetctl"}
 
 # Text that differs between clusters.

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The differences from plain systemd that are meant. docs/compatibility.md gives the reason for each.
+
+None of them concerns the exit code, the units that run in the end, or their versions."""
+
+from itertools import combinations
+
+ORDERS = ("start-order", "stop-order")
+
+
+def _reachable(unit, neighbours):
+    """Return the unit, and all that it depends on through others."""
+    found, rest = set(), [unit]
+    while rest:
+        found.add(current := rest.pop())
+        rest += [other for other in neighbours(current) if other not in found]
+    return found
+
+
+def _needed(unit):
+    return _reachable(unit, lambda each: each.needs)
+
+
+def _earlier(unit):
+    return _reachable(unit, lambda each: each.needs + each.after)
+
+
+def _causes(difference):
+    """Return the units of the step that restart those of the difference: by themselves, or since systemd takes them along."""
+    return [named for named in difference.step.units if any(named in _needed(unit) for unit in difference.units)]
+
+
+def _only_starts_more(difference):
+    return difference.kind == "starts" and len(difference.found) > len(difference.expected) and difference.found[-1:] == difference.expected[-1:]
+
+
+def _is_of_turns(difference):
+    """Could separate restarts of several units explain it?"""
+    return (difference.kind in ORDERS or _only_starts_more(difference)) and len(_causes(difference)) > 1
+
+
+def _job_stops_nothing(difference):
+    jobs = [unit for unit in difference.step.units if unit.kind == "job"]
+    if difference.kind == "starts":
+        return not difference.found and any(job in _needed(difference.units[0]) for job in jobs)
+    return difference.step.verb == "change" and _is_of_turns(difference) and any(job in _earlier(cause) for job in jobs for cause in _causes(difference))
+
+
+def _restart_takes_turns(difference):
+    def go_together(one, other):
+        return "job" not in (one.kind, other.kind) and (one in _earlier(other) or other in _earlier(one))
+
+    if difference.step.verb != "restart" or all(go_together(*pair) for pair in combinations(difference.step.units, 2)):
+        return False
+    return _is_of_turns(difference) or (_only_starts_more(difference) and difference.units[0].kind == "job")
+
+
+def _container_passes_first(difference):
+    containers = [unit for unit in difference.step.units if unit.kind == "container"]
+    return _is_of_turns(difference) and any(container in _earlier(cause) - {cause} for container in containers for cause in _causes(difference))
+
+
+def _drop_in_misses_a_late_unit(difference):
+    if difference.kind != "start-order" or difference.step.verb not in ("apply", "drain", "reboot", "failover"):
+        return False
+    earlier, later = difference.units
+    late_kinds = ("job", "container") if difference.number == 1 else ("container",)
+    between = {unit for unit in _earlier(later) if earlier in _earlier(unit)}
+    return (any(unit.kind in late_kinds for unit in _earlier(earlier)) and
+            any(section == "machine" and name in (other.name for other in between) for unit in between for section, _, name in unit.lines))
+
+
+def _unneeded_unit_starts_alone(difference):
+    return _only_starts_more(difference) and ("Unit", "StopWhenUnneeded", "yes") in difference.units[0].lines
+
+
+def _starts_once(difference):
+    return difference.kind == "starts" and 0 < len(difference.found) < len(difference.expected) and set(difference.found) == set(difference.expected)
+
+
+ACCEPTED = {
+    "a job stops nothing": _job_stops_nothing,
+    "a container passes before the units after it change": _container_passes_first,
+    "restart takes jobs and unrelated units in turns": _restart_takes_turns,
+    "a drop-in of the machine does not wait for a unit that fleet delays": _drop_in_misses_a_late_unit,
+    "a unit with StopWhenUnneeded= is started before it is needed": _unneeded_unit_starts_alone,
+    "a unit starts once where systemctl starts it twice": _starts_once,
+}
+
+
+def accepted_as(difference):
+    return next((name for name, applies in ACCEPTED.items() if applies(difference)), None)
