@@ -9,7 +9,7 @@ secret. No other unit may have lost its process.
 import re
 import time
 
-from harness import BUSY, TOP, Cluster, service, wait_for
+from harness import BUSY, DOCTOR_PAUSE_S, TOP, Cluster, service, wait_for
 from joined import join_arguments, store_arguments, write_config
 
 STATE = "/var/lib/fleet"
@@ -76,7 +76,7 @@ class Damaged:
             other.power_off()
         self.processes = self.list_processes()
         for machine in self.machines:
-            wait_for(lambda m=machine: self.is_whole(m), WAIT_S)
+            wait_for(lambda m=machine: self.is_whole(m), WAIT_S, pause_s=DOCTOR_PAUSE_S)
 
     def list_processes(self):
         return [machine.main_pid(f"{machine.name}.service") for machine in self.machines]
@@ -135,6 +135,7 @@ class Damaged:
                     break
             except AssertionError as error:
                 assert time.monotonic() < deadline, f"not repaired, after {commands or 'no command'}: {error}"
+                time.sleep(DOCTOR_PAUSE_S)
         assert self.list_processes() == self.processes, "units have lost their processes"
         assert not (reports := self.cluster.new_sanitizer_reports()), reports
         return commands

@@ -29,12 +29,13 @@ TOP = Path(__file__).resolve().parent.parent.parent
 LAB = TOP / "tests" / "lab" / "lab"
 TTL_S = 3  # agent_ttl of every test cluster that sets no other
 BUSY = 3  # everything may take this many times longer than on an idle host
+DOCTOR_PAUSE_S = 1  # for wait_for(): a run of doctor starts programs on every machine
 PREFIX = "/fleet/"
 STORE = "etcd"  # the default store of a cluster; or "served"
 
 MACHINE_ENV = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "TERM": "dumb",
                "ASAN_OPTIONS": "malloc_context_size=8:quarantine_size_mb=32"}
-SANITIZER_REPORT = re.compile(r"ERROR: (Address|Leak)Sanitizer|runtime error:")
+SANITIZER_REPORTS = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime error:")
 
 _PR_SET_CHILD_SUBREAPER = 36
 _lab_numbers = itertools.count(1)
@@ -365,6 +366,17 @@ class Machine(Station):
     def journal(self, unit="fleet.service"):
         return self.exec("journalctl", "--no-pager", "-o", "short-precise", "-u", unit).out
 
+    def sanitizer_reports(self):
+        """Return the first line of each report in fleetd's journal. journalctl takes far longer than a search of the journal's files, in
+        which short lines are not compressed. So it runs only if that search finds something, or cannot tell."""
+        try:
+            files = [path.read_bytes() for path in (self.root / "run/log/journal").glob("*/*")]
+        except OSError:
+            files = []
+        if files and not any(text.encode() in data for data in files for text in SANITIZER_REPORTS):
+            return []
+        return [line for line in self.journal().splitlines() if any(text in line for text in SANITIZER_REPORTS)]
+
     def configure(self, *options, ttl_s=TTL_S, timeout_s=60):
         """Write its fleet.conf (KEY=VALUE ..., in addition to the settings of every test cluster), and (re)start fleet there."""
         self.lab.call("configure", self.name, f"agent_ttl={ttl_s}s", "verbosity=1", *options, timeout_s=timeout_s).ok()
@@ -629,7 +641,7 @@ class Cluster:
         """Return reports of ASan, LSan or UBSan that have appeared in the journals since the last call."""
         if not _is_sanitized(self.install_root):
             return []
-        found = {f"{m.name}: {line}" for m in self.running() for line in m.journal().splitlines() if SANITIZER_REPORT.search(line)}
+        found = {f"{m.name}: {line}" for m in self.running() for line in m.sanitizer_reports()}
         new = sorted(found - self.seen_reports)
         self.seen_reports |= found
         return new

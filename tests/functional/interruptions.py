@@ -17,7 +17,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import TOP, Cluster, Machine, Result, service, wait_for
+from harness import DOCTOR_PAUSE_S, TOP, Cluster, Machine, Result, service, wait_for
 from joined import PKI, join_arguments, store_arguments, write_config
 
 STATE = "/var/lib/fleet"
@@ -266,7 +266,7 @@ def await_settled(cluster):
         assert now["doctor exits with 0"], [line for line in now if line.strip().startswith("!")]
         return time.monotonic() - since > SETTLED_S
 
-    wait_for(is_settled, WAIT_S, "the cluster has settled")
+    wait_for(is_settled, WAIT_S, "the cluster has settled", DOCTOR_PAUSE_S)
     return last
 
 
@@ -276,7 +276,7 @@ def await_equal(cluster, expected):
         assert found == expected, f"lacks {sorted(expected - found)}, and has {sorted(found - expected)}"
         return True
 
-    wait_for(is_equal, WAIT_S, "the cluster equals one in which the command ran once")
+    wait_for(is_equal, WAIT_S, "the cluster equals one in which the command ran once", DOCTOR_PAUSE_S)
 
 
 # ---- the rounds

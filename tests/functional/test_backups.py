@@ -4,7 +4,7 @@
 import json
 import secrets
 
-from harness import keep_journals_if_failed, service, wait_for
+from harness import DOCTOR_PAUSE_S, keep_journals_if_failed, service, wait_for
 from joined import JoinedTest
 
 FOLDER = "/var/lib/fleet/backups"
@@ -49,7 +49,7 @@ class Backups(JoinedTest):
         self.assertIn("--force", spare.fleetctl("backup", "/root/records").err)
         for text in chosen[0].exec("sh", "-c", f"cat {FOLDER}/*").ok(), spare.exec("cat", "/root/records").ok():
             self.assertEqual([part in text for part in ("secret/pw/", value, "PRIVATE KEY")], [True, False, False])
-        wait_for(lambda: "and 2 other machines" in store.fleetctl("doctor").out, 90, "doctor counts the copies")
+        wait_for(lambda: "and 2 other machines" in store.fleetctl("doctor").out, 90, "doctor counts the copies", DOCTOR_PAUSE_S)
 
         chosen[0].exec("systemctl", "stop", "fleet.service").ok()
         wait_for(lambda: not generations(chosen[0]), 90, "the machine that leaves has deleted its copies")

@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 from damage import STATE, Damaged
-from harness import TOP, Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
+from harness import DOCTOR_PAUSE_S, TOP, Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
 from interruptions import Enumeration, renumber
 from joined import PKI, JoinedCluster, join_arguments, store_arguments, write_config
 
@@ -58,7 +58,7 @@ class RecoveryTest(unittest.TestCase):
             token = (re.findall(r"fleet1-\S+", printed) or [token])[-1]
 
     def await_content(self, machine):
-        wait_for(lambda: machine.fleetctl("doctor").ok(), 40)
+        wait_for(lambda: machine.fleetctl("doctor").ok(), 40, pause_s=DOCTOR_PAUSE_S)
 
     def await_finding(self, machine, pattern):
         def says_so():
@@ -67,7 +67,7 @@ class RecoveryTest(unittest.TestCase):
             self.assertRegex(" ".join(doctor.out.split()), pattern)
             return True
 
-        wait_for(says_so, 40)
+        wait_for(says_so, 40, pause_s=DOCTOR_PAUSE_S)
 
     def files(self, machine, pattern):
         return sorted(path.name for path in (machine.root / STATE[1:]).glob(pattern))
