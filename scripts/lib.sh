@@ -105,14 +105,19 @@ debian_sources() { # prints where this host's apt gets Debian from: lines of add
 
 # ---- build
 
+declare -A last_options=() # by folder: after `meson configure`, ninja sets the build up again even if no option has changed
+
 set_up_build() { # FOLDER [MESON OPTION..]
         local folder=$1
         shift
-        if [ -e "$folder/build.ninja" ]; then
-                meson configure "$folder" "$@"
+        if [ ! -e "$folder/build.ninja" ]; then
+                meson setup "$folder" "$top" --prefix /usr "$@" || return
+        elif [ $# = 0 ] || [ "$*" = "${last_options[$folder]:-}" ]; then
+                return 0
         else
-                meson setup "$folder" "$top" --prefix /usr "$@"
+                meson configure "$folder" "$@" || return
         fi
+        last_options[$folder]=$*
 }
 
 build() { # FOLDER [MESON OPTION..]
