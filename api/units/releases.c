@@ -132,8 +132,10 @@ static int write_list(ApiCall *call) {
         return api_call_commit(call);
 }
 
-/* Returns 0, 1 if the transaction has no room for it, or a negative errno. */
-static int add_text(RegistryWrite *txn, ReleaseContent *content) {
+/* Adds the text of the content that follows those of the transaction, which begin at `first`. Returns 0, 1
+ * if it must go into the next transaction, or a negative errno. */
+static int add_text(RegistryWrite *txn, ReleaseContent *first) {
+        ReleaseContent *content = first + txn->n_ops;
         _cleanup_(buf_done) Buf text = buf_make(RECORD_MAX_BYTES);
         const UnitFile *file = content->options;
         AttachedFile attached;
@@ -143,6 +145,10 @@ static int add_text(RegistryWrite *txn, ReleaseContent *content) {
             (txn->n_ops > 0 && registry_write_bytes(txn) + text.n_bytes > ATTACHED_MAX_BYTES))
                 return r ?: 1;
         unit_text_hash(text.data, text.n_bytes, content->file);
+        /* A transaction may write a key only once. */
+        for (const ReleaseContent *earlier = first; earlier < content; earlier++)
+                if (streq(earlier->file, content->file))
+                        return 1;
         strlist_done(&content->files);
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 if (attached_is_option(&file->options[i]) &&
@@ -172,7 +178,7 @@ static int write_texts(ApiCall *call) {
         api_call_begin_write(call);
         for (size_t i = self->n_texts;
              r == 0 && i < release->n_contents && call->write.n_ops < STORE_TXN_OPS_MAX; i++)
-                r = add_text(&call->write, &release->contents[i]);
+                r = add_text(&call->write, &release->contents[self->n_texts]);
         if (r < 0)
                 return r;
         if (self->n_texts < release->n_contents)
