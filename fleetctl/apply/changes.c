@@ -335,19 +335,13 @@ static void check_names(const Comparison *comparison, const FolderUnit *wanted,
         }
 }
 
-/* Without a unit that it needs or follows, a unit stops. Without a file that it names a container keeps
- * running, so nobody would notice until it has to move. */
-static void check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
+void changes_list_needed(const FolderUnit *wanted, StrList *ret_names) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
-        _cleanup_(strlist_done) StrList named = { 0 };
         _cleanup_(freep) char *activated = NULL;
 
-        check_oom(quadlet_named(wanted->file, wanted->name, &named));
-        check_names(comparison, wanted, &named, true);
         if (wanted->desired == JOB_STATE_INACTIVE)
                 return;
-
         must(requirements_new(&requirements, wanted->file, wanted->name));
         must(unit_needs(wanted->file, wanted->name, &needs));
         must(wait_for_read(wanted->file, wanted->name, &needs.to_start));
@@ -355,8 +349,21 @@ static void check_named_stay(const Comparison *comparison, const FolderUnit *wan
         /* A timer or socket may be meant for a service that is installed on the machines. */
         if (activated)
                 strlist_remove(&needs.to_start, activated);
-        check_names(comparison, wanted, &requirements->machine_of, false);
-        check_names(comparison, wanted, &needs.to_start, false);
+        for (size_t i = 0; i < requirements->machine_of.n_items; i++)
+                xstrlist_add(ret_names, requirements->machine_of.items[i]);
+        for (size_t i = 0; i < needs.to_start.n_items; i++)
+                xstrlist_add(ret_names, needs.to_start.items[i]);
+}
+
+/* Without a unit that it needs or follows, a unit stops. Without a file that it names a container keeps
+ * running, so nobody would notice until it has to move. */
+static void check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
+        _cleanup_(strlist_done) StrList named = { 0 }, needed = { 0 };
+
+        check_oom(quadlet_named(wanted->file, wanted->name, &named));
+        check_names(comparison, wanted, &named, true);
+        changes_list_needed(wanted, &needed);
+        check_names(comparison, wanted, &needed, false);
 }
 
 static void walk(Comparison *comparison, const Folder *folder) {

@@ -26,6 +26,7 @@ void intent_done(Intent *intent) {
         folder_done(&intent->folder);
         page_done(&intent->saved);
         strlist_done(&intent->gone);
+        strlist_done(&intent->lost);
         free_text(intent->commit);
         *intent = (Intent){ 0 };
 }

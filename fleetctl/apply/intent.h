@@ -15,6 +15,7 @@ typedef struct Intent {
         Folder folder;
         Page saved;   /* the units of a saved plan */
         StrList gone; /* those that it destroys */
+        StrList lost; /* of a rollback: the units of its release that the cluster no longer has */
         Snapshot cluster;
         Changes changes;
 } Intent;

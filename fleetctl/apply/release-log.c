@@ -4,6 +4,7 @@
  * once, the later one owns the latest update; the other still gives its own release an outcome. */
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
@@ -61,8 +62,10 @@ static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argumen
                             ?: apply(&edit) ?: put(&edit);
                 diag = edit.diag;
         }
+        if (r == -ECANCELED)
+                log->why_stopped = diag;
         log->written_us = env_now_us(env_system());
-        if (r < 0 && r != -EOPNOTSUPP && r != -EPERM && warns)
+        if (r < 0 && r != -EOPNOTSUPP && r != -EPERM && r != -ECANCELED && warns)
                 (void)cli_fail("Cannot record the release for 'fleetctl rollback --set=%s': %s",
                                log->set, *diag.message ? diag.message : strerror(-r));
         return r;
@@ -108,15 +111,36 @@ static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
         return 0;
 }
 
-/* Only a rollback stops another update; two applies share the services (fleetctl/rollout). */
-static int edit_heartbeat(Edit *edit) {
+/* The latest update wins. Returns -ECANCELED with a message. */
+static int give_way(Edit *edit) {
         const ReleasesRecord *record = &edit->record;
-        const Release *own = releases_find(record, edit->log->number);
+        const Release *latest = releases_find(record, record->to);
+        const char *set = edit->log->set;
 
-        if (is_latest(edit->log, record) || record->command ||
-            (record->outcome == RELEASE_COMPLETE && !(own && own->outcome == RELEASE_ROLLED_BACK)))
+        if (!latest || latest != record->releases || record->to == edit->log->number)
+                return diag_set(&edit->diag, -ECANCELED,
+                                "another command is rolling the set %s back", set);
+        return diag_set(&edit->diag, -ECANCELED,
+                        "another command has taken over the set %s, with release %" PRIu64 " by %s",
+                        set, latest->number, latest->by ?: "an unknown user");
+}
+
+/* Two applies of the same release share its services (fleetctl/rollout). */
+static int edit_heartbeat(Edit *edit) {
+        const ReleaseLog *log = edit->log;
+        const ReleasesRecord *record = &edit->record;
+
+        if (record->to == log->number &&
+            (record->command || !log->command || record->outcome == RELEASE_COMPLETE))
                 return set_outcome(edit, RELEASE_IN_PROGRESS);
-        return -ECANCELED;
+        return give_way(edit);
+}
+
+/* Makes the update that is in progress stop, as for a rollback to this release. */
+static void stop_update(ReleasesRecord *record, uint64_t number) {
+        free_text(TAKE(record->command));
+        record->to = number;
+        record->outcome = RELEASE_INTERRUPTED;
 }
 
 static int edit_interrupted(Edit *edit) {
@@ -134,8 +158,7 @@ static int on_wait(void *userdata, Diag *diag) {
                 interrupt_release();
         }
         if (log->number > 0 && is_due && change(log, edit_heartbeat, NULL, false) == -ECANCELED)
-                return diag_set(diag, -ECANCELED, "another command is rolling the set %s back",
-                                log->set);
+                return diag_set(diag, -ECANCELED, "%s", log->why_stopped.message);
         return 0;
 }
 
@@ -265,6 +288,21 @@ static int add_inherited(Edit *edit, const SetRecord *last) {
         return r > 0 || r == -ENOENT ? 0 : r;
 }
 
+/* An apply that changes no content adds no release. But an update in progress would go on to change the
+ * units that this apply has found as they should be. */
+static int edit_unchanged(Edit *edit) {
+        ReleaseLog *log = edit->log;
+        const Release *complete = releases_complete(&edit->record, 0);
+
+        keep_record(edit);
+        if (edit->record.outcome != RELEASE_IN_PROGRESS)
+                return EDIT_NEEDLESS;
+        folder_done(&edit->contents);
+        stop_update(&edit->record, complete ? complete->number : edit->record.to);
+        log->stopped_for = edit->record.to;
+        return 0;
+}
+
 static int edit_apply(Edit *edit) {
         ReleaseLog *log = edit->log;
         const SetRecord *last = edit->argument;
@@ -275,10 +313,11 @@ static int edit_apply(Edit *edit) {
         const bool has_news = changes_contents(&intent->changes);
         int r = 0;
 
-        if (!is_open && !has_news) {
-                keep_record(edit);
-                return EDIT_NEEDLESS;
-        }
+        log->number = log->stopped_for = 0;
+        if (log->resumes > 0 && record->to != log->resumes)
+                return give_way(edit);
+        if (!is_open && !has_news)
+                return edit_unchanged(edit);
         if (has_news && (record->n_releases == 0 || (last->at_s > 0 && last->release == 0)))
                 r = add_inherited(edit, last);
         if (r == 0)
@@ -288,10 +327,8 @@ static int edit_apply(Edit *edit) {
         log->is_new = r == 0;
         if (r < 0)
                 return r;
-        if (log->is_new && (!has_news || edit->contents.n_units == 0)) {
-                keep_record(edit);
-                return EDIT_NEEDLESS;
-        }
+        if (log->is_new && (!has_news || edit->contents.n_units == 0))
+                return edit_unchanged(edit);
 
         if (log->is_new) {
                 const char *by = log->cli->options.by ?: client_author(log->cli->client);
@@ -303,14 +340,34 @@ static int edit_apply(Edit *edit) {
         }
         begin_update(edit, record->releases->number);
         record->releases->outcome = RELEASE_IN_PROGRESS;
+        if (log->before.outcome == RELEASE_IN_PROGRESS && log->before.to != log->number)
+                log->stopped_for = log->number;
         return 0;
 }
 
-void release_log_apply(ReleaseLog *log, const SetRecord *last) {
+static void await_stop(const char *set) {
+        (void)fprintf(stderr, "Stopping the update of %s that is in progress\n", set);
+        sleep_ms((RELEASES_HEARTBEAT_S + 1) * 1000);
+}
+
+ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last) {
+        int r = EDIT_NEEDLESS;
+
         log->command = make_command(&log->cli->options, log->intent->name);
-        if (!log->command || !log->set || !*log->set || change(log, edit_apply, last, true) != 0)
+        if (log->command && log->set && *log->set)
+                r = change(log, edit_apply, last, true);
+        if (r == -ECANCELED) {
+                (void)cli_fail_because("Nothing was changed", r, &log->why_stopped);
+                return RELEASE_GIVES_WAY;
+        }
+        if (r == 0 && log->stopped_for > 0 && log->resumes == 0) {
+                await_stop(log->set);
+                return RELEASE_READS_AGAIN;
+        }
+        if (r != 0)
                 log->number = 0;
         follow(log);
+        return RELEASE_BEGINS;
 }
 
 /* --- a rollback begins --- */
@@ -321,19 +378,13 @@ static int edit_rollback(Edit *edit) {
 }
 
 static int edit_stop(Edit *edit) {
-        ReleasesRecord *record = &edit->record;
-
-        free_text(TAKE(record->command));
-        record->to = *(const uint64_t *)edit->argument;
-        record->outcome = RELEASE_INTERRUPTED;
+        stop_update(&edit->record, *(const uint64_t *)edit->argument);
         return 0;
 }
 
 void release_log_stop_other(const Cli *cli, const char *set, uint64_t number) {
-        if (change(&(ReleaseLog){ cli, set }, edit_stop, &number, true) != 0)
-                return;
-        (void)fprintf(stderr, "Stopping the update of %s that is in progress\n", set);
-        sleep_ms((RELEASES_HEARTBEAT_S + 1) * 1000);
+        if (change(&(ReleaseLog){ cli, set }, edit_stop, &number, true) == 0)
+                await_stop(set);
 }
 
 void release_log_rollback(ReleaseLog *log, uint64_t number) {
@@ -398,7 +449,8 @@ void release_log_end(ReleaseLog *log, const RolloutResult *result) {
 
         if (outcome == RELEASE_CANARY)
                 message = advise(log, "The canaries run");
-        else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_refused)
+        else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_refused &&
+                 !*log->why_stopped.message)
                 message = advise(log, "The update is not finished");
         if (message)
                 (void)fprintf(result->has_passed ? stdout : stderr, "%s\n", message);

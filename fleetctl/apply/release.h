@@ -51,22 +51,34 @@ bool contents_match(const Folder *release, const Folder *units, bool is_strict);
 
 /* --- release-log.c. What cannot be recorded is a warning, and the update goes on. */
 
-/* One update. Set the first three members, and zero the rest. */
+/* One update. Set the first four members, and zero the rest. */
 typedef struct ReleaseLog {
         const Cli *cli;       /* borrowed */
         const char *set;      /* borrowed; NULL or empty = there is none */
         const Intent *intent; /* borrowed */
+        uint64_t resumes;     /* see RELEASE_READS_AGAIN; or 0 */
 
         uint64_t number;       /* of the release that it brings; 0 = it is not recorded */
         bool is_new;           /* it has added that release */
         char *command;         /* owned; as in ReleasesRecord */
         ReleasesRecord before; /* as the update has found it */
         uint64_t written_us;
+        uint64_t stopped_for; /* the release for which it has stopped another update, or 0 */
+        Diag why_stopped;     /* empty unless a later update has stopped it */
 } ReleaseLog;
+
+/* What an apply does next. */
+typedef enum ReleaseBegin {
+        RELEASE_BEGINS,
+        /* It has stopped an update in progress, which may have changed units since they were read. So it
+         * begins anew, with `stopped_for` in `resumes`. */
+        RELEASE_READS_AGAIN,
+        RELEASE_GIVES_WAY, /* to a later update, which has been printed */
+} ReleaseBegin;
 
 /* An apply begins. It adds a release if it changes content, or continues the last one. `last` is the set's
  * record, or zeroed. From now on, a signal that ends the command records that, and says how to go on. */
-void release_log_apply(ReleaseLog *log, const SetRecord *last);
+ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last);
 
 /* Before a rollback to this release reads the cluster: make the update that is in progress stop, and give it
  * the time for that. */

@@ -67,7 +67,7 @@ static void print_names(const StrList *names, const char *text) {
 
 static void want_contents(const Folder *contents, const StrList *scaled, const char *set,
                           Intent *intent) {
-        _cleanup_(strlist_done) StrList created = { 0 }, foreign = { 0 }, gone = { 0 };
+        _cleanup_(strlist_done) StrList created = { 0 }, foreign = { 0 };
         const Snapshot *cluster = &intent->cluster;
 
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
@@ -84,10 +84,11 @@ static void want_contents(const Folder *contents, const StrList *scaled, const c
         for (size_t i = 0; i < contents->n_units; i++)
                 if (!snapshot_unit(cluster, contents->units[i].name) &&
                     !snapshot_unit(cluster, service_name(contents->units[i].name).text))
-                        xstrlist_add(&gone, contents->units[i].name);
+                        xstrlist_add(&intent->lost, contents->units[i].name);
         print_names(&created, "Created since, and left alone ('fleetctl destroy' removes them):");
         print_names(&foreign, "Not in the set, and left alone:");
-        print_names(&gone, "Destroyed since, and not brought back (only a folder does that):");
+        print_names(&intent->lost,
+                    "Destroyed since, and not brought back (only a folder does that):");
 }
 
 static int want_release(Client *client, const char *set, const Release *release, Intent *intent,

@@ -98,11 +98,13 @@ static int check_flags(const Options *options, Diag *diag) {
         return rollout_check_flags(options, diag);
 }
 
-static int carry_out(const Cli *cli, const Intent *intent) {
-        _cleanup_(release_log_done) ReleaseLog release = { cli, intent->set, intent };
+/* `*resumes` is as in ReleaseLog. It is not 0 afterwards if the apply must begin anew. */
+static int carry_out(const Cli *cli, const Intent *intent, uint64_t *resumes) {
+        _cleanup_(release_log_done) ReleaseLog release = { cli, intent->set, intent, *resumes };
         _cleanup_(rollout_result_done) RolloutResult result = { .has_passed = true };
         _cleanup_(set_log_done) SetLog log = { 0 };
         RolloutPolicy policy = rollout_policy(&cli->options);
+        ReleaseBegin begin;
         int code = EXIT_OK;
 
         policy.source = intent->name;
@@ -110,7 +112,10 @@ static int carry_out(const Cli *cli, const Intent *intent) {
         policy.n_canaries = cli->options.canary.value;
 
         set_log_read(&log, cli, intent->set, &intent->changes);
-        release_log_apply(&release, &log.former);
+        begin = release_log_apply(&release, &log.former);
+        *resumes = begin == RELEASE_READS_AGAIN ? release.stopped_for : 0;
+        if (begin != RELEASE_BEGINS)
+                return EXIT_FAILED;
         set_log_begin(&log, release.number);
         if (!changes_are_none(&intent->changes))
                 code = rollout_run(cli, &intent->changes, &intent->cluster, &policy, &result);
@@ -119,7 +124,7 @@ static int carry_out(const Cli *cli, const Intent *intent) {
         return code;
 }
 
-static int run_apply(Cli *cli) {
+static int apply_once(Cli *cli, uint64_t *resumes) {
         _cleanup_(intent_done) Intent intent = { 0 };
 
         if (intent_read(cli, true, &intent) < 0)
@@ -128,7 +133,14 @@ static int run_apply(Cli *cli) {
         if (cli->options.canary.is_given)
                 canaries_choose(&intent.changes, cli->options.canary.value);
         intent_print(cli, &intent);
-        return carry_out(cli, &intent);
+        return carry_out(cli, &intent, resumes);
+}
+
+static int run_apply(Cli *cli) {
+        uint64_t resumes = 0;
+        const int code = apply_once(cli, &resumes);
+
+        return resumes > 0 ? apply_once(cli, &resumes) : code;
 }
 
 const Command cmd_apply = {

@@ -15,6 +15,7 @@
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/rollout/newer.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
 
@@ -150,6 +151,52 @@ static int check_data(Client *client, const Changes *changes, Diag *diag) {
         return 0;
 }
 
+/* Returns a unit of the release that is gone, and that the earlier content cannot run without; or NULL. */
+static const char *find_lost_need(const Intent *intent, const Change *change) {
+        _cleanup_(strlist_done) StrList needed = { 0 };
+
+        changes_list_needed(folder_find(&intent->folder, change->name), &needed);
+        for (size_t i = 0; i < intent->lost.n_items; i++)
+                if (unit_is_among(&needed, intent->lost.items[i]))
+                        return intent->lost.items[i];
+        return NULL;
+}
+
+/* A rollback stops nothing that it cannot start again. */
+static int check_starts(Client *client, Intent *intent, Diag *diag) {
+        forecast_placement(client, &intent->changes, &intent->cluster);
+        FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
+                const char *lost;
+
+                if (change->kind != CHANGE_CONTENT || !health_is_up(change->health))
+                        continue;
+                if (change->why_unplaced)
+                        return diag_set(
+                                diag, -EBUSY,
+                                "the earlier version of %s would find no machine: %s. Make room for it first, or apply the earlier folder with --prune",
+                                change->name, change->why_unplaced);
+                lost = find_lost_need(intent, change);
+                if (lost)
+                        return diag_set(
+                                diag, -ENOENT,
+                                "the earlier version of %s needs %s, which has been destroyed since: apply the earlier folder",
+                                change->name, lost);
+        }
+        return 0;
+}
+
+/* If a later release has replaced a service by one of another name, no change of contents undoes that. */
+static int check_reached(const Cli *cli, const Intent *intent, Diag *diag) {
+        const StrList *lost = &intent->lost;
+
+        if (lost->n_items == 0 || changes_count(&intent->changes, CHANGE_CONTENT) > 0)
+                return 0;
+        return diag_set(
+                diag, -ENOENT,
+                "the set %s lacks %s%s of that release, and a rollback changes only contents: apply the earlier folder",
+                cli->options.set, lost->items[0], lost->n_items > 1 ? " and other units" : "");
+}
+
 static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
         int r;
 
@@ -158,6 +205,8 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
                     ?: intent_find_changes(intent, (ChangesOptions){ .leaves_jobs = true }, diag);
         r = r ?: check_newer(cli, intent, diag);
         r = r ?: check_data(cli->client, &intent->changes, diag);
+        r = r ?: check_starts(cli->client, intent, diag);
+        r = r ?: check_reached(cli, intent, diag);
         if (r != 0)
                 return r;
         if (changes_are_none(&intent->changes))
@@ -188,8 +237,13 @@ static int carry_out(const Cli *cli, const Intent *intent, uint64_t release) {
 
         policy.runs = RUNS_ARE_LEFT;
         policy.keeps_secrets = !cli->options.to.is_given;
-        if (release > 0)
+        if (release > 0) {
+                const Release *before;
+
                 release_log_rollback(&log, release);
+                before = releases_find(&log.before, release);
+                policy.is_proven = before && before->outcome == RELEASE_COMPLETE;
+        }
         if (!changes_are_none(&intent->changes))
                 code = rollout_run(cli, &intent->changes, &intent->cluster, &policy, &result);
         if (release > 0)

@@ -45,7 +45,9 @@ void copy_conclude(Copy *copy) {
 
         if (end == WAIT_END_NONE)
                 return;
-        if (end != WAIT_END_REACHED)
+        if (end == WAIT_END_SILENT && copy->is_proven)
+                copy->stage = STAGE_EXCUSED;
+        else if (end != WAIT_END_REACHED)
                 copy->stage = copy->was_deferred && copy->wait.unit.machine_id ? STAGE_EXCUSED
                                                                                : STAGE_FAILED;
         else if (copy->wait.unit.healthy_ms == 0 && copy->healthy_ms > 0)
@@ -181,6 +183,7 @@ static void queue_containers(const Step *step, Copy *pod, bool must_keep_running
                                       ? STAGE_QUEUED
                                       : STAGE_UNTOUCHED;
                 copy->healthy_ms = pod->healthy_ms;
+                copy->is_proven = pod->is_proven;
                 copy->wait.unit.must_run = must_keep_running;
         }
 }
@@ -190,6 +193,7 @@ void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t en
                 Copy *copy = step_copy(step, i);
 
                 copy->is_started = is_started(step, copy);
+                copy->is_proven = policy->is_proven;
                 copy->healthy_ms = copy->is_started ? step->healthy_ms : 0;
                 copy->wait.unit.must_run = policy->is_update && must_run(step, copy);
                 if (copy->was_deferred)
@@ -213,6 +217,7 @@ void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms
                 Copy *copy = step_copy(step, i);
                 const bool is_global = step->global.phase != GLOBAL_NONE;
 
+                copy->is_proven = false;
                 copy->healthy_ms = healthy_ms;
                 copy->wait.unit.must_run &= health_is_up(copy->health);
                 if (is_global && !awaits_former(copy))

@@ -22,7 +22,7 @@ typedef enum RolloutOrder {
 } RolloutOrder;
 
 /* What follows when a unit fails. Its former content is always restored if its machine has gone
- * silent. */
+ * silent, unless the new one is proven. */
 typedef enum OnFailure {
         FAILURE_STOPS_ALL, /* of a global unit, the machines of that turn get the former content back */
         FAILURE_STOPS_SERVICE, /* its other instances, and what needs it, are left alone */
@@ -54,7 +54,8 @@ typedef struct RolloutPolicy {
         bool is_update;      /* false for a plain start, load or submit: no deadline, no result */
         bool watches_always; /* units must show that they keep running, even if none ran before */
         bool keeps_secrets;  /* not even a revert changes the value of one */
-        bool no_block;       /* request everything, and wait for nothing */
+        bool is_proven; /* the contents have been a complete release: a lost machine is not their fault */
+        bool no_block;                               /* request everything, and wait for nothing */
         Count parallel, healthy_for, block_attempts; /* if given, they override the unit files */
         size_t n_canaries;         /* machines of a global unit that get new content; 0 = all */
         size_t n_pruned_at_once;   /* the last one first; 0 = all */

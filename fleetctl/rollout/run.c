@@ -132,8 +132,10 @@ static int answer_questions(Run *run, Diag *diag) {
                         r = answer_record(run, step, diag);
                 if (r == 0 && step->question == QUESTION_MACHINES)
                         r = run_locate(run, step, diag);
-                if (r == 0 && step->question == QUESTION_FORMER)
+                if (r == 0 && step->question == QUESTION_FORMER) {
                         answer_former(run, step);
+                        run_make_room(run, step);
+                }
                 if (r < 0)
                         return r;
         }

@@ -400,6 +400,16 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 copies_done(&step->copies);
 }
 
+static void give_way(Step *step, Requests *requests) {
+        const Unit unit = { .name = step->change->name,
+                            .desired_state = job_state_to_string(JOB_STATE_INACTIVE),
+                            .replaces = step->change->becomes };
+
+        copies_done(&step->copies);
+        step->state = STEP_LEFT;
+        requests_add(requests, step, REQUEST_OTHER, &unit);
+}
+
 /* --- outcomes --- */
 
 void step_resume(Step *step) {
@@ -466,6 +476,10 @@ void step_advance(Step *step, const RolloutPolicy *policy, const Changes *change
                   Requests *requests) {
         if (step->question != QUESTION_NONE)
                 return;
+        if (step->gave_way_to && step->state != STEP_LEFT) {
+                give_way(step, requests);
+                return;
+        }
         /* That says nothing about its content. Its request stands, so no other replica may get one: they
          * would all restart together. */
         if (is_still_waiting(step)) {

@@ -38,6 +38,7 @@ typedef struct Copy {
         bool was_seen;       /* a machine has reported it */
         bool is_started;     /* the step's request starts it, if it is not running */
         bool was_deferred;
+        bool is_proven;    /* as in RolloutPolicy */
         uint64_t since_us; /* for await.c: when the wait for it began; 0 = not yet */
 } Copy;
 
@@ -132,9 +133,11 @@ struct Step {
         Copies copies; /* for each machine: the unit, then its containers */
         Copies others; /* what it awaits while preparing or restoring */
         Global global;
-        Health health;         /* when it was last seen untouched */
-        WaitEnd failure;       /* how it has failed by itself; WAIT_END_NONE = it has not */
-        UnitFile *former;      /* borrowed: the content to revert to */
+        Health health;    /* when it was last seen untouched */
+        WaitEnd failure;  /* how it has failed by itself; WAIT_END_NONE = it has not */
+        UnitFile *former; /* borrowed: the content to revert to */
+        const Step
+                *gave_way_to; /* it is unloaded, so that this step's former content fits; or NULL */
         UnitVersions versions; /* owned: read if it had the new content before this command */
         char former_hash[UNIT_HASH_BYTES]; /* or "none" */
         uint32_t healthy_ms;

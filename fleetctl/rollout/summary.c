@@ -32,7 +32,7 @@ static bool is_listed(const Step *step) {
 
 static bool is_alike(const Step *a, const Step *b) {
         return a->service == b->service && a->state == b->state && a->failure == b->failure &&
-               streq(a->former_hash, b->former_hash) &&
+               a->gave_way_to == b->gave_way_to && streq(a->former_hash, b->former_hash) &&
                streq(a->change->becomes, b->change->becomes);
 }
 
@@ -61,6 +61,11 @@ static void describe_left(const Step *step, const RolloutPolicy *policy, const c
         const Change *change = step->change;
         const char *gate = find_gate(step, policy);
 
+        if (step->gave_way_to) {
+                xbuf_printf(out, "%s unloaded, to make room for the former version of %s", verb,
+                            step->gave_way_to->change->name);
+                return;
+        }
         if (streq(change->replaces, "none"))
                 xbuf_printf(out, "%s not %s", verb, step->is_accepted ? "started" : "created");
         else
@@ -106,9 +111,13 @@ static void describe_reverted(const Step *step, bool is_one, Buf *out) {
 }
 
 static void describe_global(const Step *step, Buf *out) {
+        const Copy *excused = copies_find(&step->copies, STAGE_EXCUSED);
         const char *hash = step->change->becomes;
 
-        if (step->state == STEP_EXCUSED)
+        if (step->state == STEP_EXCUSED && excused && excused->wait.end == WAIT_END_SILENT)
+                xbuf_printf(out, "has the new version %.*s, but one of its machines is lost",
+                            UNIT_HASH_SHORT, hash);
+        else if (step->state == STEP_EXCUSED)
                 xbuf_printf(out,
                             "has the new version %.*s, and still fails where it had failed before",
                             UNIT_HASH_SHORT, hash);

@@ -2,10 +2,11 @@
 """Releases with real processes, secrets, signals and git. tests/sim/simulate-releases draws the sequences."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import wait_for
-from updates import EXITS_1, FOLDER, UpdateTest, replicas, server
+from updates import EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, job, replicas, server
 
 
 def web(version, fault="true"):
@@ -104,3 +105,94 @@ class Releases(UpdateTest):
         self.assertRegex(self.fleetctl("rollback", "--set=site"), rf"commit {commit[:7]}, .*\nThe units are there already")
         self.assert_untouched(before)
         self.assertIn("fleetctl rollback --set=site", self.fleetctl("rollback", "site", code=1))
+
+
+def pinned(version, *fleet, fault="true"):
+    return server(version, fault, fleet=["HealthyFor=1s", *fleet])
+
+
+class WaysBack(UpdateTest):
+    n_machines = 2
+
+    def setUp(self):
+        super().setUp()
+        self.here = f"MachineID={self.desk.id}"
+
+    def outcomes(self):
+        return [release["outcome"] for release in json.loads(self.desk.fleetctl("history", "--set=site", "-o", "json").ok())["releases"]]
+
+    def in_background(self, *arguments):
+        pool = ThreadPoolExecutor(1)
+        self.addCleanup(pool.shutdown)
+        return pool.submit(self.desk.fleetctl, *arguments, timeout_s=120)
+
+    def test_equal_units_get_a_release(self):
+        self.deploy({"a.service": server(1), "b.service": server(2), "c.service": server(1)})
+        self.deploy({"a.service": server(3), "b.service": server(2), "c.service": server(3)})
+        self.fleetctl("rollback", "--healthy-for=0", "--set=site")
+        self.assert_alive([("a", 1), ("b", 2), ("c", 1)])
+
+    def test_a_later_apply_stops_the_earlier_one(self):
+        def files(migration, web):
+            return {"migrate.service": job(migration, f"while test -e {SCRATCH}/slow; do sleep 0.1; done"),
+                    "web.service": server(web, unit=["After=migrate.service"])}
+
+        self.deploy(files(1, 1))
+        for version, later_migration in (2, 2), (3, 4):  # the later apply changes nothing, or the job
+            self.mark("slow")
+            self.put_folder(files(version, version))
+            earlier = self.in_background("apply", FOLDER)
+            wait_for(lambda v=version: ("migrate", v) in self.starts())
+            self.put_folder(files(later_migration, 1))
+            later = self.in_background("apply", FOLDER)
+            self.assertRegex(earlier.result().err, "is rolling the set site back" if version == 2 else r"has taken over the set site, with release \d+ by root@m1")
+            self.assertEqual(earlier.result().rc, 1)
+            self.unmark("slow")
+            later.result().ok()
+            self.assertEqual(self.runs_of("web"), [1])
+
+    def test_a_new_unit_gives_its_port_back_to_a_revert(self):
+        self.deploy({"app.service": pinned(1, self.here, "Port=80")})
+        files = {"app.service": pinned(2, self.here, "Port=8080", fault=EXITS_1_SOON), "front.service": pinned(2, self.here, "Port=80"), "other.service": server(2)}
+        for _ in range(2):
+            self.assertIn("front.service was unloaded, to make room for the former version of app.service", self.apply(files, code=1))
+            self.assert_alive([("app", 1), ("other", 2)])
+
+    def test_a_rollback_stops_nothing_that_it_cannot_start(self):
+        self.deploy({"app.service": pinned(1, self.here, "Port=80")})
+        self.deploy({"app.service": pinned(2, self.here, "Port=8080"), "front.service": pinned(2, self.here, "Port=80")})
+        before = self.assert_alive([("app", 2), ("front", 2)])
+        for flags in ["--dry-run"], []:
+            self.assertIn("is taken by front.service", self.fleetctl("rollback", "--set=site", *flags, code=1))
+        self.assert_untouched(before)
+        self.fleetctl("destroy", "front")
+        self.fleetctl("rollback", "--healthy-for=0", "--set=site")
+        self.assert_alive([("app", 1)])
+
+    def test_a_rollback_does_not_cross_a_rename(self):
+        self.deploy({"redis.service": server(1), "web.service": server(1, fleet=["WaitFor=redis.service"]), "worker.service": server(1)})
+        files = {"cache.service": server(2), "web.service": server(2, fleet=["WaitFor=cache.service"]), "worker.service": server(1)}
+        self.apply(files, "--prune", "--healthy-for=0")
+        self.assertIn("web.service needs redis.service", self.fleetctl("rollback", "--set=site", code=1))
+        files["jobs.service"] = files.pop("worker.service")
+        self.apply(files, "--prune", "--healthy-for=0")
+        self.assertIn("lacks worker.service", self.fleetctl("rollback", "--set=site", code=1))
+        self.assertEqual(self.outcomes()[:3], ["complete"] * 3)
+        self.assert_alive([("cache", 2), ("jobs", 1), ("web", 2)])
+
+    def test_a_lost_machine_does_not_undo_a_rollback(self):
+        other = self.machines[1]
+
+        def files(version):
+            return {"web@.service": server(version), "web@1.service": pinned(version, self.here), "web@2.service": pinned(version, f"MachineID={other.id}")}
+
+        self.deploy(files(1))
+        self.deploy(files(2))
+        rollback = self.in_background("rollback", "--healthy-for=3", "--set=site")
+        self.assert_alive(replicas(1, 1), timeout_s=20)
+        self.addCleanup(lambda: (other.power_on(), self.cluster.wait_for_machines(self.machines)))
+        other.power_off()
+        self.assertIn("web@2.service has version", rollback.result().err)
+        self.assert_alive([("web@1", 1)])
+        self.assertEqual([self.stored_version(f"web@{i}") for i in (1, 2)], [1, 1])
+        self.assertEqual(self.outcomes()[:2], ["rolled back", "complete"])

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Makes room for a revert. A unit that an update has started may hold the port or the memory that another
+ * one has given up with its new content. If that content fails, the former one must serve again, so the new
+ * unit is unloaded. The leader's own rules say which ones are in the way, as for a swap with pruned units. */
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/predict/predict.h"
+#include "fleetctl/rollout/run-private.h"
+
+static bool is_newly_placed(const Step *step) {
+        const Change *change = step->change;
+
+        return step->is_accepted && !step->gave_way_to && change->predecessors.n_items == 0 &&
+               unit_desired(change->current) == JOB_STATE_INACTIVE &&
+               change->desired != JOB_STATE_INACTIVE;
+}
+
+/* Fills in the first item. The others are the units that may give way. */
+static int predict(Client *client, Prediction *items, size_t n_items) {
+        _cleanup_(snapshot_done) Snapshot cluster = { 0 };
+        _cleanup_(page_done) Page machines = { 0 };
+        Diag diag = { 0 };
+        int r = snapshot_read(client, NULL, &cluster, &diag);
+
+        r = r ?: machines_read_all(client, &machines, &diag);
+        return r ?: predict_placement(&cluster.units, &cluster.states, &machines, items, n_items);
+}
+
+void run_make_room(Run *run, const Step *step) {
+        _cleanup_(freep) Prediction *items = NULL;
+        const Change *change = step->change;
+        size_t n_items = 0;
+
+        if (!step->former || step->is_overruled || !change->may_move)
+                return;
+        items = xcalloc(run->rollout.n_steps + 1, sizeof(*items));
+        items[n_items++] = (Prediction){ change->name, step->former,
+                                         unit_desired(change->current) };
+        FOREACH_STEP (other, &run->rollout)
+                if (other != step && is_newly_placed(other))
+                        items[n_items++] = (Prediction){ other->change->name };
+
+        if (n_items > 1 && predict(run->cli->client, items, n_items) == 0)
+                for (size_t i = 0; i < items->predecessors.n_items; i++)
+                        rollout_find_step(&run->rollout, items->predecessors.items[i])
+                                ->gave_way_to = step;
+        for (size_t i = 0; i < n_items; i++)
+                prediction_done(&items[i]);
+}
