@@ -33,6 +33,14 @@ typedef struct Excluded {
         char key[]; /* the globs, and a hash of the ports */
 } Excluded;
 
+/* The machines of a pool that may be opened to any unit with these Conflicts and ports. */
+typedef struct Opening {
+        HashNode node;
+        uint32_t *ranks; /* owned */
+        size_t n_ranks;
+        char key[]; /* as in Excluded */
+} Opening;
+
 void candidates_init(Candidates *candidates, Cluster *cluster) {
         *candidates = (Candidates){ .cluster = cluster,
                                     .pools = hash_map_make(cluster->units.seed),
@@ -42,6 +50,9 @@ void candidates_init(Candidates *candidates, Cluster *cluster) {
 void candidates_done(Candidates *candidates) {
         FOREACH_IN_MAP (CandidatesPool, pool, &candidates->pools, node) {
                 keyed_free_all(&pool->excluded);
+                FOREACH_IN_MAP (Opening, opening, &pool->openings, node)
+                        free(opening->ranks);
+                keyed_free_all(&pool->openings);
                 free(pool->ranks);
                 for (CandidatesTier tier = 0; tier < _TIER_MAX; tier++)
                         free(pool->rankings[tier]);
@@ -229,16 +240,24 @@ static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *poo
         return machine;
 }
 
-/* Called when a unit fits nowhere. If its Conflicts and ports alone exclude every machine, remembers
- * them: no other unit with the same ones needs to search, since during the pool's life machines only
- * get fuller. */
+static bool is_blocked(const Cluster *cluster, const ClusterUnit *unit,
+                       const ClusterMachine *machine) {
+        FOREACH_IN_LIST (const ClusterAssignment, assignment, &machine->assignments, machine_node)
+                if (fit_blocks_all_alike(cluster, assignment, unit))
+                        return true;
+        return false;
+}
+
+/* Called when a unit fits nowhere. If its Conflicts and ports exclude every machine that is neither
+ * drained nor full, remembers them: no other unit with the same ones needs to search, since during
+ * the pool's life machines only get fuller. */
 static int remember_excluded(const Candidates *candidates, CandidatesPool *pool,
                              const ClusterUnit *unit, const char *key) {
         for (size_t i = 0; i < pool->n_machines; i++) {
                 const ClusterMachine *machine = candidates->cluster->by_id[pool->ranks[i]];
 
-                if (!machine->is_drained && !fit_excludes_itself(unit, machine) &&
-                    !fit_lacks_ports(candidates->cluster, unit, machine))
+                if (is_in_tier(pool, TIER_ANY, unit->requirements, machine) &&
+                    !is_blocked(candidates->cluster, unit, machine))
                         return 0;
         }
 
@@ -366,5 +385,72 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
                 *ret_machine = choose_named(candidates, unit, only);
         else
                 return choose_in_pool(candidates, unit, ret_machine);
+        return 0;
+}
+
+/* Machines on which room can be made */
+
+/* Does the assignment stay as long as the pools last? A layout never moves such a unit. */
+static bool is_fixed(const ClusterAssignment *assignment) {
+        const ClusterUnit *unit = assignment->unit;
+
+        if (!unit->requirements)
+                return false;
+        return unit->requirements->global || (assignment->is_stored && unit->n_assignments == 1);
+}
+
+/* Would the machine have room for the unit if all assignments that are not fixed were gone? */
+static bool is_open(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
+        uint64_t movable_mib = 0;
+
+        FOREACH_IN_LIST (const ClusterAssignment, assignment, &machine->assignments, machine_node) {
+                cluster->n_work++;
+                if (!assignment->is_wanted)
+                        continue;
+                if (!is_fixed(assignment))
+                        movable_mib += assignment->wanted.memory_mib;
+                else if (fit_blocks_all_alike(cluster, assignment, unit))
+                        return false;
+        }
+        return unit->requirements->memory_mib <= memory_left_mib(machine, movable_mib);
+}
+
+/* Returns NULL if out of memory. */
+static Opening *opening_new(Candidates *candidates, CandidatesPool *pool, const ClusterUnit *unit,
+                            const char *key) {
+        _cleanup_(freep) uint32_t *ranks = malloc((pool->n_machines + 1) * sizeof(uint32_t));
+        Opening *opening = ranks ? KEYED_ADD(&pool->openings, Opening, key, key) : NULL;
+        Cluster *cluster = candidates->cluster;
+
+        if (!opening)
+                return NULL;
+
+        opening->ranks = TAKE(ranks);
+        candidates->n_bytes += pool->n_machines * sizeof(uint32_t);
+        for (size_t i = 0; i < pool->n_machines; i++)
+                if (is_open(cluster, unit, cluster->by_id[pool->ranks[i]]))
+                        opening->ranks[opening->n_ranks++] = pool->ranks[i];
+        return opening;
+}
+
+int candidates_open(Candidates *candidates, const ClusterUnit *unit, const uint32_t **ret_ranks,
+                    size_t *ret_n_ranks) {
+        _cleanup_(buf_done) Buf buf = buf_make(SIZE_MAX / 4);
+        const Opening *opening;
+        CandidatesPool *pool;
+        const char *key;
+
+        if (candidates->n_bytes > CANDIDATES_MAX_BYTES)
+                candidates_done(candidates);
+        if (candidates_pool(candidates, unit, &pool) < 0 ||
+            excluded_key(candidates->cluster, unit, &buf) < 0)
+                return -ENOMEM;
+
+        key = buf.data ?: "";
+        opening = keyed_find(&pool->openings, key) ?: opening_new(candidates, pool, unit, key);
+        if (!opening)
+                return -ENOMEM;
+        *ret_ranks = opening->ranks;
+        *ret_n_ranks = opening->n_ranks;
         return 0;
 }

@@ -43,6 +43,7 @@ typedef struct CandidatesPool {
                                                        by their first missing key */
         size_t n_missing;
         HashMap excluded; /* the Conflicts and ports that exclude every machine */
+        HashMap openings; /* the results of candidates_open(), by Conflicts and ports */
         char key[];
 } CandidatesPool;
 
@@ -63,6 +64,13 @@ void candidates_done(Candidates *candidates);
 /* Get the pool for a unit; the first call makes it. Valid until the next call. Returns 0 or
  * -ENOMEM. */
 int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool);
+
+/* Get the machines of the unit's pool on which moving other units might make room for it, as
+ * ascending ranks. A machine is left out if units that cannot move conflict with the unit, or have
+ * its ports or the memory that it needs. The pool is searched once for all units with the same
+ * Conflicts and ports. Valid until the next call. Returns 0 or -ENOMEM. */
+int candidates_open(Candidates *candidates, const ClusterUnit *unit, const uint32_t **ret_ranks,
+                    size_t *ret_n_ranks);
 
 /* Get the ranking of the unit's pool, with its family counted; NULL if the pool offers no choice. Valid
  * until the next call. Returns 0 or -ENOMEM. */

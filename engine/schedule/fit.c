@@ -212,16 +212,16 @@ bool fit_excludes_itself(const ClusterUnit *unit, const ClusterMachine *machine)
         return false;
 }
 
-bool fit_lacks_ports(const Cluster *cluster, const ClusterUnit *unit,
-                     const ClusterMachine *machine) {
-        if (has_replaces(unit))
+bool fit_blocks_all_alike(const Cluster *cluster, const ClusterAssignment *assignment,
+                          const ClusterUnit *unit) {
+        const ClusterUnit *other = assignment->unit;
+
+        if (!assignment->is_wanted || other == unit)
                 return false;
-        FOREACH_IN_LIST (const ClusterAssignment, assignment, &machine->assignments, machine_node)
-                if (assignment->is_wanted && assignment->unit != unit &&
-                    assignment->unit->requirements && !assignment->wanted.is_outgoing &&
-                    has_port_of(cluster, assignment->unit, unit))
-                        return true;
-        return false;
+        if (fit_declares_conflict(unit, other))
+                return true;
+        return !has_replaces(unit) && other->requirements && !assignment->wanted.is_outgoing &&
+               has_port_of(cluster, other, unit);
 }
 
 bool fit_is_on(const ClusterUnit *unit, const ClusterMachine *machine) {

@@ -73,10 +73,12 @@ bool fit_lacks_podman(const ClusterUnit *unit, const ClusterMachine *machine);
 /* Does the unit have ports that count at present? It must have requirements. */
 bool fit_needs_ports(const Cluster *cluster, const ClusterUnit *unit);
 
-/* Would the unit's own Conflicts, or its ports, keep it off the machine, whatever its name is? */
+/* Would the unit's own Conflicts keep it off the machine, whatever its name is? */
 bool fit_excludes_itself(const ClusterUnit *unit, const ClusterMachine *machine);
-bool fit_lacks_ports(const Cluster *cluster, const ClusterUnit *unit,
-                     const ClusterMachine *machine);
+
+/* Does this assignment keep off every unit that has this unit's Conflicts and ports? */
+bool fit_blocks_all_alike(const Cluster *cluster, const ClusterAssignment *assignment,
+                          const ClusterUnit *unit);
 
 /* Is the unit wanted on the machine? */
 bool fit_is_on(const ClusterUnit *unit, const ClusterMachine *machine);

@@ -14,6 +14,10 @@
  * then no machine needs to be tried twice. So a first, quick search tries each machine once; the
  * second is thorough. Both stop when their steps are used up.
  *
+ * Thousands of units may wait for room that running units have taken. Each of them searches again
+ * whenever a machine changes, so the machines on which no move can help are ruled out once for all
+ * similar units (candidates_open()).
+ *
  * Running units are not moved. A unit whose assignment is in the store stays, and so do the units that
  * it follows, and units that their missing machine keeps (engine/failure/eviction-pause.h). A running
  * unit that its replacer pushes off does not push back.
@@ -39,13 +43,17 @@ enum {
         BLOCK_UNITS_MAX = 256, /* units of one block */
 };
 
+#define NOT_COUNTED SIZE_MAX
+
 typedef struct LayoutBlock LayoutBlock;
 
 /* Units that must be on one machine. */
 struct LayoutBlock {
         size_t n_units;
-        uint64_t memory_mib; /* of all of them */
-        uint32_t *domain;    /* owned: ranks of the machines that suit all of them */
+        uint64_t memory_mib;          /* of all of them */
+        const ClusterUnit *narrowest; /* see block_narrowest() */
+        size_t n_allowed;             /* machines that suit all of them, or NOT_COUNTED */
+        uint32_t *domain; /* owned: ranks of those that candidates_open() has not ruled out */
         size_t n_domain;
         ClusterMachine *machine; /* where it was put; NULL while it is lifted */
         ClusterUnit *units[];    /* by name; has room for BLOCK_UNITS_MAX */
@@ -211,28 +219,54 @@ static const ClusterUnit *block_narrowest(Layout *layout, const LayoutBlock *blo
         return narrowest;
 }
 
-static int block_find_domain(Layout *layout, LayoutBlock *block) {
-        const ClusterUnit *narrowest = block_narrowest(layout, block);
-        CandidatesPool *pool = NULL;
-        size_t first = 0, n;
+/* The domain of a block with MachineID: one machine, or a few that share a short ID. */
+static int block_find_named(Layout *layout, LayoutBlock *block, const char *machine_id) {
+        size_t first, n;
 
-        if (narrowest && narrowest->requirements->machine_id)
-                candidates_named(layout->candidates, narrowest->requirements->machine_id, &first,
-                                 &n);
-        else if (narrowest && candidates_pool(layout->candidates, narrowest, &pool) == 0)
-                n = pool->n_machines;
-        else
-                return -ENOMEM;
-
+        candidates_named(layout->candidates, machine_id, &first, &n);
         block->domain = malloc((n + 1) * sizeof(uint32_t));
         if (!block->domain)
                 return -ENOMEM;
-        for (size_t i = 0; i < n; i++) {
-                uint32_t rank = (uint32_t)(pool ? pool->ranks[i] : first + i);
-
+        for (size_t rank = first; rank < first + n; rank++)
                 if (block_is_allowed(block, layout->cluster->by_id[rank]))
-                        block->domain[block->n_domain++] = rank;
-        }
+                        block->domain[block->n_domain++] = (uint32_t)rank;
+        block->n_allowed = block->n_domain;
+        return 0;
+}
+
+static int block_find_domain(Layout *layout, LayoutBlock *block) {
+        const uint32_t *ranks;
+        size_t n;
+
+        block->narrowest = block_narrowest(layout, block);
+        if (!block->narrowest)
+                return -ENOMEM;
+        if (block->narrowest->requirements->machine_id)
+                return block_find_named(layout, block, block->narrowest->requirements->machine_id);
+
+        if (candidates_open(layout->candidates, block->narrowest, &ranks, &n) < 0)
+                return -ENOMEM;
+        block->domain = malloc((n + 1) * sizeof(uint32_t));
+        if (!block->domain)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++)
+                if (block_is_allowed(block, layout->cluster->by_id[ranks[i]]))
+                        block->domain[block->n_domain++] = ranks[i];
+        return 0;
+}
+
+/* Sets `n_allowed`. That takes a walk over the whole pool, so it is done only when needed. */
+static int block_count_allowed(Layout *layout, LayoutBlock *block) {
+        CandidatesPool *pool;
+
+        if (block->n_allowed != NOT_COUNTED)
+                return 0;
+        if (candidates_pool(layout->candidates, block->narrowest, &pool) < 0)
+                return -ENOMEM;
+
+        block->n_allowed = 0;
+        for (size_t i = 0; i < pool->n_machines; i++)
+                block->n_allowed += block_is_allowed(block, layout->cluster->by_id[pool->ranks[i]]);
         return 0;
 }
 
@@ -246,7 +280,7 @@ static int layout_lift(Layout *layout, ClusterUnit *unit) {
         block = malloc(sizeof(*block) + BLOCK_UNITS_MAX * sizeof(ClusterUnit *));
         if (!block)
                 return -ENOMEM;
-        *block = (LayoutBlock){ 0 };
+        *block = (LayoutBlock){ .n_allowed = NOT_COUNTED };
         if (!block_gather(layout, block, unit))
                 return 0;
         if (block_find_domain(layout, block) < 0)
@@ -414,30 +448,41 @@ static size_t block_options(Layout *layout, const LayoutBlock *block, Option *op
         return n;
 }
 
-/* The lifted block with the fewest machines to choose from, the first by name among equals; NULL if
- * none is lifted. */
-static LayoutBlock *layout_pick(const Layout *layout) {
+static bool block_is_before(const LayoutBlock *a, const LayoutBlock *b) {
+        if (a->n_allowed != b->n_allowed)
+                return a->n_allowed < b->n_allowed;
+        return strcmp(a->units[0]->name, b->units[0]->name) < 0;
+}
+
+/* Picks the lifted block that is allowed on the fewest machines, the first by name among equals;
+ * NULL if none is lifted. Returns 0 or -ENOMEM. */
+static int layout_pick(Layout *layout, LayoutBlock **ret_block) {
         LayoutBlock *picked = NULL;
 
         for (size_t i = 0; i < layout->n_blocks; i++) {
                 LayoutBlock *block = layout->blocks[i];
 
-                if (!block->machine &&
-                    (!picked || block->n_domain < picked->n_domain ||
-                     (block->n_domain == picked->n_domain &&
-                      strcmp(block->units[0]->name, picked->units[0]->name) < 0)))
+                if (block->machine)
+                        continue;
+                if (picked && (block_count_allowed(layout, picked) < 0 ||
+                               block_count_allowed(layout, block) < 0))
+                        return -ENOMEM;
+                if (!picked || block_is_before(block, picked))
                         picked = block;
         }
-        return picked;
+        *ret_block = picked;
+        return 0;
 }
 
 /* Finds a machine for every lifted block. Returns 1, 0 if there is no way, or -ENOMEM. At most
  * BLOCKS_MAX calls deep, since each places one more block. */
 static int layout_solve(Layout *layout) {
         _cleanup_(freep) Option *options = NULL;
-        LayoutBlock *block = layout_pick(layout);
         size_t n, n_blocks = layout->n_blocks;
+        LayoutBlock *block;
 
+        if (layout_pick(layout, &block) < 0)
+                return -ENOMEM;
         if (!block)
                 return 1;
         options = malloc((block->n_domain + 1) * sizeof(*options));

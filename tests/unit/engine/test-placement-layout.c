@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "engine/schedule/placement.h"
@@ -167,6 +168,76 @@ START_TEST(test_block_is_counted) {
         ck_assert_int_eq(strncmp(view_plan_text(&cluster), "a=m2 a000=m2 a001=m2 ", 21), 0);
         ck_assert_uint_ge(cluster.n_work - n_before, N * (N - 1) / 2);
         cluster_done(&cluster);
+}
+END_TEST
+
+/* Units that fit nowhere */
+
+/* What keeps the units apart. In each case a machine takes one instance of a template, or of all. */
+static const char *const crowds[] = {
+        "Conflicts=%p@*.service",
+        "Conflicts=%p@*.service\nMachineMetadata=d=ssd",
+        "Conflicts=*",
+        "[Container]\nPublishPort=80:80",
+        "Memory=1G",
+};
+
+/* The work of planning after a machine was lost, and after an empty one has joined. */
+typedef struct CrowdWork {
+        uint64_t n_lost;
+        uint64_t n_joined;
+} CrowdWork;
+
+static uint64_t plan_and_count(Cluster *cluster) {
+        const uint64_t n_before = cluster->n_work;
+
+        while (!list_is_empty(&cluster->dirty))
+                ck_assert_int_eq(placement_plan(cluster), 0);
+        (void)view_commit(cluster);
+        return cluster->n_work - n_before;
+}
+
+static CrowdWork crowd_work(const char *options, unsigned n_machines) {
+        enum { TEMPLATES = 3 };
+        Cluster cluster;
+        CrowdWork work;
+        char name[32];
+
+        cluster_init(&cluster, 1);
+        for (unsigned i = 0; i < n_machines; i++) {
+                (void)snprintf(name, sizeof(name), "m%u", i);
+                view_machine(&cluster, name, i % 2 ? "memory=1024" : "memory=1024,d=ssd");
+        }
+        for (unsigned i = 0; i < 2 * TEMPLATES * n_machines; i++) {
+                (void)snprintf(name, sizeof(name), "t%u@%u", i % TEMPLATES, i);
+                view_unit(&cluster, name, options, L, 1);
+        }
+        (void)plan_and_count(&cluster);
+        ck_assert_uint_ge(cluster.n_explained, (size_t)TEMPLATES * n_machines);
+
+        view_machine_gone(&cluster, "m0");
+        work.n_lost = plan_and_count(&cluster);
+        view_machine(&cluster, "new", "memory=1024,d=ssd");
+        work.n_joined = plan_and_count(&cluster);
+        ck_assert_uint_gt(cluster_find_machine(&cluster, "new")->n_wanted, 0);
+        cluster_done(&cluster);
+        return work;
+}
+
+/* Twice the machines and units cost at most 2.5 times the work. If each waiting unit examined every
+ * machine, they would cost four times as much. */
+START_TEST(test_waiting_units_cost_linear_work) {
+        for (size_t i = 0; i < ELEMENTSOF(crowds); i++) {
+                const CrowdWork small = crowd_work(crowds[i], 40),
+                                large = crowd_work(crowds[i], 80);
+
+                ck_assert_msg(2 * large.n_lost <= 5 * small.n_lost,
+                              "%s, lost: %" PRIu64 ", then %" PRIu64, crowds[i], small.n_lost,
+                              large.n_lost);
+                ck_assert_msg(2 * large.n_joined <= 5 * small.n_joined,
+                              "%s, joined: %" PRIu64 ", then %" PRIu64, crowds[i], small.n_joined,
+                              large.n_joined);
+        }
 }
 END_TEST
 
@@ -367,7 +438,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_layouts,  test_no_layout,           test_block_is_counted,
-                test_long_way, test_against_brute_force,
+                test_long_way, test_against_brute_force, test_waiting_units_cost_linear_work,
         };
 
         return tests_run("engine placement layout", tests, ELEMENTSOF(tests));
