@@ -36,6 +36,15 @@ static bool has_swapped_letters(const char *typed, const char *name) {
                streq(typed + 2, name + 2);
 }
 
+/* Is `typed` the name with a double letter written once, as in "aply"? */
+static bool lacks_double_letter(const char *typed, const char *name) {
+        size_t n = 0;
+
+        while (name[n] && typed[n] == name[n])
+                n++;
+        return n > 0 && name[n] == name[n - 1] && streq(typed + n, name + n + 1);
+}
+
 int cli_unknown_command(const char *name, Diag *diag) {
         Suggestions near = { .typed = name, .n_typed = strlen(name) };
 
@@ -43,9 +52,12 @@ int cli_unknown_command(const char *name, Diag *diag) {
         if (habit_append(NULL, name, near.n_typed, diag))
                 return -EINVAL;
 
-        /* A similar word may mean something else, as "shop" or "upload" do. */
+        /* A word that resembles a harmful command may mean something else, as "shop" and "upload"
+         * do. Such a command is suggested only after a clear typing error. */
         for (size_t i = 0; i < n_commands; i++)
-                if (!command_does_harm(commands[i]) || has_swapped_letters(name, commands[i]->name))
+                if (!command_does_harm(commands[i]) ||
+                    has_swapped_letters(name, commands[i]->name) ||
+                    lacks_double_letter(name, commands[i]->name))
                         suggestions_offer(&near, commands[i]->name);
         return suggestions_append(&near, "", diag, -EINVAL);
 }
@@ -256,9 +268,23 @@ int cli_fail_escaped(const char *context, int error, const Diag *diag) {
         return EXIT_FAILED;
 }
 
+static void point_to_help(const Command *command) {
+        if (command)
+                (void)cli_fail("Run 'fleetctl %s --help' for usage.", command->name);
+        else
+                (void)cli_fail("Run 'fleetctl --help' for usage.");
+}
+
+int cli_fail_arguments(const Command *command) {
+        (void)fprintf(stderr, "%s\nExample: ", command->args_message);
+        command_print_example(stderr, command, &command->examples[0]);
+        (void)fputc('\n', stderr);
+        point_to_help(command);
+        return command->args_exit;
+}
+
 int cli_fail_usage(const Cli *cli, int error, const Diag *diag) {
         (void)cli_fail_because("Error", error, diag);
-        (void)cli_fail("Run 'fleetctl %s%s--help' for usage.",
-                       cli->command ? cli->command->name : "", cli->command ? " " : "");
+        point_to_help(cli->command);
         return EXIT_USAGE;
 }

@@ -57,6 +57,10 @@ int cli_unknown_command(const char *name, Diag *diag);
 /* Print what is wrong with the command line and where to find help. Returns EXIT_USAGE. */
 int cli_fail_usage(const Cli *cli, int error, const Diag *diag);
 
+/* Print that the number of arguments is wrong, an example, and where to find help. Returns the
+ * command's `args_exit`. */
+int cli_fail_arguments(const Command *command);
+
 /* Is an endpoint, a tunnel or a file for TLS set? Then the default login does not count. */
 bool cli_has_own_target(const Cli *cli);
 

@@ -6,6 +6,7 @@
 
 #include <limits.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include "fleetctl/options/flags.h"
 
@@ -31,19 +32,29 @@ typedef enum CommandArgs {
         COMMAND_ARGS_COMMANDS, /* fleetctl commands */
 } CommandArgs;
 
+/* One use of a command, for its help and the manual page. */
+typedef struct CommandExample {
+        const char *purpose;   /* what the user achieves; one line, without a full stop */
+        const char *arguments; /* what follows "fleetctl NAME" in a shell; may be empty */
+} CommandExample;
+
+enum { COMMAND_EXAMPLES_MAX = 3 };
+
 /* One command. */
 typedef struct Command {
         const char *name;
         const char *usage;       /* the arguments, shown after "fleetctl NAME"; may be empty */
         const char *summary;     /* one line, for the list of commands */
         const char *description; /* what the user needs to know; lines end in newlines */
-        const FlagTable *flags;  /* its own flags, besides global_flags; NULL = none */
-        CommandArgs args;        /* what the arguments are */
+        /* At least one. The first is also shown if the number of arguments is wrong. */
+        CommandExample examples[COMMAND_EXAMPLES_MAX];
+        const FlagTable *flags; /* its own flags, besides global_flags; NULL = none */
+        CommandArgs args;       /* what the arguments are */
         size_t min_args;
         size_t max_args;
         const char *args_message; /* printed on stderr if the number of arguments is wrong */
         int args_exit;            /* exit code in that case */
-        /* Checks the flags before it runs; NULL = no need. An error is one of usage, with a message. */
+        /* Checks the flags before the command runs, and fills `diag` on an error; may be NULL. */
         int (*check)(const Options *options, Diag *diag);
         int (*run)(Cli *cli); /* runs it, prints any errors and returns the exit code */
 } Command;
@@ -65,6 +76,12 @@ typedef struct Command {
 /* All commands, in the order in which help lists them. */
 extern const Command *const commands[];
 extern const size_t n_commands;
+
+/* The heading of the group that begins with this command in `commands`; NULL if none does. */
+const char *command_heading(const Command *command);
+
+/* Print the command line of an example, without a newline. */
+void command_print_example(FILE *out, const Command *command, const CommandExample *example);
 
 /* Find a command by name. Returns NULL if there is none. */
 const Command *command_find(const char *name);

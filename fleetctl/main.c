@@ -34,10 +34,8 @@ static int run(Cli *cli) {
                 return EXIT_OK;
         }
 
-        if (cli->args.n_items < command->min_args || cli->args.n_items > command->max_args) {
-                (void)cli_fail("%s", command->args_message);
-                return command->args_exit;
-        }
+        if (cli->args.n_items < command->min_args || cli->args.n_items > command->max_args)
+                return cli_fail_arguments(command);
         if (command == cli->command && former_complete_args(cli) != EXIT_OK)
                 return EXIT_FAILED;
         if (command->check && command->check(&cli->options, &diag) < 0)
@@ -97,6 +95,6 @@ int main(int argc, char **argv) {
         log_set_max_priority(cli.options.debug ? LOG_DEBUG : LOG_INFO);
         r = flush_output(run(&cli));
         if (cli.client)
-                service_name_suggest(cli.client);
+                service_name_suggest(cli.client, r != EXIT_OK && !cli.options.local);
         return r;
 }

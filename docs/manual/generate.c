@@ -20,6 +20,7 @@ static const struct {
 } markers[] = {
         { "VERSION", print_version },
         { "COMMANDS", manual_commands },
+        { "COMMAND_GROUPS", manual_command_groups },
         { "GLOBAL_FLAGS", manual_global_flags },
         { "ENVIRONMENT", manual_environment },
 #ifdef MANUAL_HAS_DAEMON

@@ -19,6 +19,21 @@ static void print_flags(FILE *out, const FlagTable *table) {
         }
 }
 
+static void print_examples(FILE *out, const Command *command) {
+        for (size_t i = 0; i < COMMAND_EXAMPLES_MAX && command->examples[i].purpose; i++) {
+                const CommandExample *example = &command->examples[i];
+
+                (void)fputs(".PP\n", out);
+                roff_word(out, example->purpose);
+                (void)fputs(":\n.RS\n.nf\nfleetctl ", out);
+                roff_word(out, command->name);
+                if (*example->arguments)
+                        (void)fputc(' ', out);
+                roff_word(out, example->arguments);
+                (void)fputs("\n.fi\n.RE\n", out);
+        }
+}
+
 void manual_commands(FILE *out) {
         for (size_t i = 0; i < n_commands; i++) {
                 const Command *command = commands[i];
@@ -31,9 +46,25 @@ void manual_commands(FILE *out) {
                 roff_word(out, command->summary);
                 (void)fputs(".\n.PP\n", out);
                 roff_text(out, command->description);
+                print_examples(out, command);
                 if (command->flags)
                         print_flags(out, command->flags);
         }
+}
+
+void manual_command_groups(FILE *out) {
+        for (size_t i = 0; i < n_commands; i++) {
+                const char *heading = command_heading(commands[i]);
+
+                if (heading && i > 0)
+                        (void)fputc('\n', out);
+                if (heading)
+                        roff_item(out, heading, "");
+                else
+                        (void)fputs(", ", out);
+                roff_word(out, commands[i]->name);
+        }
+        (void)fputc('\n', out);
 }
 
 void manual_global_flags(FILE *out) {

@@ -7,8 +7,11 @@
 
 #include <stdio.h>
 
-/* fleetctl's commands, each with its usage, description and flags. */
+/* fleetctl's commands, each with its usage, description, examples and flags. */
 void manual_commands(FILE *out);
+
+/* The names of fleetctl's commands, grouped by task. */
+void manual_command_groups(FILE *out);
 
 /* fleetctl's global flags. */
 void manual_global_flags(FILE *out);

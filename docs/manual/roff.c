@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Escapes what man(7) would take for markup: backslashes, and a dot or quote at the beginning of a
- * line. Hyphens are escaped too, because they would become typographic ones, which do not work when
- * pasted into a shell. */
+/* Escapes what man(7) would take for markup: backslashes, and a dot at the beginning of a
+ * line. Hyphens and quotes are escaped everywhere, because they would become typographic ones,
+ * which do not work when pasted into a shell. */
 
 #include "docs/manual/roff.h"
 
@@ -10,13 +10,15 @@
 #include <string.h>
 
 static void put_line(FILE *out, const char *text, size_t n_bytes) {
-        if (n_bytes > 0 && (*text == '.' || *text == '\''))
+        if (n_bytes > 0 && *text == '.')
                 (void)fputs("\\&", out);
         for (size_t i = 0; i < n_bytes; i++) {
                 if (text[i] == '\\')
                         (void)fputs("\\e", out);
                 else if (text[i] == '-')
                         (void)fputs("\\-", out);
+                else if (text[i] == '\'')
+                        (void)fputs("\\(aq", out);
                 else
                         (void)fputc(text[i], out);
         }

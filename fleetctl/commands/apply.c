@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
@@ -39,6 +40,14 @@ static void print_json(const Cli *cli, const Intent *intent) {
         (void)fwrite(text.data, 1, text.n_bytes, stdout);
 }
 
+/* Adds the remedy after intent_read() has reported a path that does not exist. */
+static int fail_unread(const Cli *cli) {
+        if (access(cli->args.items[0], F_OK) == 0 || errno != ENOENT)
+                return EXIT_FAILED;
+        return cli_fail(
+                "Give the path of a folder with unit files. 'fleetctl export FOLDER' writes one from the cluster.");
+}
+
 static int run_plan(Cli *cli) {
         _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
         _cleanup_(intent_done) Intent intent = { 0 };
@@ -46,7 +55,7 @@ static int run_plan(Cli *cli) {
         int r = 0;
 
         if (intent_read(cli, false, &intent) < 0)
-                return EXIT_FAILED;
+                return fail_unread(cli);
 
         if (cli->options.is_json)
                 print_json(cli, &intent);
@@ -74,6 +83,7 @@ const Command cmd_plan = {
                        "\n"
                        "Values are shown only with --show-values, because plans end up in\n"
                        "logs that many can read.\n",
+        .examples = { { "See what applying the folder site would change", "site" } },
         .flags = FLAG_TABLE(plan_rows),
         TAKES_ONE(COMMAND_ARGS_PATHS, "Name one folder: fleetctl plan FOLDER", EXIT_FAILED),
         .run = run_plan,
@@ -128,7 +138,7 @@ static int apply_once(Cli *cli, uint64_t *resumes) {
         _cleanup_(intent_done) Intent intent = { 0 };
 
         if (intent_read(cli, true, &intent) < 0)
-                return EXIT_FAILED;
+                return fail_unread(cli);
 
         if (cli->options.canary.is_given)
                 canaries_choose(&intent.changes, cli->options.canary.value);
@@ -162,6 +172,9 @@ const Command cmd_apply = {
                        "The same command again finishes what was interrupted, and otherwise\n"
                        "changes nothing. Each apply that changes a set is one of its releases:\n"
                        "see 'fleetctl history --set' and 'fleetctl rollback --set'.\n",
+        .examples = { { "Deploy the unit files in the folder site", "site" },
+                      { "Try the change on one instance of each service first", "--canary=1 site" },
+                      { "Also destroy the units whose files were deleted", "--prune site" } },
         .flags = FLAG_TABLE(apply_rows),
         TAKES_ONE(COMMAND_ARGS_PATHS, "Name one folder: fleetctl apply FOLDER", EXIT_FAILED),
         .check = check_flags,

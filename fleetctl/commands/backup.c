@@ -42,6 +42,7 @@ const Command cmd_backup = {
                        "'fleetd restore'. Secrets stay encrypted; the file has neither\n"
                        "their key nor the keys of the authorities. It gets its name only\n"
                        "when it is complete. Needs the role admin.\n",
+        .examples = { { "Write a backup to the file cluster.backup", "cluster.backup" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ONE(COMMAND_ARGS_NONE, "One file must be named", EXIT_USAGE),
         .run = run,

@@ -212,6 +212,8 @@ const Command cmd_submit = {
                        "(web.service.d/*.conf) become part of the unit.\n"
                        "\n"
                        "Either all units are submitted, or none.\n",
+        .examples = { { "Store a template, so that instances can be started later",
+                        "web@.service" } },
         .flags = FLAG_TABLE(submit_rows),
         TAKES_UNITS(COMMAND_ARGS_FILES),
         .run = run_submit,
@@ -232,6 +234,7 @@ const Command cmd_load = {
                        "has not changed is left alone, even if its timer has started it.\n"
                        "\n"
                        "Waits until that is done, or reports why it cannot be.\n",
+        .examples = { { "Place a service that its timer will start", "backup.service" } },
         .flags = FLAG_TABLE(load_rows),
         TAKES_UNITS(COMMAND_ARGS_FILES),
         .run = run_load,
@@ -262,6 +265,9 @@ const Command cmd_start = {
                 "the other, and a global unit machine by machine. If one fails, the\n"
                 "command ends, and the others keep running with their old content. The same\n"
                 "command resumes from there. See docs/updates.md.\n",
+        .examples = { { "Start the unit in the file web.service", "web.service" },
+                      { "Start three instances of the template web@.service",
+                        "web@1 web@2 web@3" } },
         .flags = FLAG_TABLE(start_rows),
         TAKES_UNITS(COMMAND_ARGS_FILES),
         .check = rollout_check_flags,

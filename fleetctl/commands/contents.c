@@ -156,7 +156,7 @@ static int run_history(Cli *cli) {
         int r;
 
         if (cli->args.n_items != (cli->options.set ? 0 : 1))
-                return cli_fail("%s", cli->command->args_message);
+                return cli_fail_arguments(&cmd_history);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
@@ -180,6 +180,7 @@ const Command cmd_history = {
                        "\n"
                        "Of a set, the last ten releases are kept, and the newest complete one.\n"
                        "'fleetctl rollback --set=NAME --release=N' returns to one.\n",
+        .examples = { { "List the releases of the set shop", "--set=shop" } },
         .flags = FLAG_TABLE(history_rows),
         TAKES_ONE_OR_NONE(COMMAND_ARGS_UNITS,
                           "Name one unit: fleetctl history UNIT; or a set, with --set=NAME",
@@ -311,6 +312,8 @@ const Command cmd_diff = {
                        "what that file would change: removed lines (-), and added lines\n"
                        "(+). The changes within a File= follow, if you may read it. Prints\n"
                        "nothing if both are the same.\n",
+        .examples = { { "Compare the cluster's web.service with a local file",
+                        "web.service site/web.service" } },
         .flags = FLAG_TABLE(diff_rows),
         TAKES(COMMAND_ARGS_FILES, 1, 2,
               "Name one unit, and at most one file: fleetctl diff UNIT [FILE]", EXIT_FAILED),
@@ -361,6 +364,7 @@ const Command cmd_cat = {
                        "without comments, one line per option. The SHA-1 of the output is\n"
                        "the hash that list-unit-files shows. If a pattern or braces select\n"
                        "several units, each is printed after a comment with its name.\n",
+        .examples = { { "Print the cluster's copy of web.service", "web.service" } },
         TAKES_ONE(COMMAND_ARGS_UNITS, "One unit file must be provided", EXIT_FAILED),
         .run = run_cat,
 };

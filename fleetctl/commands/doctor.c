@@ -150,6 +150,7 @@ const Command cmd_doctor = {
                        "findings of a check follow its line: problems, marked '!', with\n"
                        "what to do, and notes, marked '-'. Nothing is changed. The exit\n"
                        "code is 0 if there is no problem, otherwise 1.\n",
+        .examples = { { "Check the whole cluster", "" } },
         .flags = FLAG_TABLE(rows),
         TAKES_NONE("fleetctl doctor takes no arguments"),
         .run = run,

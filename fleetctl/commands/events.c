@@ -428,6 +428,7 @@ const Command cmd_events = {
                        "\n"
                        "With -f, a broken connection loses and repeats nothing. If the store\n"
                        "was restored meanwhile, the command fails.\n",
+        .examples = { { "See what has happened in the last two hours", "--since=-2h" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,

@@ -307,6 +307,7 @@ const Command cmd_export = {
                        "A folder has one set. If the cluster has more, the others go to\n"
                        "FOLDER/.sets/NAME. Only admins get the attached files, and nobody the\n"
                        "values of secrets. Exits with 1 if a unit had to be left out.\n",
+        .examples = { { "Write the cluster's units to the new folder site", "site" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ONE(COMMAND_ARGS_PATHS, "Name one folder: fleetctl export FOLDER", EXIT_FAILED),
         .run = run_export,

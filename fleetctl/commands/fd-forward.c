@@ -87,6 +87,7 @@ const Command cmd_fd_forward = {
         .summary = "Connect standard input and output to a unix socket",
         .description = "A fleetctl with --tunnel runs this at the far end of its SSH\n"
                        "connection, to reach fleetd there.\n",
+        .examples = { { "Connect to the API of this machine", "/run/fleet.sock" } },
         TAKES_ONE(COMMAND_ARGS_NONE, "Provide a single argument", EXIT_FAILED),
         .run = run,
 };

@@ -3,14 +3,15 @@
 /* help, --help, and fleetctl without a command; version and --version.
  *
  * Help has the sections of fleet 1.0: NAME, USAGE, VERSION, DESCRIPTION, COMMANDS, OPTIONS, GLOBAL
- * OPTIONS (section 2.4 of tests/compatibility.md). The text comes from the same rows that the parser
- * uses, so the two cannot disagree. */
+ * OPTIONS (section 2.4 of tests/compatibility.md), and adds EXAMPLES. The text comes from the same
+ * rows that the parser uses, so the two cannot disagree. */
 
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "fleetctl/cli.h"
+#include "lib/base/macro.h"
 
 enum {
         LINE_COLUMNS = 80, /* the narrowest terminals */
@@ -112,8 +113,31 @@ static void print_global_names(void) {
         (void)puts("\nRun 'fleetctl help' for what these do.");
 }
 
-static void print_all(void) {
+static void print_example(const Command *command, const CommandExample *example) {
+        (void)printf("%*s%s:\n%*s", INDENT, "", example->purpose, 2 * INDENT, "");
+        command_print_example(stdout, command, example);
+        (void)putchar('\n');
+}
+
+/* No empty line separates the groups, because scripts read the list up to the first empty line. */
+static void print_commands(void) {
         size_t width = 0;
+
+        for (size_t i = 0; i < n_commands; i++)
+                if (strlen(commands[i]->name) > width)
+                        width = strlen(commands[i]->name);
+        print_section("COMMANDS");
+        for (size_t i = 0; i < n_commands; i++) {
+                const char *heading = command_heading(commands[i]);
+
+                if (heading)
+                        (void)printf("  %s\n", heading);
+                (void)printf("    %-*s  %s\n", (int)width, commands[i]->name, commands[i]->summary);
+        }
+}
+
+static void print_all(void) {
+        static const Command *const first_steps[] = { &cmd_apply, &cmd_list_services, &cmd_why };
 
         (void)fputs("NAME:\n    fleetctl - run systemd units on the machines of a fleet cluster\n",
                     stdout);
@@ -121,17 +145,13 @@ static void print_all(void) {
         (void)puts("    fleetctl [GLOBAL OPTIONS] COMMAND [OPTIONS] [ARGUMENT...]");
         print_section("VERSION");
         (void)puts("    " FLEET_VERSION);
-
-        for (size_t i = 0; i < n_commands; i++)
-                if (strlen(commands[i]->name) > width)
-                        width = strlen(commands[i]->name);
-        print_section("COMMANDS");
-        for (size_t i = 0; i < n_commands; i++)
-                (void)printf("    %-*s  %s\n", (int)width, commands[i]->name, commands[i]->summary);
-
+        print_section("EXAMPLES");
+        for (size_t i = 0; i < ELEMENTSOF(first_steps); i++)
+                print_example(first_steps[i], &first_steps[i]->examples[0]);
+        print_commands();
         print_flags("GLOBAL OPTIONS", &global_flags);
         (void)puts("\nA global option can also be given as the environment variable in brackets.\n"
-                   "Run 'fleetctl help COMMAND' for one command.");
+                   "Run 'fleetctl help COMMAND' for the options and examples of one command.");
 }
 
 void help_print_command(const Command *command) {
@@ -144,6 +164,9 @@ void help_print_command(const Command *command) {
         print_section("DESCRIPTION");
         (void)printf("%*s", INDENT, "");
         print_wrapped(INDENT, INDENT, command->description);
+        print_section("EXAMPLES");
+        for (size_t i = 0; i < COMMAND_EXAMPLES_MAX && command->examples[i].purpose; i++)
+                print_example(command, &command->examples[i]);
         if (command->flags)
                 print_flags("OPTIONS", command->flags);
         print_global_names();
@@ -172,6 +195,7 @@ const Command cmd_help = {
         .usage = "[COMMAND]",
         .summary = "Show all commands, or one in detail",
         .description = "Without COMMAND, lists all commands and global options.\n",
+        .examples = { { "Show the options and examples of apply", "apply" } },
         TAKES_ONE_OR_NONE(COMMAND_ARGS_COMMANDS, "At most one command can be explained at a time",
                           EXIT_USAGE),
         .run = run,
@@ -188,6 +212,7 @@ const Command cmd_version = {
         .usage = "",
         .summary = "Show the version of fleetctl",
         .description = "Shows the version of this program, without asking the cluster.\n",
+        .examples = { { "Show the version", "" } },
         TAKES_ANY(COMMAND_ARGS_NONE),
         .run = run_version,
 };

@@ -218,6 +218,7 @@ const Command cmd_restart = {
                        "\n"
                        "A global unit is restarted machine by machine. Of the instances of a\n"
                        "template, those that are down go first.\n",
+        .examples = { { "Restart all instances of web, one after the other", "'web@*'" } },
         .flags = FLAG_TABLE(restart_rows),
         TAKES_UNITS(COMMAND_ARGS_UNITS),
         .check = rollout_check_flags,

@@ -310,6 +310,8 @@ const Command cmd_rollback = {
                        "states and their secrets; none is created or destroyed, and no job is\n"
                        "run. A folder that is applied again brings its own contents back. See\n"
                        "docs/updates.md.\n",
+        .examples = { { "Return the set shop to its previous release", "--set=shop" },
+                      { "Return only the instances of web to their previous version", "'web@*'" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,

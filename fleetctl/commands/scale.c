@@ -214,6 +214,7 @@ const Command cmd_scale = {
                        "are left alone.\n"
                        "\n"
                        "Templates whose instances need each other can be named together.\n",
+        .examples = { { "Run five instances of web@.service", "web@.service=5" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ONE_OR_MORE(COMMAND_ARGS_UNITS,
                           "Name a template and a number: fleetctl scale web@.service=5",

@@ -254,6 +254,7 @@ const Command cmd_secrets_key = {
                        "\n"
                        "The keys travel over SSH only. The user there must be root, or\n"
                        "have sudo without a password.\n",
+        .examples = { { "Give the key to the machines that lack it", "install" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ONE(COMMAND_ARGS_NONE, "One of install, replace and prune must be given", EXIT_USAGE),
         .run = run,

@@ -48,6 +48,8 @@ static int connect_to(Cli *cli, const Place *place, size_t n_skipped) {
         if (r >= 0)
                 return r;
         (void)cli_fail_because("Unable to establish SSH connection", r, &diag);
+        if (r == -EHOSTUNREACH && !cli->options.ssh_username)
+                (void)cli_fail("If the login was refused, name the user with --ssh-username=NAME.");
         return is_for_all(cli) ? EXIT_NO_SSH : EXIT_FAILED;
 }
 
@@ -189,6 +191,13 @@ static int fail_to_proceed(const char *cause) {
         return cli_fail("Unable to proceed: %s", cause);
 }
 
+/* For a target that is missing or unknown. */
+static int fail_to_find(const char *cause) {
+        (void)fail_to_proceed(cause);
+        return cli_fail(
+                "Name a machine from 'fleetctl list-machines', or a unit from 'fleetctl list-units'.");
+}
+
 /* Reads the unit that `word` names. `ret_unit` stays zeroed if there is none. */
 static int read_unit(Cli *cli, const char *word, Unit *ret_unit) {
         _cleanup_(freep) char *name = NULL;
@@ -222,7 +231,7 @@ static int choose_machine(Places *places, const char *word, Place *ret_place) {
         int r = places_find(places, word, ret_place);
 
         if (r == -ENOENT)
-                return fail_to_proceed("machine does not exist");
+                return fail_to_find("machine does not exist");
         return r < 0 ? fail_to_proceed("found more than one machine") : EXIT_OK;
 }
 
@@ -247,21 +256,23 @@ static int choose_either(Cli *cli, const char *word, const Unit *unit, Places *p
         if (r == 0)
                 return EXIT_OK;
         if (!unit->name)
-                return fail_to_proceed("could not find matching unit or machine");
+                return fail_to_find("could not find matching unit or machine");
         return choose_by_unit(cli, unit, places, ret_place);
 }
 
 /* Chooses the machine. `*ret_n_taken` is the number of arguments used for that. */
 static int choose(Cli *cli, Places *places, Place *ret_place, size_t *ret_n_taken) {
         const char *by_unit = cli->options.unit, *by_machine = TAKE(cli->options.machine);
-        const char *word = by_unit ? by_unit : cli->args.n_items > 0 ? cli->args.items[0] : NULL;
+        const char *word = by_unit;
         _cleanup_(unit_done) Unit unit = { 0 };
 
+        if (!word && cli->args.n_items > 0)
+                word = cli->args.items[0];
         *ret_n_taken = by_unit || by_machine ? 0 : 1;
         if (by_unit && by_machine)
                 return cli_fail("Both machine and unit flags provided, please specify only one.");
         if (!word && !by_machine)
-                return fail_to_proceed("one machine or unit must be provided");
+                return fail_to_find("one machine or unit must be provided");
         if (places_read(cli, places) < 0)
                 return EXIT_FAILED;
         if (by_machine)
@@ -272,7 +283,7 @@ static int choose(Cli *cli, Places *places, Place *ret_place, size_t *ret_n_take
         if (!by_unit)
                 return choose_either(cli, word, &unit, places, ret_place);
         return unit.name ? choose_by_unit(cli, &unit, places, ret_place)
-                         : fail_to_proceed("unit does not exist");
+                         : fail_to_find("unit does not exist");
 }
 
 static int run(Cli *cli) {
@@ -328,6 +339,9 @@ const Command cmd_ssh = {
                        "side, without input. Each line is headed by its machine, and a\n"
                        "summary of the exit codes follows on stderr. The exit code is 1\n"
                        "unless COMMAND succeeded everywhere.\n",
+        .examples = { { "Log in to the machine that web@1.service is on", "web@1" },
+                      { "Run a command on every machine, as the user admin",
+                        "--ssh-username=admin --all -- df -h" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_PLACES),
         .run = run,

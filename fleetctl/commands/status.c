@@ -147,6 +147,7 @@ const Command cmd_status = {
                        "The exit code is that of systemctl (3 for a unit that is not\n"
                        "active), 1 for a unit that does not exist or is on no machine, or\n"
                        "255 if there is no SSH connection.\n",
+        .examples = { { "Show the processes and the last log lines of an instance", "web@1" } },
         .flags = FLAG_TABLE(status_rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run_status,
@@ -228,6 +229,8 @@ const Command cmd_journal = {
                        "\n"
                        "The exit code is that of journalctl, 1 for a unit that does not\n"
                        "exist or is on no machine, or 255 if there is no SSH connection.\n",
+        .examples = { { "Follow the journals of all instances of web", "-f 'web@*'" },
+                      { "Show what db.service has logged in the last hour", "--since=-1h db" } },
         .flags = FLAG_TABLE(journal_rows),
         TAKES_ONE_OR_MORE(COMMAND_ARGS_UNITS, "One unit file must be provided.", EXIT_FAILED),
         .run = run_journal,

@@ -160,6 +160,7 @@ const Command cmd_stop = {
         .description = "Stops the units and leaves them loaded on their machines, so that\n"
                        "a later start is quick. Waits until they have ended. This also\n"
                        "stops a loaded unit that its timer or socket has started.\n",
+        .examples = { { "Stop web.service until it is started again", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),
         .run = run_stop,
@@ -183,6 +184,8 @@ const Command cmd_unload = {
         .description = "Stops the units and removes their files from the machines. They\n"
                        "stay in the cluster. Waits until they have ended and their\n"
                        "ExecStop= commands have run.\n",
+        .examples = { { "Take web.service off its machine, but keep its unit file",
+                        "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),
         .run = run_unload,
@@ -205,6 +208,7 @@ const Command cmd_destroy = {
                        "their content from the cluster. Waits until they have ended and\n"
                        "their ExecStop= commands have run. This cannot be undone;\n"
                        "'fleetctl cat UNIT' shows what would be lost.\n",
+        .examples = { { "Stop and delete web.service", "web.service" } },
         .flags = &down_flags,
         TAKES_UNITS(COMMAND_ARGS_UNITS),
         .run = run_destroy,

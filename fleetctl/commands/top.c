@@ -161,6 +161,7 @@ const Command cmd_top = {
                        "Memory and CPU are measured until 10 minutes after the last key.\n"
                        "NO_COLOR in the environment turns colours off. Without a terminal,\n"
                        "machines and units are printed once.\n",
+        .examples = { { "Watch the cluster until you press q", "" } },
         TAKES_NONE("fleetctl top takes no arguments"),
         .run = run,
 };

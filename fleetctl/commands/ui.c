@@ -71,6 +71,7 @@ const Command cmd_ui = {
                        "\n"
                        "The address contains a secret: on this computer, whoever has it can\n"
                        "read unit files and journals as you can, until fleetctl ends.\n",
+        .examples = { { "Serve the page on port 8080 of this computer", "--port=8080" } },
         .flags = FLAG_TABLE(rows),
         TAKES_NONE("fleetctl ui takes no arguments"),
         .run = run,

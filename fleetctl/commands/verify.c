@@ -341,6 +341,7 @@ const Command cmd_verify = {
                        "\n"
                        "A FOLDER is checked with its drop-ins and instances, for CI jobs:\n"
                        "programs that this machine lacks are not reported.\n",
+        .examples = { { "Check the unit files in the folder site", "site" } },
         TAKES_ONE_OR_MORE(COMMAND_ARGS_FILES, "No unit files given", EXIT_FAILED),
         .run = run,
 };

@@ -105,7 +105,7 @@ static int run(Cli *cli) {
         int r;
 
         if (cli->args.n_items == 0 && !(cli->options.machine && *cli->options.machine))
-                return cli_fail("%s", cmd_why.args_message);
+                return cli_fail_arguments(&cmd_why);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         r = explain(cli, &why, &diag);
@@ -141,6 +141,7 @@ const Command cmd_why = {
                        "\n"
                        "The journal comes last, and is waited for no longer than\n"
                        "--request-timeout. The output is for people, and may change.\n",
+        .examples = { { "Find out why an instance of web does not run", "web@1" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ONE_OR_NONE(COMMAND_ARGS_PLACES, "Name one unit or machine: fleetctl why UNIT",
                           EXIT_FAILED),

@@ -263,7 +263,7 @@ int found_look_up_even_damaged(Cli *cli, Found *ret_found) {
 }
 
 int found_fail_empty(void) {
-        (void)cli_fail("Units not found in registry");
+        (void)cli_fail("Units not found in registry\n" FOUND_ADVICE);
         return EXIT_OK;
 }
 

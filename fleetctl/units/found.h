@@ -58,6 +58,9 @@ int found_look_up(Cli *cli, Found *ret_found);
 /* The same, but a unit that is damaged in the store is not an error: it has only its name. */
 int found_look_up_even_damaged(Cli *cli, Found *ret_found);
 
+/* The last line of an error about a unit that the cluster does not have. */
+#define FOUND_ADVICE "Run 'fleetctl list-unit-files' to see the units of the cluster."
+
 /* Report that the cluster has none of the units. Returns the exit code, which is EXIT_OK (section 3
  * of tests/compatibility.md, stop). */
 int found_fail_empty(void);
@@ -94,5 +97,6 @@ int service_name_expand(Client *client, ServiceNameUse use, StrList *words);
 /* Remember that the command could do nothing with the unit that this word names. */
 void service_name_note_miss(Client *client, const char *word);
 
-/* Print the pattern on stderr, for each such word that names a service with instances. */
-void service_name_suggest(Client *client);
+/* Print on stderr what each such word may have meant: the instances of a template, or a container or
+ * pod of that name. If nothing is found and the command has failed, say how to list the units. */
+void service_name_suggest(Client *client, bool has_failed);

@@ -238,8 +238,9 @@ static int find_template(Plan *plan, PlanEntry *entry, bool replace, const UnitF
         if (!elsewhere && !entry->local)
                 return diag_set(
                         diag, -ENOENT,
-                        "failed getting Unit(%s) from template: unable to find template Unit(%s) in Registry or on filesystem",
-                        entry->path, template.text);
+                        "failed getting Unit(%s) from template: unable to find template Unit(%s) in Registry or on filesystem\n"
+                        "If the template is new, name the instance in the folder of its file: FOLDER/%s",
+                        entry->path, template.text, entry->name);
 
         r = adapt_template(plan, entry, &elsewhere, diag);
         if (r < 0)
@@ -269,7 +270,8 @@ static int find_source(Plan *plan, PlanEntry *entry, bool replace, const UnitFil
                 return find_template(plan, entry, replace, ret_file, diag);
         if (!entry->current.name)
                 return diag_set(diag, -ENOENT,
-                                "unable to find Unit(%s) in Registry or on filesystem",
+                                "unable to find Unit(%s) in Registry or on filesystem\n"
+                                "If the unit is new, give the path of its file.",
                                 entry->name);
         return diag_set(
                 diag, -ENOENT,

@@ -85,22 +85,50 @@ int service_name_expand(Client *client, ServiceNameUse use, StrList *words) {
 }
 
 void service_name_note_miss(Client *client, const char *word) {
-        _cleanup_(freep) char *name = plain_name(word);
-
-        if (name && client->missed.n_items < MISSES_MAX)
-                xstrlist_add_once(&client->missed, name);
+        if (client->missed.n_items < MISSES_MAX)
+                xstrlist_add_once(&client->missed, word);
 }
 
-void service_name_suggest(Client *client) {
-        if (client->missed.n_items == MISSES_MAX)
-                return;
-        for (size_t i = 0; i < client->missed.n_items; i++) {
-                bool exists = false;
-                _cleanup_(freep) char *template = find_template(client, client->missed.items[i],
-                                                                &exists);
+/* "blog" means blog.service, although the user may think of blog.container. Returns whether a
+ * suggestion was printed. */
+static bool suggest_quadlet(Client *client, const char *name) {
+        static const char *const suffixes[] = { ".container", ".pod" };
+        const char *dot = strrchr(name, '.');
 
-                if (template && exists)
-                        (void)fprintf(stderr, "To name all instances of %s, write '%.*s@*'.\n",
-                                      template, (int)strcspn(template, "@"), template);
+        for (size_t i = 0; streq(dot, ".service") && i < ELEMENTSOF(suffixes); i++) {
+                _cleanup_(freep) char *other = xformat("%.*s%s", (int)(dot - name), name,
+                                                       suffixes[i]);
+                _cleanup_(unit_done) Unit unit = { 0 };
+
+                if (client_get_unit(client, other, &unit, &(Diag){ 0 }) == 0 && unit.name) {
+                        (void)fprintf(stderr, "To name %s, write it with its suffix.\n", other);
+                        return true;
+                }
         }
+        return false;
+}
+
+/* Returns whether a suggestion was printed. */
+static bool suggest_for(Client *client, const char *word) {
+        _cleanup_(freep) char *name = plain_name(word);
+        bool exists = false;
+        _cleanup_(freep) char *template = name ? find_template(client, name, &exists) : NULL;
+
+        if (!template)
+                return false;
+        if (!exists)
+                return suggest_quadlet(client, name);
+        (void)fprintf(stderr, "To name all instances of %s, write '%.*s@*'.\n", template,
+                      (int)strcspn(template, "@"), template);
+        return true;
+}
+
+void service_name_suggest(Client *client, bool has_failed) {
+        const StrList *missed = &client->missed;
+        bool has_suggested = false;
+
+        for (size_t i = 0; missed->n_items < MISSES_MAX && i < missed->n_items; i++)
+                has_suggested |= suggest_for(client, missed->items[i]);
+        if (has_failed && missed->n_items > 0 && !has_suggested)
+                (void)cli_fail(FOUND_ADVICE);
 }

@@ -293,6 +293,8 @@ const Command cmd_login = {
                        "--cluster gives the login a name. Otherwise it is named after\n"
                        "ADDRESS, and becomes the default; so does the first login. For\n"
                        "root on a machine, the default remains the socket.\n",
+        .examples = { { "Log in with the token that 'fleetctl invite' has printed",
+                        "10.0.0.1 fleet1-..." } },
         .flags = FLAG_TABLE(login_rows),
         TAKES(COMMAND_ARGS_NONE, 1, 2,
               "An address and a token must be given, as fleetctl invite prints them", EXIT_USAGE),
@@ -361,6 +363,7 @@ const Command cmd_list_clusters = {
         .summary = "List the clusters that you have logged in to",
         .description = "Shows for each the name that --cluster takes, the endpoint that\n"
                        "answered last, and when your certificate expires.\n",
+        .examples = { { "See the names that --cluster takes", "" } },
         .flags = FLAG_TABLE(list_rows),
         TAKES_NONE("No arguments are expected"),
         .run = run_list,
@@ -390,6 +393,7 @@ const Command cmd_use_cluster = {
         .description = "It counts unless an option, a variable or fleetctl.conf sets a\n"
                        "cluster, an endpoint, a tunnel or TLS files. With an empty NAME,\n"
                        "the default is the socket of this machine again.\n",
+        .examples = { { "Send commands to the cluster prod from now on", "prod" } },
         TAKES_ONE(COMMAND_ARGS_NONE, "One cluster must be named", EXIT_USAGE),
         .run = run_use,
 };
@@ -421,6 +425,7 @@ const Command cmd_logout = {
         .description = "Without NAME, this is the cluster that commands go to. To return,\n"
                        "you need a new invitation. The cluster is not told: if a copy of\n"
                        "the key may exist, have it revoked.\n",
+        .examples = { { "Delete your key for the cluster staging", "staging" } },
         TAKES_ONE_OR_NONE(COMMAND_ARGS_NONE, "Only one cluster can be named", EXIT_USAGE),
         .run = run_logout,
 };

@@ -74,6 +74,7 @@ const Command cmd_whoami = {
         .summary = "Show your name and role in the cluster",
         .description = "Asks the API who you are to it. With a certificate, also shows the\n"
                        "fingerprint of your key, and when the certificate expires.\n",
+        .examples = { { "See your role in the cluster prod", "--cluster=prod" } },
         .flags = FLAG_TABLE(whoami_rows),
         TAKES_NONE("No arguments are expected"),
         .run = run_whoami,
@@ -160,6 +161,7 @@ const Command cmd_list_users = {
         .summary = "List the people who have logged in, and their keys",
         .description = "Shows a row for each key, revoked ones included. Open invitations\n"
                        "are in list-tokens. The rules of access.conf are not shown.\n",
+        .examples = { { "See who has access, and with which role", "" } },
         .flags = FLAG_TABLE(list_users_rows),
         TAKES_NONE("No arguments are expected"),
         .run = run_list_users,
@@ -192,6 +194,7 @@ const Command cmd_set_role = {
         .description = "Applies to all keys and open invitations of that name, on every\n"
                        "machine within seconds. Nobody has to log in again. A higher role\n"
                        "in a machine's access.conf still counts there.\n",
+        .examples = { { "Make anna an admin", "anna admin" } },
         TAKES(COMMAND_ARGS_NONE, 2, 2, "A name and a role must be given", EXIT_USAGE),
         .run = run_set_role,
 };
@@ -310,6 +313,7 @@ const Command cmd_revoke = {
                        "connections. NAME also loses its open invitations. A revocation\n"
                        "cannot be undone, but the name can be invited again. --key also\n"
                        "works for certificates of fleet-certs.\n",
+        .examples = { { "Take away anna's access", "anna" } },
         .flags = FLAG_TABLE(revoke_rows),
         TAKES_ONE_OR_NONE(COMMAND_ARGS_NONE, "Only one name can be given", EXIT_USAGE),
         .run = run_revoke,
@@ -435,6 +439,8 @@ const Command cmd_invite = {
         .description = "The invitation works once, for one workstation. Invite the same\n"
                        "name again for another workstation, or after a key was lost. The\n"
                        "token is shown only now. An admin is root on every machine.\n",
+        .examples = { { "Invite anna, who may then see the cluster but not change it",
+                        "--role=view anna" } },
         .flags = &invite_flags,
         TAKES_ONE(COMMAND_ARGS_NONE, "One name must be given", EXIT_USAGE),
         .run = run_invite,
@@ -447,6 +453,7 @@ const Command cmd_create_token = {
         .description = "Any number of machines can join with the token until it expires or\n"
                        "is revoked. It is shown only now. Whoever has it is root on the\n"
                        "cluster, and can obtain every secret.\n",
+        .examples = { { "Create a join token that is valid for two hours", "--expires=2h" } },
         .flags = &create_flags,
         TAKES_NONE("No arguments are expected"),
         .run = run_create,
@@ -525,6 +532,7 @@ const Command cmd_list_tokens = {
         .summary = "List the join tokens and invitations",
         .description = "Shows the ID of each, which is the part after fleet1-. The cluster\n"
                        "does not have the tokens themselves.\n",
+        .examples = { { "See which tokens exist, and when they expire", "" } },
         .flags = FLAG_TABLE(list_tokens_rows),
         TAKES_NONE("No arguments are expected"),
         .run = run_list_tokens,
@@ -568,6 +576,8 @@ const Command cmd_revoke_token = {
         .summary = "Revoke join tokens and invitations",
         .description = "Machines and people that have entered with them stay: see remove\n"
                        "and revoke.\n",
+        .examples = { { "Revoke the token with an ID that list-tokens has shown",
+                        "3fa9c1d27b40" } },
         TAKES_ONE_OR_MORE(COMMAND_ARGS_NONE, "One or more tokens must be named", EXIT_USAGE),
         .run = run_revoke_token,
 };

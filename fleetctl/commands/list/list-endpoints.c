@@ -126,6 +126,7 @@ const Command cmd_list_endpoints = {
                        "it is active, its health check is not failing, and it is not about\n"
                        "to be stopped. Arguments restrict the list to names like web, to\n"
                        "units, or to patterns like 'web@*'.\n",
+        .examples = { { "List the addresses at which web answers", "web" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,

@@ -243,6 +243,8 @@ const Command cmd_list_machines = {
                        "\n"
                        "The column store marks the members of a replicated store: leader,\n"
                        "follower, learner, behind, or down.\n",
+        .examples = { { "List the machines with their host names and states",
+                        "--fields=hostname,ip,state" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_MACHINES),
         .run = run,

@@ -110,6 +110,7 @@ const Command cmd_list_services = {
                        "\n"
                        "update is in progress, canary, interrupted or failed for the last apply\n"
                        "or rollback of the set, and unfinished for another command's update.\n",
+        .examples = { { "See which services run, and whether they are healthy", "" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,

@@ -194,6 +194,7 @@ const Command cmd_list_timers = {
                        "that name, or that match a pattern like 'backup@*'. Machines with\n"
                        "fleetd 2.0.0 report no runs. The timers of a missing machine are not\n"
                        "listed; 'fleetctl why TIMER' explains them.\n",
+        .examples = { { "See when the backup ran last, and when it runs next", "backup.timer" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,

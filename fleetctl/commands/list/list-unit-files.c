@@ -174,6 +174,8 @@ const Command cmd_list_unit_files = {
                        "--fields=unit,dstate,active,why shows what systemd says of a unit,\n"
                        "and why it is not where it should be. UNIT restricts the list to\n"
                        "units of that name, or that match a pattern like 'web@*'.\n",
+        .examples = { { "See why units are not where they should be",
+                        "--fields=unit,dstate,active,why" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,

@@ -73,6 +73,7 @@ const Command cmd_list_units = {
                        "\n"
                        "With --local, the machine that answers lists its own units, as it\n"
                        "knows them at that moment. That works while the store is away.\n",
+        .examples = { { "List the units that have failed", "--failed" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),
         .run = run,

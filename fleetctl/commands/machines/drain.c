@@ -77,6 +77,7 @@ const Command cmd_drain = {
                        "\n"
                        "MACHINE is a host name, an address, an ID, or a pattern of host\n"
                        "names such as 'web*'.\n",
+        .examples = { { "Move the units off the machine m2, and wait for that", "--wait m2" } },
         .flags = FLAG_TABLE(drain_rows),
         TAKES_MACHINES,
         .run = run_drain,
@@ -104,6 +105,7 @@ const Command cmd_undrain = {
         .summary = "Let drained machines take units again",
         .description = "Units that have moved away do not return by themselves: see\n"
                        "rebalance. MACHINE is as for drain, and may be switched off.\n",
+        .examples = { { "Let the machine m2 take units again", "m2" } },
         TAKES_MACHINES,
         .run = run_undrain,
 };
@@ -187,6 +189,7 @@ const Command cmd_rebalance = {
                        "pinned units never move, nor do jobs, units that are only loaded,\n"
                        "or those that have moved within the last hour. The cluster\n"
                        "continues if the command is interrupted.\n",
+        .examples = { { "See which units would move", "--dry-run" } },
         .flags = FLAG_TABLE(rebalance_rows),
         TAKES_NONE("rebalance takes no arguments"),
         .check = check_rebalance,

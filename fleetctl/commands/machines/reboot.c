@@ -148,6 +148,7 @@ const Command cmd_reboot = {
                        "A member of a replicated store is rebooted only while the others\n"
                        "have a quorum without it, even with --force, and so never if there\n"
                        "are fewer than three. It counts as back when it has caught up.\n",
+        .examples = { { "Reboot the machine m2, and then m3", "m2 m3" } },
         .flags = FLAG_TABLE(rows),
         TAKES_MACHINES,
         .run = run,

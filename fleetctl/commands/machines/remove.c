@@ -515,6 +515,7 @@ const Command cmd_remove = {
                        "On your own etcd, or without a key from fleetd join, the machine\n"
                        "stays a member until you stop fleet there. MACHINE is a host name,\n"
                        "an address or an ID.\n",
+        .examples = { { "Take the dead machine m3 out of the cluster", "m3" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ONE(COMMAND_ARGS_MACHINES, "One machine must be named", EXIT_USAGE),
         .run = run,

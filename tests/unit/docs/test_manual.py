@@ -27,7 +27,7 @@ def output(*command, **options):
 def manual(name):
     """The page as one reads it, without its line breaks."""
     [path] = [path for path in MANUALS if path.endswith("/" + name)]
-    text = Path(path).read_text(encoding="utf-8").replace("\\-", "-").replace("\\e", "\\")
+    text = Path(path).read_text(encoding="utf-8").replace("\\-", "-").replace("\\(aq", "'").replace("\\e", "\\")
     return re.sub(r"\\f[BIR]", "", text)
 
 
@@ -53,6 +53,14 @@ class Manual(unittest.TestCase):
             self.assertIn(f"fleetd store {name}", page)
         for option in re.findall(r"^ +(--[a-z-]+)", text, re.MULTILINE):
             self.assertIn(option, page)
+
+    def test_every_example_is_in_fleetctl_1(self):
+        page = manual("fleetctl.1")
+        for name in commands():
+            examples = re.findall(r"^    (\S.*)\n        (.*)$", section(output(FLEETCTL, "help", name), "EXAMPLES"), re.MULTILINE)
+            self.assertTrue(examples, name)
+            for purpose, line in examples:
+                self.assertIn(f"{purpose}\n.RS\n.nf\n{line}\n", page)
 
     def test_every_command_and_flag_is_in_fleetctl_1(self):
         page, names = manual("fleetctl.1"), commands()

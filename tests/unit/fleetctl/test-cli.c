@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <wordexp.h>
 
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
@@ -84,6 +85,8 @@ START_TEST(test_cli_unknown_command) {
                              "this?\n\tlist-units\n\tlist-unit-files" },
                 { "evcit",
                   "unknown command \"evcit\" for \"fleetctl\"\nDid you mean this?\n\tevict" },
+                { "aply",
+                  "unknown command \"aply\" for \"fleetctl\"\nDid you mean this?\n\tapply" },
                 { "xyzzy", "unknown command \"xyzzy\" for \"fleetctl\"" },
                 { "", "unknown command \"\" for \"fleetctl\"" },
         };
@@ -112,7 +115,7 @@ static bool is_suggested(const char *word, const char *name) {
 }
 
 /* No beginning of a command, and no word with a letter more, less or different, leads to one that does
- * harm. Those are all that this test does not know to be harmless, so a new command must be judged. */
+ * harm; only a double letter may be written once. A command counts as harmful unless this test lists it, so a new command must be judged. */
 START_TEST(test_suggestions_do_no_harm) {
         static const char harmless[] = " submit start cat plan export history diff secret "
                                        "secrets-key verify why status journal ssh "
@@ -135,10 +138,14 @@ START_TEST(test_suggestions_do_no_harm) {
                         for (int edit = 0; edit < 4; edit++) {
                                 const char *rests[] = { "", name + at + 1, name + at + 1,
                                                         name + at };
+                                const bool is_double = edit == 1 &&
+                                                       (name[at] == name[at + 1] ||
+                                                        (at > 0 && name[at] == name[at - 1]));
 
                                 (void)snprintf(word, sizeof(word), "%.*s%s%s", at, name,
                                                edit < 2 ? "" : "q", rests[edit]);
-                                ck_assert_msg(!is_suggested(word, name), "%s: %s", word, name);
+                                ck_assert_msg(is_suggested(word, name) == is_double, "%s: %s", word,
+                                              name);
                         }
         }
 }
@@ -168,10 +175,46 @@ START_TEST(test_rows_are_complete) {
 }
 END_TEST
 
+/* Splits the example as a shell does, and checks it as main() does before it runs a command. */
+static void check_example(const Command *command, const CommandExample *example) {
+        _cleanup_(cli_done) Cli cli = { 0 };
+        Diag diag = { 0 };
+        wordexp_t words;
+        char line[256];
+
+        (void)snprintf(line, sizeof(line), "%s %s", command->name, example->arguments);
+        ck_assert_msg(wordexp(line, &words, WRDE_NOCMD | WRDE_UNDEF) == 0, "%s", line);
+        ck_assert_msg(cli_parse(&cli, words.we_wordv, words.we_wordc, &diag) == 0, "%s: %s", line,
+                      diag.message);
+        ck_assert_ptr_eq(cli.command, command);
+        ck_assert_msg(cli.args.n_items >= command->min_args &&
+                              cli.args.n_items <= command->max_args,
+                      "%s: %s", line, command->args_message);
+        ck_assert_msg(!command->check || command->check(&cli.options, &diag) >= 0, "%s: %s", line,
+                      diag.message);
+        wordfree(&words);
+}
+
+START_TEST(test_every_command_has_examples_that_parse) {
+        for (size_t i = 0; i < n_commands; i++) {
+                const Command *command = commands[i];
+
+                ck_assert_msg(command->examples[0].purpose, "%s has no example", command->name);
+                for (size_t k = 0; k < COMMAND_EXAMPLES_MAX && command->examples[k].purpose; k++)
+                        check_example(command, &command->examples[k]);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_place_of_flags,      test_arguments,         test_no_command,
-                test_cli_unknown_command, test_rows_are_complete, test_suggestions_do_no_harm,
+                test_place_of_flags,
+                test_arguments,
+                test_no_command,
+                test_cli_unknown_command,
+                test_rows_are_complete,
+                test_suggestions_do_no_harm,
+                test_every_command_has_examples_that_parse,
         };
 
         return tests_run("cli", tests, ELEMENTSOF(tests));
