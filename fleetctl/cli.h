@@ -64,8 +64,8 @@ int cli_fail_arguments(const Command *command);
 /* Is an endpoint, a tunnel or a file for TLS set? Then the default login does not count. */
 bool cli_has_own_target(const Cli *cli);
 
-/* Create `cli->client`, unless it exists, with the login that applies. Returns 0, or a negative errno after printing the
- * error. */
+/* Create `cli->client`, unless it exists, with the login that applies. Returns 0, or a negative
+ * errno after printing the error. */
 int cli_connect(Cli *cli);
 
 /* Get the SSH connections to machines, set up on first use. Returns 0, or a negative errno with a

@@ -5,8 +5,8 @@
  * During a round loads mostly grow. A pool's ranking would not notice a load that shrank, so that
  * drops all pools. It is rare, because assignments are given up before units are placed.
  *
- * Membership and metadata do not change during a round. After the round everything is freed: an idle
- * leader keeps no pools.
+ * Membership and metadata do not change during a round. After the round everything is freed: an
+ * idle leader keeps no pools.
  */
 
 #include "engine/schedule/candidates.h"
@@ -86,8 +86,8 @@ static void pool_add(CandidatesPool *pool, const ClusterMachine *machine,
         pool->largest_mib = MAX(pool->largest_mib, machine->memory_mib);
 }
 
-/* Appends each string and a newline, which no value of [X-Fleet] has, and then an empty line: different
- * lists of strings give different keys. */
+/* Appends each string and a newline, which no value of [X-Fleet] has, and then an empty line:
+ * different lists of strings give different keys. */
 static int key_append_list(Buf *key, const StrList *strings) {
         int r = 0;
 

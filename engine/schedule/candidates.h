@@ -72,8 +72,8 @@ int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesP
 int candidates_open(Candidates *candidates, const ClusterUnit *unit, const uint32_t **ret_ranks,
                     size_t *ret_n_ranks);
 
-/* Get the ranking of the unit's pool, with its family counted; NULL if the pool offers no choice. Valid
- * until the next call. Returns 0 or -ENOMEM. */
+/* Get the ranking of the unit's pool, with its family counted; NULL if the pool offers no choice.
+ * Valid until the next call. Returns 0 or -ENOMEM. */
 int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking **ret_ranking);
 
 /* Choose the first machine that the unit fits on, by tier and in the order of

@@ -14,8 +14,8 @@
  * moving comes to an end. Global units are never replaced: they have nowhere else to go.
  *
  * Ports keep started units apart; a unit that is only loaded holds none, so that another can be
- * started in its place. They keep off only the unit that comes, is started or gets other ports. Units
- * that clash where they are stay: a leader of 2.0.0 put them there, and one of them runs.
+ * started in its place. They keep off only the unit that comes, is started or gets other ports.
+ * Units that clash where they are stay: a leader of 2.0.0 put them there, and one of them runs.
  */
 
 #include "engine/schedule/fit.h"
@@ -123,7 +123,8 @@ static bool clashed_before(const Cluster *cluster, const ClusterAssignment *assi
         const ClusterSchedule *before;
         const ClusterFile *file;
 
-        /* A unit that was about to leave has no claim against one that has come or changed since. */
+        /* A unit that was about to leave has no claim against one that has come or changed
+         * since. */
         if (!own || (!own->is_wanted &&
                      (cluster_assignment_differs(assignment) || assignment->stored->is_short ||
                       !streq(assignment->stored->file, assignment->unit->record.file))))
@@ -158,8 +159,8 @@ MisfitKind fit_keeps_off(Cluster *cluster, const ClusterUnit *other, const Clust
         return MISFIT_NONE;
 }
 
-/* Is this an unreadable assignment where its unit is not placed, and not planned yet? No leader wrote
- * it. */
+/* Is this an unreadable assignment where its unit is not placed, and not planned yet? No leader
+ * wrote it. */
 static bool is_stray(const ClusterAssignment *assignment) {
         return assignment->is_stored && assignment->wanted.file[0] == '\0' &&
                !assignment->unit->requirements->global &&
@@ -257,8 +258,8 @@ static bool is_new_to(const ClusterUnit *unit, const ClusterMachine *machine) {
                !streq_optional(stored->from, machine->id);
 }
 
-/* A drained machine keeps its units until they are moved (engine/drain/operation-step.h). Global units
- * are part of the machine. */
+/* A drained machine keeps its units until they are moved (engine/drain/operation-step.h). Global
+ * units are part of the machine. */
 static bool is_closed_to(const ClusterUnit *unit, const ClusterMachine *machine) {
         return machine->is_drained && !unit->requirements->global && is_new_to(unit, machine);
 }

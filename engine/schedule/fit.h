@@ -52,13 +52,13 @@ bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterM
 /* The same, with the reason. If several units keep it off, the first by name. */
 Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* Do these units fit on a machine that none of them is on, without moving any other? They must include
- * all their peers but global ones. `ret_unit` is the one that does not fit. */
+/* Do these units fit on a machine that none of them is on, without moving any other? They must
+ * include all their peers but global ones. `ret_unit` is the one that does not fit. */
 Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
                     const ClusterMachine *machine, const ClusterUnit **ret_unit);
 
-/* Do MachineID and MachineMetadata allow the machine, and does it accept the unit? Other units do not
- * matter here. */
+/* Do MachineID and MachineMetadata allow the machine, and does it accept the unit? Other units do
+ * not matter here. */
 bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine);
 
 /* What the unit needs of a machine's fleetd. */
@@ -89,7 +89,8 @@ bool fit_declares_conflict(const ClusterUnit *unit, const ClusterUnit *other);
 /* Would `other` keep the unit off a machine that `other` is on? Both must have requirements. */
 MisfitKind fit_keeps_off(Cluster *cluster, const ClusterUnit *other, const ClusterUnit *unit);
 
-/* Can a move of `from` make `to` move, over any chain? Also true if the chains are too long to tell. */
+/* Can a move of `from` make `to` move, over any chain? Also true if the chains are too long to
+ * tell. */
 bool fit_moves_reach(Cluster *cluster, const ClusterUnit *from, const ClusterUnit *to);
 
 /* Should the unit be placed, and are its requirements known? */

@@ -18,13 +18,13 @@
  * whenever a machine changes, so the machines on which no move can help are ruled out once for all
  * similar units (candidates_open()).
  *
- * Running units are not moved. A unit whose assignment is in the store stays, and so do the units that
- * it follows, and units that their missing machine keeps (engine/failure/eviction-pause.h). A running
- * unit that its replacer pushes off does not push back.
+ * Running units are not moved. A unit whose assignment is in the store stays, and so do the units
+ * that it follows, and units that their missing machine keeps (engine/failure/eviction-pause.h). A
+ * running unit that its replacer pushes off does not push back.
  *
- * A unit that does not run yet is pushed off only if it gets another machine. So units that follow each
- * other and have Replaces may find no layout now, and find one at their next attempt, once the units
- * that they replace are stored. Both plans obey the rules.
+ * A unit that does not run yet is pushed off only if it gets another machine. So units that follow
+ * each other and have Replaces may find no layout now, and find one at their next attempt, once the
+ * units that they replace are stored. Both plans obey the rules.
  *
  * The search changes nothing in the view but `ClusterUnit.block`, which it clears again.
  */

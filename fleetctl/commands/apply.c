@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* plan shows what differs between a folder and the cluster. apply prints the same, and then makes the
- * cluster match the folder. */
+/* plan shows what differs between a folder and the cluster. apply prints the same, and then makes
+ * the cluster match the folder. */
 
 #include <errno.h>
 #include <stdio.h>

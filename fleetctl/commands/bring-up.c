@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* submit, load and start: create units that the cluster does not have yet, and set their desired state.
+/* submit, load and start: create units that the cluster does not have yet, and set their desired
+ * state.
  *
  * Makes a plan, then a Change per unit for the rollout. The desired state is sent even if the unit
  * already has it, because that starts a unit that has died. */
@@ -101,7 +102,8 @@ static ChangeKind kind_of(const PlanEntry *entry, JobState desired) {
                        : CHANGE_STATE;
 }
 
-/* A unit that is replaced but not brought up (by submit, or as a template) was inactive, and stays so. */
+/* A unit that is replaced but not brought up (by submit, or as a template) was inactive, and stays
+ * so. */
 static void add_entry(Work *work, const PlanEntry *entry) {
         const bool is_up = is_brought_up(work, entry);
         const JobState desired = is_up ? job_state_from_string(work->how->target)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The contents of a unit. cat prints the present one, history lists the latest ones with what each changed,
- * and diff shows what differs between two. history also lists the releases of a set. */
+/* The contents of a unit. cat prints the present one, history lists the latest ones with what each
+ * changed, and diff shows what differs between two. history also lists the releases of a set. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -320,7 +320,7 @@ const Command cmd_diff = {
         .run = run_diff,
 };
 
-/* --- cat. It prints the canonical form, whose SHA-1 is the hash (rule 5.4 of tests/compatibility.md). --- */
+/* --- cat prints the canonical form, whose SHA-1 is the hash (tests/compatibility.md 5.4) --- */
 
 static void print_unit(const Unit *unit) {
         _cleanup_(buf_done) Buf text = xbuf_make();

@@ -55,8 +55,9 @@ static int print_all(const DoctorOutcome *outcome, bool is_json) {
         return is_healthy ? EXIT_OK : EXIT_FAILED;
 }
 
-/* Renewal begins after a third of the lifetime, and is overdue after two. It fails silently, and the
- * server cannot see that. The files are read again, since this command may just have renewed them. */
+/* Renewal begins after a third of the lifetime, and is overdue after two. It fails silently, and
+ * the server cannot see that. The files are read again, since this command may just have renewed
+ * them. */
 static void warn_if_overdue(const Login *used) {
         _cleanup_(login_freep) Login *login = NULL;
         uint64_t due_s;
@@ -74,8 +75,8 @@ static void warn_if_overdue(const Login *used) {
                 login->directory);
 }
 
-/* A closed port shows only to whoever connects to it. On a machine of the cluster, fleet-admin knows the ports that
- * this one needs. */
+/* A closed port shows only to whoever connects to it. On a machine of the cluster, fleet-admin
+ * knows the ports that this one needs. */
 static void check_ports(DoctorOutcome *outcome) {
         const char *const words[] = { FLEET_ADMIN, "ports", outcome->machine, NULL };
         _cleanup_(buf_done) Buf out = xbuf_make();

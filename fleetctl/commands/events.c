@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* events: prints what has happened in the cluster, and what happens. The past comes from the history that
- * the leader writes. The store's latest revisions add what it has not recorded yet, and take its place
- * where there is none. */
+/* events: prints what has happened in the cluster, and what happens. The past comes from the
+ * history that the leader writes. The store's latest revisions add what it has not recorded yet,
+ * and take its place where there is none. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -219,8 +219,8 @@ static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
                        : query_init(printer, options, diag);
 }
 
-/* The history knows a machine by ID and host name, even if it is gone. Only the list of machines knows
- * what an address or a few digits stand for. */
+/* The history knows a machine by ID and host name, even if it is gone. Only the list of machines
+ * knows what an address or a few digits stand for. */
 static void add_machine(const Page *known, const char *word, StrList *words) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         const size_t n_digits = machine_word_id_bytes(word);
@@ -232,8 +232,8 @@ static void add_machine(const Page *known, const char *word, StrList *words) {
                         xstrlist_add_once(words, known->machines[i].id);
 }
 
-/* Does it continue the start or stop that the unit's previous event has shown? Those take several steps
- * that read alike. */
+/* Does it continue the start or stop that the unit's previous event has shown? Those take several
+ * steps that read alike. */
 static bool is_further_step(const Event *events, size_t i) {
         const Event *event = &events[i];
 
@@ -284,8 +284,8 @@ static void print_warning(const char *warning) {
         (void)fprintf(stderr, "WARNING: %s\n", line.data);
 }
 
-/* Continues where the history ends, a moment ago. If that revision is compacted, then the cluster has
- * been quiet since, or the history lacks something; `instead` says where to begin then. */
+/* Continues where the history ends, a moment ago. If that revision is compacted, then the cluster
+ * has been quiet since, or the history lacks something; `instead` says where to begin then. */
 static int continue_history(Printer *printer, Client *client, uint64_t recorded,
                             EventsQuery instead) {
         Feed *feed = &printer->feed;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* export: writes the cluster as a folder. It is put together in a hidden directory and moved into place
- * as a whole, so that a failure leaves no half of a folder for --prune to act on. */
+/* export: writes the cluster as a folder. It is put together in a hidden directory and moved into
+ * place as a whole, so that a failure leaves no half of a folder for --prune to act on. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -153,7 +153,8 @@ static void note_scaled(Run *run, const Unit *template) {
                         n_left == 1 ? "is" : "are", template->name, n_all);
 }
 
-/* Notes units that run but that a restored store lacks. Also with --set, since their sets are unknown. */
+/* Notes units that run but that a restored store lacks. Also with --set, since their sets are
+ * unknown. */
 static void note_lacking(Run *run) {
         const Page *states = &run->cluster.states;
         const char *last = NULL;

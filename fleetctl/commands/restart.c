@@ -3,8 +3,8 @@
 /* restart: restarts units, or copies of global units, a few at a time.
  *
  * It makes a change for each unit in the order of the command line, and one for each machine of a
- * global unit. A global unit that is only loaded is started on all machines at once, because no running
- * copy needs to be spared. */
+ * global unit. A global unit that is only loaded is started on all machines at once, because no
+ * running copy needs to be spared. */
 
 #include <errno.h>
 

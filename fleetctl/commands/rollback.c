@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* rollback: returns units to an earlier content. That content is put into a Folder, and rolled out as
- * apply would. */
+/* rollback: returns units to an earlier content. That content is put into a Folder, and rolled out
+ * as apply would. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -50,8 +50,8 @@ static int check_flags(const Cli *cli, Diag *diag) {
         return rollout_check_flags(options, diag);
 }
 
-/* Each unit keeps the values of its secrets. Only --to=N brings back the former ones, as far as the cluster
- * still has them. */
+/* Each unit keeps the values of its secrets. Only --to=N brings back the former ones, as far as the
+ * cluster still has them. */
 static int pin_secrets(const Cli *cli, Intent *intent, Diag *diag) {
         _cleanup_(pins_done) Pins pins = { .client = cli->client };
         _cleanup_(strlist_done) StrList gone = { 0 };
@@ -112,7 +112,8 @@ static int lacks_metadata(Client *client, const Requirements *wanted, const char
         return 0;
 }
 
-/* Returns 1 if the earlier content does not fit the machine with the unit's data, 0, or a negative errno. */
+/* Returns 1 if the earlier content does not fit the machine with the unit's data, 0, or a negative
+ * errno. */
 static int leaves_data(Client *client, const Change *change, Diag *diag) {
         _cleanup_(requirements_freep) Requirements *present = NULL, *earlier = NULL;
         const char *machine = change->current->machine_id;
@@ -126,7 +127,8 @@ static int leaves_data(Client *client, const Change *change, Diag *diag) {
         if (machine || !earlier->machine_id || change->desired != JOB_STATE_INACTIVE)
                 return 0;
 
-        /* The API does not say where the data of an inactive unit is. Either ID may be the short form. */
+        /* The API does not say where the data of an inactive unit is. Either ID may be the short
+         * form. */
         if (present->machine_id)
                 return !requirements_allow_machine(earlier, present->machine_id) &&
                        !requirements_allow_machine(present, earlier->machine_id);
@@ -215,7 +217,8 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
         return 0;
 }
 
-/* Rolling back named units may have undone a whole release, so the releases of their sets are reviewed. */
+/* Rolling back named units may have undone a whole release, so the releases of their sets are
+ * reviewed. */
 static void review_sets(const Cli *cli, const Intent *intent) {
         _cleanup_(strlist_done) StrList sets = { 0 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* secret: sets, lists and removes the cluster's secrets. No message quotes the word after the name: it
- * may be a value that was typed there by mistake. */
+/* secret: sets, lists and removes the cluster's secrets. No message quotes the word after the name:
+ * it may be a value that was typed there by mistake. */
 
 #include <errno.h>
 #include <fcntl.h>

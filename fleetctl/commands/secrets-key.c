@@ -2,10 +2,10 @@
 
 /* secrets-key: gives all machines the same keys, by running `fleetd secrets-key` there over SSH.
  *
- *   export from each machine --> merge, the newest first --> (add a key) --> import on each --> (prune)
+ *   export from each machine -> merge, newest first -> (add a key) -> import on each -> (prune)
  *
- * The keys pass through pipes and this process's memory only. No key is lost before the last step, so
- * an interrupted command can be repeated. */
+ * The keys pass through pipes and this process's memory only. No key is lost before the last step,
+ * so an interrupted command can be repeated. */
 
 #include <errno.h>
 #include <fcntl.h>

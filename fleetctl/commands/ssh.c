@@ -242,8 +242,8 @@ static bool begins_an_id(const Places *places, const char *word) {
         return false;
 }
 
-/* `word` names a machine or a unit. A unit takes precedence over a host name, because fleet 1.0 had no
- * host names. */
+/* `word` names a machine or a unit. A unit takes precedence over a host name, because fleet 1.0 had
+ * no host names. */
 static int choose_either(Cli *cli, const char *word, const Unit *unit, Places *places,
                          Place *ret_place) {
         int r = unit->name ? -ENOENT : places_find(places, word, ret_place);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* status and journal: show what systemd reports about units and what they have logged, read on their
- * machines (section 3 of tests/compatibility.md). */
+/* status and journal: show what systemd reports about units and what they have logged, read on
+ * their machines (section 3 of tests/compatibility.md). */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,7 +13,8 @@
 #include "lib/base/macro.h"
 #include "lib/unit/active-state.h"
 
-/* ---- status as JSON, for programs: what the cluster knows, without asking systemd on the machines. */
+/* ---- status as JSON, for programs: what the cluster knows, without asking systemd on the
+ * machines. */
 
 enum { EXIT_NOT_ACTIVE = 3 }; /* systemctl(1) */
 

@@ -74,7 +74,8 @@ static void sort_one(const Unit *unit, bool is_match, bool no_block, const TakeD
 static int conclude(const Sorted *sorted, const TakeDown *how, int r, const Diag *diag) {
         _cleanup_(buf_done) Buf names = xbuf_make();
 
-        /* "[a.service b.service]", as Go prints a list (section 3 of tests/compatibility.md, stop). */
+        /* "[a.service b.service]", as Go prints a list (section 3 of tests/compatibility.md,
+         * stop). */
         for (size_t i = 0; i < sorted->n_awaited; i++)
                 xbuf_printf(&names, "%s%s", i > 0 ? " " : "", sorted->awaited[i].name);
 

@@ -19,7 +19,8 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
-/* ---- Folders. Instances of a template have mostly the same faults, and each fault is reported once. */
+/* ---- Folders. Instances of a template have mostly the same faults, and each fault is reported
+ * once. */
 
 /* What was found. The lists have the lines that are not printed yet. */
 typedef struct Report {
@@ -121,8 +122,8 @@ static void check_shared_names(const Folder *folder, StrList *ret_warnings) {
         }
 }
 
-/* Add everything that is wrong in the folder at `path`. Missing programs and units are not reported,
- * because the cluster's machines may have them. */
+/* Add everything that is wrong in the folder at `path`. Missing programs and units are not
+ * reported, because the cluster's machines may have them. */
 static void verify_folder(const char *path, Report *report) {
         StrList *ret_findings = &report->findings, *ret_warnings = &report->warnings;
         _cleanup_(folder_done) Folder folder = { 0 };

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Resolving names costs nothing. For patterns, the units that begin like them are listed once, and the
- * matching units are taken from it, so a pattern that matches ten thousand units needs no request per
- * unit. The same is done for a thousand names or more.
+/* Resolving names costs nothing. For patterns, the units that begin like them are listed once, and
+ * the matching units are taken from it, so a pattern that matches ten thousand units needs no
+ * request per unit. The same is done for a thousand names or more.
  *
  * A word that cannot be a unit name is not an error: no cluster has such a unit, so it is left out
- * silently like any other unknown one (section 3 of tests/compatibility.md, stop). A pattern that matches
- * nothing is reported. */
+ * silently like any other unknown one (section 3 of tests/compatibility.md, stop). A pattern that
+ * matches nothing is reported. */
 
 #include "fleetctl/units/found.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The units in the cluster that a command's arguments mean: a name means itself, a pattern all units
- * that match. */
+/* The units in the cluster that a command's arguments mean: a name means itself, a pattern all
+ * units that match. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,8 +25,8 @@ typedef struct Resolved {
 void resolved_done(Resolved *resolved);
 
 /* Resolve the words of a command line. The list of units is read only if a word is a pattern. A
- * name may be invalid as a unit name. Returns 0, or a negative errno with a message. The caller calls
- * resolved_done(), even after an error. */
+ * name may be invalid as a unit name. Returns 0, or a negative errno with a message. The caller
+ * calls resolved_done(), even after an error. */
 int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, Diag *diag);
 
 /* Read the units into `units`. Call this only once. A unit that the
@@ -71,18 +71,18 @@ bool found_is_global(const Unit *unit);
 /* --- former.c: before Quadlet files were units, "db.volume" on the command line was short for
  * db.volume.service. It still is where only that service exists, as a file or in the cluster. */
 
-/* Complete such arguments of the command. Asks the cluster only about words with a suffix of podman's
- * that match no local file. Returns the exit code. */
+/* Complete such arguments of the command. Asks the cluster only about words with a suffix of
+ * podman's that match no local file. Returns the exit code. */
 int former_complete_args(Cli *cli);
 
-/* --- service-name.c: people call a service "app" or "app@", while the cluster has app@1.service and
- * app@2.service. Commands that only explain take such a word for the instances; the others suggest the
- * pattern. */
+/* --- service-name.c: people call a service "app" or "app@", while the cluster has app@1.service
+ * and app@2.service. Commands that only explain take such a word for the instances; the others
+ * suggest the pattern. */
 
-/* If `word` is "app@", or "app" and there is no app.service, return the template that it stands for:
- * app@.service, or app@.container or app@.pod if the cluster has only those. The caller frees it.
- * `ret_exists` (may be NULL): does the cluster have the template or an instance? Returns NULL for
- * other words, and after any error, which the command's own requests will report. */
+/* If `word` is "app@", or "app" and there is no app.service, return the template that it stands
+ * for: app@.service, or app@.container or app@.pod if the cluster has only those. The caller frees
+ * it. `ret_exists` (may be NULL): does the cluster have the template or an instance? Returns NULL
+ * for other words, and after any error, which the command's own requests will report. */
 char *service_name_template(Client *client, const char *word, bool *ret_exists);
 
 /* What service_name_expand() does with a word that stands for a template. */
@@ -97,6 +97,6 @@ int service_name_expand(Client *client, ServiceNameUse use, StrList *words);
 /* Remember that the command could do nothing with the unit that this word names. */
 void service_name_note_miss(Client *client, const char *word);
 
-/* Print on stderr what each such word may have meant: the instances of a template, or a container or
- * pod of that name. If nothing is found and the command has failed, say how to list the units. */
+/* Print on stderr what each such word may have meant: the instances of a template, or a container
+ * or pod of that name. If there is no suggestion and the command has failed, print FOUND_ADVICE. */
 void service_name_suggest(Client *client, bool has_failed);

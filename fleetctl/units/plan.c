@@ -13,8 +13,9 @@
  *     template in cluster    template beside it
  *     template beside it     template in cluster
  *
- * Drop-ins next to the file belong to it (folder/beside.c). If a template's content comes from elsewhere, only
- * the drop-ins with the instance's full name are added: it has the template's already.
+ * Drop-ins next to the file belong to it (folder/beside.c). If a template's content comes from
+ * elsewhere, only the drop-ins with the instance's full name are added: it has the template's
+ * already.
  *
  * So --replace prefers the files that the user has here to what the cluster already has. Templates
  * are decided before instances, so an instance gets its template's new content even if the user
@@ -162,7 +163,8 @@ static bool needs_template(const PlanEntry *entry, const PlanOptions *options) {
                (!entry->current.name || options->replace);
 }
 
-/* Appends the templates that systemd will instantiate for the entry, and that are next to its file. */
+/* Appends the templates that systemd will instantiate for the entry, and that are next to its
+ * file. */
 static void add_needed_beside(const PlanEntry *entry, StrList *ret_names) {
         _cleanup_(strlist_done) StrList names = { 0 };
 

@@ -41,7 +41,8 @@ static char *find_template(Client *client, const char *name, bool *ret_exists) {
         return xformat("%s%s", prefix, dot);
 }
 
-/* The unit that a word names, unless it is a path, a pattern or an instance. The caller frees it. */
+/* The unit that a word names, unless it is a path, a pattern or an instance. The caller frees
+ * it. */
 static char *plain_name(const char *word) {
         _cleanup_(freep) char *name = NULL;
 

@@ -2,9 +2,9 @@
 
 /* The logins of this workstation (fleetctl/client/login.h).
  *
- * login exchanges an invitation for a certificate, and keeps it. An invitation works for one key. So the key
- * is on disk before the authority is asked, and a repeated command finds it again: among the pending keys,
- * or in the login that the token has made. */
+ * login exchanges an invitation for a certificate, and keeps it. An invitation works for one key.
+ * So the key is on disk before the authority is asked, and a repeated command finds it again: among
+ * the pending keys, or in the login that the token has made. */
 
 #include <errno.h>
 #include <pwd.h>
@@ -196,8 +196,9 @@ static int log_in(Attempt *attempt, const Cli *cli) {
         int r;
 
         (void)snprintf(attempt->key_name, sizeof(attempt->key_name), "%s.key", attempt->token.id);
-        r = login_path("/pending", &attempt->pending, &attempt->diag)
-                    ?: login_list(&names, &attempt->diag) ?: find_key(attempt, &names);
+        r = login_path("/pending", &attempt->pending, &attempt->diag);
+        if (r == 0)
+                r = login_list(&names, &attempt->diag) ?: find_key(attempt, &names);
         if (r != 0)
                 return r;
 
@@ -220,7 +221,8 @@ static int log_in(Attempt *attempt, const Cli *cli) {
         return r;
 }
 
-/* Root's scripts on a machine rely on the socket. With another home directory, they are not affected. */
+/* Root's scripts on a machine rely on the socket. With another home directory, they are not
+ * affected. */
 static bool is_root_on_machine(void) {
         const struct passwd *root = geteuid() == 0 ? getpwuid(0) : NULL;
 
@@ -400,12 +402,14 @@ const Command cmd_use_cluster = {
 
 static int run_logout(Cli *cli) {
         _cleanup_(freep) char *chosen = login_default();
-        const char *name = cli->args.n_items > 0 ? cli->args.items[0] : cli->options.cluster ?: chosen;
+        const char *name = cli->options.cluster ?: chosen;
         _cleanup_(login_freep) Login *login = NULL;
         Diag diag = { 0 };
         _cleanup_(fd_closep) int lock_fd = -1;
         int r;
 
+        if (cli->args.n_items > 0)
+                name = cli->args.items[0];
         if (!name)
                 return cli_fail(
                         "There is no default cluster: name one; see: fleetctl list-clusters");

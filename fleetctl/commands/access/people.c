@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Who may use the cluster. whoami, list-users, set-role and revoke concern people and their keys; invite,
- * create-token, list-tokens and revoke-token the tokens with which people and machines get a key. */
+/* Who may use the cluster. whoami, list-users, set-role and revoke concern people and their keys;
+ * invite, create-token, list-tokens and revoke-token the tokens with which people and machines get
+ * a key. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -118,10 +119,11 @@ static const Column key_columns[] = {
 /* People by name, then machines. */
 static int compare_keys(const void *a, const void *b) {
         const KeyEntry *x = a, *y = b;
+        int order = (x->key.kind == HOLDER_MACHINE) - (y->key.kind == HOLDER_MACHINE);
 
-        return (x->key.kind == HOLDER_MACHINE) - (y->key.kind == HOLDER_MACHINE)
-                       ?: strcmp(x->key.name ?: "", y->key.name ?: "")
-                       ?: strcmp(x->fingerprint, y->fingerprint);
+        if (order == 0)
+                order = strcmp(x->key.name ?: "", y->key.name ?: "");
+        return order ?: strcmp(x->fingerprint, y->fingerprint);
 }
 
 static int run_list_users(Cli *cli) {
@@ -220,7 +222,8 @@ static int read_fingerprint(const char *path, char ret_fingerprint[static FINGER
         return 0;
 }
 
-/* A whole fingerprint need not be known to the cluster: it may be that of a key from fleet-certs. */
+/* A whole fingerprint need not be known to the cluster: it may be that of a key from
+ * fleet-certs. */
 static int find_key(const Cli *cli, char ret_fingerprint[static FINGERPRINT_BYTES], Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         const char *word = cli->options.key;
@@ -480,7 +483,10 @@ static void append_token_role(Cell *cell, const void *row) {
 static void append_token_state(Cell *cell, const void *row) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
 
-        cell_append(cell, token->used_by ? "used" : token->is_revoked ? "revoked" : "valid");
+        if (token->used_by)
+                cell_append(cell, "used");
+        else
+                cell_append(cell, token->is_revoked ? "revoked" : "valid");
 }
 
 static void append_expires(Cell *cell, const void *row) {

@@ -61,9 +61,9 @@ static bool keeps(const EndpointEntry *entry, const void *userdata) {
 
 static int compare_entries(const void *a, const void *b) {
         const EndpointEntry *x = a, *y = b;
+        const int order = strcmp(x->name, y->name) ?: strcmp(x->unit, y->unit);
 
-        return strcmp(x->name, y->name)   ?: strcmp(x->unit, y->unit)
-                                          ?: strcmp(x->machine_id, y->machine_id);
+        return order ?: strcmp(x->machine_id, y->machine_id);
 }
 
 static void print(const Cli *cli, const Filter *filter, const EndpointList *list, Table *table) {

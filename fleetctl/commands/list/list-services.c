@@ -42,8 +42,8 @@ static const Column columns[] = {
 
 /* "web" means web@.service and web.container, too; an instance means its service. */
 static bool is_named(const Filter *filter, const char *name) {
-        const size_t n_stem = strchr(name, '@') ? strcspn(name, "@")
-                                                : (size_t)((strrchr(name, '.') ?: name) - name);
+        const char *end = strchr(name, '@') ?: strrchr(name, '.');
+        const size_t n_stem = end ? (size_t)(end - name) : 0;
 
         FOREACH_IN_ARRAY (const UnitPattern, word, filter->names, filter->n_names)
                 if (unit_pattern_matches(word, name) ||

@@ -67,7 +67,8 @@ static void keep_timers(Page *page) {
         page->n_states = n_kept;
 }
 
-/* Adds the service of each timer, in their order; an empty name if the timer's content is not known. */
+/* Adds the service of each timer, in their order; an empty name if the timer's content is not
+ * known. */
 static int read_services(Client *client, const StrList *timers, StrList *services, Diag *diag) {
         _cleanup_(freep) Unit *units = xcalloc(timers->n_items, sizeof(*units));
         int r = client_get_units(client, timers, units, diag);
@@ -86,7 +87,8 @@ static int read_services(Client *client, const StrList *timers, StrList *service
         return r;
 }
 
-/* With RemainAfterExit=, systemd calls the timer running for as long as its service stays active. */
+/* With RemainAfterExit=, systemd calls the timer running for as long as its service stays
+ * active. */
 static void take_remaining(UnitState *timer, const UnitState *service) {
         timer->facts.result = UNIT_RESULT_SUCCESS;
         timer->facts.ended_s = service->facts.since_s;

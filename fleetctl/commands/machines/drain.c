@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The commands that have the leader move units. drain moves them off machines, and undrain cancels that.
- * rebalance evens out the cluster, now or whenever a machine joins. */
+/* The commands that have the leader move units. drain moves them off machines, and undrain cancels
+ * that. rebalance evens out the cluster, now or whenever a machine joins. */
 
 #include <errno.h>
 

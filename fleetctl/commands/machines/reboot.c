@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* reboot: checks with all machines first, then reboots one at a time. The reboot requests are removed
- * only when all are done, so that a second run knows which machines have rebooted. */
+/* reboot: checks with all machines first, then reboots one at a time. The reboot requests are
+ * removed only when all are done, so that a second run knows which machines have rebooted. */
 
 #include <errno.h>
 
@@ -20,7 +20,9 @@ static int rank(const RebootTurn *turn) {
 static int compare_turns(const void *left, const void *right) {
         const RebootTurn *a = left, *b = right;
 
-        return (rank(a) - rank(b)) ?: strverscmp(a->name.text, b->name.text) ?: strcmp(a->id, b->id);
+        if (rank(a) != rank(b))
+                return rank(a) - rank(b);
+        return strverscmp(a->name.text, b->name.text) ?: strcmp(a->id, b->id);
 }
 
 /* Removes the requests that have not begun, so that doctor does not report them as unfinished. */
@@ -31,7 +33,8 @@ static int give_up(Maintenance *maintenance, const RebootTurn *turns, size_t n_t
         return cli_fail("No machine was rebooted");
 }
 
-/* Reports every machine that cannot take part. If there is one, removes the requests not yet begun. */
+/* Reports every machine that cannot take part. If there is one, removes the requests not yet
+ * begun. */
 static int ask_all(Maintenance *maintenance, RebootTurn *turns, size_t n_turns) {
         int code = EXIT_OK;
 

@@ -5,13 +5,13 @@
  *   check --> drain, if it is present --> take it out of the replicated store --> revoke its keys
  *         --> wait until its lease has expired --> evict it --> delete its drain and metadata
  *
- * A member whose etcd is down is taken out as soon as the drain has begun: that may take minutes, and no
- * other member can be added while one is missing. So is one that etcd has dropped after a lost quorum;
- * the API then ends its lease (api/maintenance/members.c).
+ * A member whose etcd is down is taken out as soon as the drain has begun: that may take minutes,
+ * and no other member can be added while one is missing. So is one that etcd has dropped after a
+ * lost quorum; the API then ends its lease (api/maintenance/members.c).
  *
- * Each step can be repeated, and the command keeps no state. The drain stays until the machine is gone, so
- * that it gets no unit meanwhile. Its locks are never removed: the time that they take to end is what
- * keeps an Exclusive unit from running twice. */
+ * Each step can be repeated, and the command keeps no state. The drain stays until the machine is
+ * gone, so that it gets no unit meanwhile. Its locks are never removed: the time that they take to
+ * end is what keeps an Exclusive unit from running twice. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -94,14 +94,16 @@ static int find_among_known(Remove *self, const char *word) {
         return 0;
 }
 
-/* Several may have one name. The machines of the cluster count first, then those that only have a key, as
- * after a join that was refused, and then those that were removed. */
+/* Several may have one name. The machines of the cluster count first, then those that only have a
+ * key, as after a join that was refused, and then those that were removed. */
 static int find(Remove *self, const char *word) {
         Maintenance *maintenance = &self->maintenance;
         int r = client_list_keys(self->client, &self->keys, &maintenance->diag)
-                        ?: machines_add_missing(self->client, &maintenance->machines, &maintenance->diag)
-                        ?: find_among_known(self, word);
+                        ?: machines_add_missing(self->client, &maintenance->machines,
+                                                &maintenance->diag);
 
+        if (r == 0)
+                r = find_among_known(self, word);
         if (r == -ENXIO) {
                 add_store_members(self);
                 r = find_among_known(self, word);
@@ -323,7 +325,8 @@ static int drain(Remove *self) {
         /* A member that is down may have been the leader, and then leads until its lease ends. */
         if (r == -ENOMSG && self->was_in_store && self->is_taken_out)
                 r = await_departure(self);
-        r = r ?: read_removal(self) ?: check(self);
+        if (r == 0)
+                r = read_removal(self) ?: check(self);
         if (r == 0 && moves.n_troubled > 0 && self->removal.is_member &&
             !maintenance->options->force)
                 return diag_set(
@@ -333,8 +336,9 @@ static int drain(Remove *self) {
         return r;
 }
 
-/* A member that was taken out leaves the cluster by itself, once it is drained. If it has left before its
- * key is revoked, two remaining members need not restart, which would pause the store. */
+/* A member that was taken out leaves the cluster by itself, once it is drained. If it has left
+ * before its key is revoked, two remaining members need not restart, which would pause the
+ * store. */
 static int take_out(Remove *self) {
         const bool was_drained = self->removal.is_member;
         int r = self->is_taken_out ? 0 : take_out_of_store(self);
@@ -444,8 +448,10 @@ static void report_removed(const Remove *self) {
 }
 
 static int carry_out(Remove *self) {
-        int r = read_removal(self) ?: check(self) ?: await_quorum(self) ?: ask_another_machine(self);
+        int r = read_removal(self) ?: check(self);
 
+        if (r == 0)
+                r = await_quorum(self) ?: ask_another_machine(self);
         if (r == 0 && self->removal.is_member)
                 r = drain(self);
         if (r == 0 && self->removal.is_store_replicated)

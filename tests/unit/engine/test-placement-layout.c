@@ -173,7 +173,8 @@ END_TEST
 
 /* Units that fit nowhere */
 
-/* What keeps the units apart. In each case a machine takes one instance of a template, or of all. */
+/* What keeps the units apart. In each case a machine takes one instance of a template, or of
+ * all. */
 static const char *const crowds[] = {
         "Conflicts=%p@*.service",
         "Conflicts=%p@*.service\nMachineMetadata=d=ssd",

@@ -114,8 +114,9 @@ static bool is_suggested(const char *word, const char *name) {
         return false;
 }
 
-/* No beginning of a command, and no word with a letter more, less or different, leads to one that does
- * harm; only a double letter may be written once. A command counts as harmful unless this test lists it, so a new command must be judged. */
+/* No beginning of a command, and no word with a letter more, less or different, leads to one that
+ * does harm; only a double letter may be written once. A command counts as harmful unless this test
+ * lists it, so a new command must be judged. */
 START_TEST(test_suggestions_do_no_harm) {
         static const char harmless[] = " submit start cat plan export history diff secret "
                                        "secrets-key verify why status journal ssh "
