@@ -38,7 +38,7 @@ typedef struct CommandExample {
         const char *arguments; /* what follows "fleetctl NAME" in a shell; may be empty */
 } CommandExample;
 
-enum { COMMAND_EXAMPLES_MAX = 3 };
+enum { COMMAND_EXAMPLES_MAX = 3 }; /* examples of one command */
 
 /* One command. */
 typedef struct Command {

@@ -34,6 +34,7 @@ static int connect_to(Cli *cli, const Place *place, size_t n_skipped) {
                 .has_terminal = isatty(STDIN_FILENO) && (n_words == 0 || isatty(STDOUT_FILENO)),
                 .leaves_stdin = is_for_all(cli),
         };
+        bool may_be_wrong_user = false;
         Diag diag = { 0 };
         Ssh *ssh;
         int r = place_check(place, &diag);
@@ -43,12 +44,14 @@ static int connect_to(Cli *cli, const Place *place, size_t n_skipped) {
                              SSH_TEXT_MAX_BYTES);
         if (r == 0)
                 r = cli_ssh(cli, &ssh, &diag);
-        if (r == 0)
+        if (r == 0) {
                 r = ssh_run(ssh, &job, &diag);
+                may_be_wrong_user = r == -EHOSTUNREACH && !cli->options.ssh_username;
+        }
         if (r >= 0)
                 return r;
         (void)cli_fail_because("Unable to establish SSH connection", r, &diag);
-        if (r == -EHOSTUNREACH && !cli->options.ssh_username)
+        if (may_be_wrong_user)
                 (void)cli_fail("If the login was refused, name the user with --ssh-username=NAME.");
         return is_for_all(cli) ? EXIT_NO_SSH : EXIT_FAILED;
 }

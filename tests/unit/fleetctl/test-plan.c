@@ -87,7 +87,8 @@ static const Case cases[] = {
           .exec = "x" },
         { .claim = "without a file it is an error",
           .words = { "a" },
-          .error = "unable to find Unit(a.service) in Registry or on filesystem" },
+          .error = "unable to find Unit(a.service) in Registry or on filesystem\n"
+                   "If the unit is new, give the path of its file." },
         { .claim = "a known unit without a file is kept silently",
           .words = { "a" },
           .rows = { { "a.service", "x", "inactive" } },
@@ -138,9 +139,11 @@ static const Case cases[] = {
           .exec = "named" },
         { .claim = "without a template it is an error",
           .words = { "w@1" },
-          .error = "failed getting Unit(w@1.service) from template: unable to find template "
-                   "Unit(w@.service) in Registry or on "
-                   "filesystem" },
+          .error =
+                  "failed getting Unit(w@1.service) from template: unable to find template "
+                  "Unit(w@.service) in Registry or on "
+                  "filesystem\n"
+                  "If the template is new, name the instance in the folder of its file: FOLDER/w@1.service" },
         { .claim = "a known instance whose template differs is kept with a warning",
           .words = { "w@1" },
           .rows = { { "w@1.service", "x", "launched" } },

@@ -22,6 +22,8 @@ FLEETCTL = None
 M1 = "0c1f1a2b.../10.77.0.11"
 M2 = "1d2e3f4a.../10.77.0.12"
 LOG_TIME = r"\d{4}/\d\d/\d\d \d\d:\d\d:\d\d "  # what log lines begin with
+SEE_UNITS = "Run 'fleetctl list-unit-files' to see the units of the cluster.\n"
+GIVE_FILE = "If the unit is new, give the path of its file.\n"
 PLAIN = "[Service]\nExecStart=/bin/true\n"
 GLOBAL = PLAIN + "[X-Fleet]\nGlobal=true\n"
 
@@ -108,6 +110,12 @@ class CommandTest(unittest.TestCase):
         said = re.sub(r"(?m)^%s(?=[A-Z]+ )" % LOG_TIME, "", done.stderr)
         self.assertEqual((done.stdout, said, done.returncode), (out, err, code), command)
 
+    def check_arguments(self, command, message, code):
+        """The number of arguments is wrong. The message is followed by the first example of the command's help."""
+        name = command.split()[0]
+        example = re.search(r"EXAMPLES:\n.*\n +(.*)", self.run_raw("help", name).stdout)[1]
+        self.check(command, err=f"{message}\nExample: {example}\nRun 'fleetctl {name} --help' for usage.\n", code=code)
+
     def sent(self, method, path):
         """Returns the bodies of the requests that arrived there."""
         return [body for m, p, body in self.cluster.requests if m == method and path in (p, p.partition("?")[0])]
@@ -189,7 +197,7 @@ class Submit(CommandTest):
 
     def test_missing(self):
         self.check("submit nope", code=1,
-                   err="Error creating units: unable to find Unit(nope.service) in Registry or on filesystem\n")
+                   err="Error creating units: unable to find Unit(nope.service) in Registry or on filesystem\n" + GIVE_FILE + SEE_UNITS)
 
     def test_unknown_key_warns(self):
         self.file("a.service", PLAIN + "[X-Fleet]\nBogus=1\n")
@@ -333,10 +341,10 @@ class Words(CommandTest):
     def test_pattern_without_a_match(self):
         """A pattern without a match is reported. Otherwise it is treated like an unknown name: ignored or an error."""
         self.three()
-        self.assertEqual(self.run_words("stop", "zz*"), (0, "", "No unit matches zz*\nUnits not found in registry\n"))
+        self.assertEqual(self.run_words("stop", "zz*"), (0, "", "No unit matches zz*\nUnits not found in registry\n" + SEE_UNITS))
         self.assertEqual(self.run_words("destroy", "zz*", "db"), (0, "Destroyed db.service\n", "No unit matches zz*\n"))
         self.assertEqual(self.run_words("start", "web@1", "zz*"),
-                         (1, "", "Error creating units: no unit in the cluster matches zz*\n"))
+                         (1, "", "Error creating units: no unit in the cluster matches zz*\n" + SEE_UNITS))
         self.assertEqual(self.run_words("cat", "zz*"), (1, "", "No unit matches zz*\n"))
         self.assertEqual(self.run_words("unload", "a["), (1, "", "Error retrieving units: a[: not a pattern: a [ has no ]\n"))
 
@@ -892,7 +900,7 @@ class Stop(CommandTest):
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "loaded")
 
     def test_stop_not_found(self):
-        self.check("stop zz", err="Units not found in registry\n")
+        self.check("stop zz", err="Units not found in registry\n" + SEE_UNITS)
 
     def test_stop_global_and_no_block(self):
         self.cluster.add("g.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")
@@ -1013,7 +1021,8 @@ class Restart(CommandTest):
         self.add(a=PLAIN)
         self.check("restart i a", code=1, out="Unit a.service launched on %s\n" % M1, err="Unable to restart unit i.service in state inactive\n")
         self.check("restart *", out="Unit a.service launched on %s\n" % M1)
-        self.check("restart nowhere", code=1, err="Error creating units: unable to find Unit(nowhere.service) in Registry or on filesystem\n")
+        self.check("restart nowhere", code=1,
+                   err="Error creating units: unable to find Unit(nowhere.service) in Registry or on filesystem\n" + GIVE_FILE + SEE_UNITS)
         self.cluster.refuse[("POST", "/fleet/v1/units")] = (500, "disk full")
         self.check("restart a", code=1, err="Error restarting units: googleapi: Error 500: disk full\n")
 
@@ -1029,7 +1038,7 @@ class Restart(CommandTest):
         self.check("restart --parallel=0 a", code=2, err="Error: --parallel must be at least 1\nRun 'fleetctl restart --help' for usage.\n")
         self.check("restart --machine=xyz a", code=2, err="Error: no machine is called xyz; see: fleetctl list-machines --fields=machine,hostname,ip\n"
                                                           "Run 'fleetctl restart --help' for usage.\n")
-        self.check("restart", err="No units given\n")
+        self.check("restart", err="No units given\nExample: fleetctl restart 'web@*'\nRun 'fleetctl restart --help' for usage.\n")
         self.assertEqual(self.asked(), [])
 
     def test_a_machine_that_waits_is_told_of(self):
@@ -1066,7 +1075,7 @@ class Destroy(CommandTest):
                    err="Error destroying units: googleapi: Error 500: disk full\n")
 
     def test_destroy_not_found(self):
-        self.check("destroy zz", err="Units not found in registry\n")
+        self.check("destroy zz", err="Units not found in registry\n" + SEE_UNITS)
 
     def test_destroy_thousand(self):
         for i in range(1000):
@@ -1086,9 +1095,9 @@ class Cat(CommandTest):
                    out=hashlib.sha1(done.stdout.encode()).hexdigest() + "\n")
 
     def test_cat_errors(self):
-        self.check("cat nope", err="Unit nope.service not found\n", code=1)
-        self.check("cat", err="One unit file must be provided\n", code=1)
-        self.check("cat a b", err="One unit file must be provided\n", code=1)
+        self.check("cat nope", err="Unit nope.service not found\n" + SEE_UNITS, code=1)
+        self.check_arguments("cat", "One unit file must be provided", code=1)
+        self.check_arguments("cat a b", "One unit file must be provided", code=1)
 
 
 class Verify(CommandTest):
@@ -1230,7 +1239,7 @@ class Verify(CommandTest):
                    "check it out with git's core.symlinks=true\n", **env)
 
     def test_nothing_to_verify(self):
-        self.check("verify", err="No unit files given\n", code=1)
+        self.check_arguments("verify", "No unit files given", code=1)
 
 
 class Lists(CommandTest):
@@ -1414,6 +1423,12 @@ class Usage(CommandTest):
         for hidden in ("etcd-cafile", "etcd-key-prefix", "experimental-api"):
             self.assertNotIn(hidden, out)
 
+    def test_help_is_grouped_by_task(self):
+        """Three examples come first, then the daily commands. No empty line interrupts the list."""
+        out = self.run_raw("help").stdout
+        self.assertRegex(out, r"\nEXAMPLES:\n(    \S.*:\n        fleetctl .*\n){3}\nCOMMANDS:\n  Every day.*\n    apply ")
+        self.assertRegex(out, r"\nCOMMANDS:\n(  \S.*\n(    [a-z-]+  .*\n){3,10})+\nGLOBAL OPTIONS:")
+
     def test_usage_bad_values(self):
         for words, err in (
             ("list-units --full=maybe", 'invalid value "maybe" for flag --full: expected true or false'),
@@ -1421,7 +1436,7 @@ class Usage(CommandTest):
             ("list-units --endpoint", "flag --endpoint needs a value: --endpoint=URL"),
         ):
             self.check(words, err="Error: %s\nRun 'fleetctl list-units --help' for usage.\n" % err, code=2)
-        self.check("help start stop", err="At most one command can be explained at a time\n", code=2)
+        self.check_arguments("help start stop", "At most one command can be explained at a time", code=2)
 
     def test_help_of_commands(self):
         for words in ("help list-units", "list-units --help", "list-units -h", "--help list-units"):
@@ -1445,7 +1460,7 @@ class Usage(CommandTest):
 
     def test_no_units(self):
         for command in ("submit", "load", "start", "stop", "unload", "destroy"):
-            self.check(command, err="No units given\n")
+            self.check_arguments(command, "No units given", code=0)
         self.check("rollback", code=1, err="No units given: name the units to roll back, or their set with --set=NAME\n")
 
     def test_usage_unknown_command(self):

@@ -23,6 +23,14 @@ class Habits(RequestTest):
             self.file(name, PLAIN)
             self.refused(f"{command} {name}", f"name the folder that it is in. For this file alone: fleetctl {verb} --replace {name}\n")
 
+    def test_a_folder_that_does_not_exist(self):
+        for command in ("apply", "plan"):
+            self.refused(f"{command} none", "\nNothing was changed.\nGive the path of a folder with unit files.")
+
+    def test_a_container_without_its_suffix(self):
+        self.cluster.add("blog.container", "[Container]\nImage=a\n")
+        self.check("journal blog", err="Unit blog.service does not exist.\nTo name blog.container, write it with its suffix.\n", code=1)
+
     def test_the_present_folder_is_named_in_words(self):
         self.file("a.service", PLAIN + "[X-Flet]\nA=b\n")
         done = self.do("apply .")

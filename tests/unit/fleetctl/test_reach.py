@@ -80,7 +80,8 @@ class Merged(Named):
         done = self.run_raw("journal", "-o", "cat", "web@*", FAKE_DEAD="10.77.0.11")
         self.assertEqual((done.stdout, done.returncode), ("web@2.service  | b\n", 255))
         self.assertIn("one.example: Unable to SSH to remote host", done.stderr)
-        self.check("journal -o cat web@{2,3}", out="web@2.service | b\n", err="Unit web@3.service does not exist.\n", code=1)
+        self.check("journal -o cat web@{2,3}", out="web@2.service | b\n",
+                   err="Unit web@3.service does not exist.\n" + test_commands.SEE_UNITS, code=1)
 
     def test_too_many_journals(self):
         self.cluster.page_size = 500

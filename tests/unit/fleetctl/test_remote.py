@@ -144,7 +144,8 @@ class Status(RemoteTest):
 
     def test_status_unknown(self):
         self.place("a.service", M1)
-        self.check("status a nope b", out="systemctl [status] [-l] [--] [a.service]\n", err="Unit nope.service does not exist.\n", code=1)
+        self.check("status a nope b", out="systemctl [status] [-l] [--] [a.service]\n",
+                   err="Unit nope.service does not exist.\n" + test_commands.SEE_UNITS, code=1)
 
     def test_status_unplaced(self):
         """The reason is shown for a unit that is on no machine."""
@@ -186,7 +187,7 @@ class Status(RemoteTest):
                                for name, machine, active in (("a.service", M1, "active"), ("dead.service", M1, "failed"), ("dead.service", M2, "failed"))]
         done = self.run_raw("status", "-o", "json", "a", "dead", "gone")
         first, second = json.loads(done.stdout)
-        self.assertEqual((done.returncode, done.stderr), (1, "Unit gone.service does not exist.\n"))
+        self.assertEqual((done.returncode, done.stderr), (1, "Unit gone.service does not exist.\n" + test_commands.SEE_UNITS))
         self.assertEqual((first["unit"]["name"], "options" in first["unit"]), ("a.service", False))
         self.assertEqual([state["machineID"] for state in first["states"]], [M1])
         self.assertEqual(len(second["states"]), 2)
@@ -292,11 +293,11 @@ class Journal(RemoteTest):
             self.assertEqual(re.findall(r"--unit=([\w@]+)", self.run_raw("journal", "-o", "verbose", word).stdout), units)
 
     def test_journal_one_unit(self):
-        self.check("journal", err="One unit file must be provided.\n", code=1)
+        self.check_arguments("journal", "One unit file must be provided.", code=1)
 
     def test_journal_errors(self):
         self.cluster.add("b.service", test_commands.outcome("unplaced"), "launched")
-        self.check("journal nope", err="Unit nope.service does not exist.\n", code=1)
+        self.check("journal nope", err="Unit nope.service does not exist.\n" + test_commands.SEE_UNITS, code=1)
         self.check("journal b", err="Unit b.service does not appear to be running.\n%s\n" % stub_api.WHY_UNPLACED, code=1)
         done = self.run_raw("journal", "a", FAKE_DEAD="10.77.0.11")
         self.assertEqual(done.returncode, 255)
@@ -333,15 +334,16 @@ class SshCommand(RemoteTest):
         self.place("2e3f.service", M1)
         self.cluster.add("g.service", GLOBAL, "launched")
         self.cluster.add("u.service", test_commands.outcome("unplaced"), "launched")
+        advice = "\nName a machine from 'fleetctl list-machines', or a unit from 'fleetctl list-units'."
         for words, err in (
             ("ssh --machine=0c1f1 --unit=a", "Both machine and unit flags provided, please specify only one."),
-            ("ssh", "Unable to proceed: one machine or unit must be provided"),
-            ("ssh zz", "Unable to proceed: could not find matching unit or machine"),
+            ("ssh", "Unable to proceed: one machine or unit must be provided" + advice),
+            ("ssh zz", "Unable to proceed: could not find matching unit or machine" + advice),
             ("ssh 2e3f", "Unable to proceed: ambiguous argument, both machine and unit found; say which with --machine or --unit"),
             ("ssh 0c1f", "Unable to proceed: found more than one machine"),
-            ("ssh --machine=zz", "Unable to proceed: machine does not exist"),
+            ("ssh --machine=zz", "Unable to proceed: machine does not exist" + advice),
             ("ssh --machine=0c1f", "Unable to proceed: found more than one machine"),
-            ("ssh --unit=zz", "Unable to proceed: unit does not exist"),
+            ("ssh --unit=zz", "Unable to proceed: unit does not exist" + advice),
             ("ssh --unit=g", "Unable to proceed: global units unsupported, name a machine"),
             ("ssh --machine=2e3f", "Could not determine address of machine."),
             ("ssh u", "Unit u.service does not appear to be loaded.\n" + stub_api.WHY_UNPLACED),
@@ -363,6 +365,8 @@ class SshCommand(RemoteTest):
         done = self.run_raw("ssh", "a", "true", FAKE_DEAD="10.77.0.12")
         self.assertEqual(done.returncode, 1)
         self.assertIn("Unable to establish SSH connection: no SSH connection to 10.77.0.12", done.stderr)
+        self.assertIn("--ssh-username=NAME", done.stderr)
+        self.assertNotIn("--ssh-username", self.run_raw("ssh", "--ssh-username=anna", "a", "true", FAKE_DEAD="10.77.0.12").stderr)
 
     def test_ssh_login(self):
         """Ending a shell is not a failure."""
@@ -686,7 +690,7 @@ class FdForward(RemoteTest):
     def test_fd_forward_errors(self):
         self.check("fd-forward /nowhere", err="Failed dialing remote address: /nowhere: No such file or directory\n", code=1)
         for words in ("fd-forward", "fd-forward a b"):
-            self.check(words, err="Provide a single argument\n", code=1)
+            self.check_arguments(words, "Provide a single argument", code=1)
 
 
 if __name__ == "__main__":

@@ -35,7 +35,7 @@ class Scripts(CommandTest):
     def test_strict_refuses_unknown_units(self):
         end = "Error retrieving units: not all were found, so nothing was changed (--strict)\n"
         for command in ("stop", "unload", "destroy"):
-            self.check(f"{command} --strict a b", err="Unit b.service does not exist.\n" + end, code=1)
+            self.check(f"{command} --strict a b", err="Unit b.service does not exist.\n" + end + test_commands.SEE_UNITS, code=1)
             self.check(f"{command} --strict a b*", err="No unit matches b*\n" + end, code=1)
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "launched")
         self.check("destroy --strict a", out="Destroyed a.service\n")
