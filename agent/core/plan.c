@@ -149,6 +149,10 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
                 return AGENT_STEP_DONE;
         if (agent_assignment_starts(assignment))
                 return plan_launched(situation);
+        /* What Upholds= starts again is not stopped a second time for one request. */
+        if (situation->was_stopped && !situation->must_stop &&
+            agent_progress(situation->active) > 0)
+                return AGENT_STEP_DONE;
         return must_stop(situation) && !situation->is_under_way ? AGENT_STEP_STOP : AGENT_STEP_DONE;
 }
 
