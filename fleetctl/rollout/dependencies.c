@@ -46,6 +46,14 @@ static bool leads_to(const Rollout *rollout, Step *step, const Step *goal) {
         return search(step, goal);
 }
 
+bool rollout_is_in_cycle(const Rollout *rollout, const Step *step) {
+        FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
+                if (dependency->step->state == STEP_WAITING &&
+                    leads_to(rollout, dependency->step, step))
+                        return true;
+        return false;
+}
+
 /* --- order --- */
 
 static void add_dependencies(const Rollout *rollout, Step *step, const StrList *names,
@@ -136,9 +144,11 @@ static bool may_be_delayed(const Change *change) {
 /* systemd orders only the jobs that it has, so it must get the earlier unit's job no later. A unit that is
  * down and gets new content has its job only after the load, and a stop does not wait long for that. */
 static bool keeps_order(const Step *step, const Step *earlier) {
+        const bool is_late = !health_is_up(earlier->health) &&
+                             earlier->change->kind == CHANGE_CONTENT;
+
         return start_on_one_machine(step, earlier) && !may_be_delayed(earlier->change) &&
-               (health_is_up(earlier->health) || earlier->change->kind != CHANGE_CONTENT ||
-                step->change->kind == CHANGE_STATE);
+               (!is_late || !health_is_up(step->health));
 }
 
 /* One dependency that systemd has, on a unit of the same machine. It is of the content that runs, so

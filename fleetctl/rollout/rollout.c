@@ -313,8 +313,8 @@ static void resume_deferred(Turn *turn) {
                 }
 }
 
-/* The waiting steps all wait for each other, so one has to begin: if possible, one that takes no second
- * replica down, and no unit before its job. */
+/* The waiting steps all wait for each other, so one has to begin: if possible, no unit before its job,
+ * one that takes no second replica down, and one of the cycle itself. */
 static void break_cycle(Turn *turn) {
         const RolloutPolicy *policy = turn->rollout->policy;
         Step *best = NULL;
@@ -325,8 +325,8 @@ static void break_cycle(Turn *turn) {
 
                 if (step->state != STEP_WAITING)
                         continue;
-                score = 4 * !waits_for(step, policy, true) + 2 * step_is_gate(step, policy) +
-                        has_turn(step, policy);
+                score = 8 * !waits_for(step, policy, true) + 4 * step_is_gate(step, policy) +
+                        2 * has_turn(step, policy) + rollout_is_in_cycle(turn->rollout, step);
                 if (score > best_score) {
                         best = step;
                         best_score = score;

@@ -53,6 +53,9 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
 /* dependencies.c: find out what each step waits for, and which steps are staged. */
 void rollout_find_dependencies(Rollout *rollout);
 
+/* Does the step wait for itself, through others? */
+bool rollout_is_in_cycle(const Rollout *rollout, const Step *step);
+
 /* The step of the unit that the name means, or NULL. */
 Step *rollout_find_step(const Rollout *rollout, const char *name);
 
@@ -101,8 +104,9 @@ bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_f
 /* --- unwatched.c: services that went down with others. */
 
 /* Append the services that were up before this finished rollout, and that it has not watched; none if it
- * has replaced nothing, or has left a unit failed. */
-void rollout_list_unwatched(const Rollout *rollout, StrList *ret_names);
+ * has replaced nothing, or has left a unit failed. The stop of a pruned unit may have taken any of them
+ * along, so with `has_pruned` it appends all. */
+void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names);
 
 /* Make the changes that start or await those of them that are not up in this later snapshot. The changes
  * borrow from both arguments. */

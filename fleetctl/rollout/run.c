@@ -284,9 +284,9 @@ static int read_again(const Run *run, const StrList *names, Snapshot *ret_snapsh
         return snapshot_read(run->cli->client, &prefixes, ret_snapshot, diag);
 }
 
-/* systemd restarts the units that need an updated one, and stops those that are bound to one that
- * crashes. This waits for the former, and starts the latter. Returns whether all of them run. */
-static bool bring_back(const Run *first) {
+/* systemd restarts the units that need an updated one, and stops those that need one that crashes or is
+ * pruned. This waits for the former, and starts the latter. Returns whether all of them run. */
+static bool bring_back(const Run *first, bool has_pruned) {
         const RolloutPolicy policy = { .order = ROLLOUT_BY_DEPENDENCIES,
                                        .on_failure = FAILURE_STOPS_SERVICE,
                                        .healthy_for.is_given = true,
@@ -299,7 +299,7 @@ static bool bring_back(const Run *first) {
         bool is_ok;
         int r;
 
-        rollout_list_unwatched(&first->rollout, &names);
+        rollout_list_unwatched(&first->rollout, has_pruned, &names);
         if (names.n_items == 0)
                 return true;
         r = read_again(first, &names, &snapshot, &diag);
@@ -419,15 +419,17 @@ static void print_summary(const Run *run, bool is_pruned) {
 
 static int conclude(Run *run) {
         const Rollout *rollout = &run->rollout;
-        const bool others_run = bring_back(run);
+        bool others_run = bring_back(run, false);
         const bool prunes = others_run && rollout_has_succeeded(rollout, true);
         const int code = prunes ? prune(run) : EXIT_OK;
         bool is_ok;
 
-        /* Pruning takes time, in which a copy may have failed. */
-        if (prunes && changes_count(rollout->changes, CHANGE_PRUNE) > 0 &&
-            run_observe(run, &(Diag){ 0 }) == 0)
-                roll_out(run);
+        if (prunes && changes_count(rollout->changes, CHANGE_PRUNE) > 0) {
+                others_run = bring_back(run, true);
+                /* Pruning takes time, in which a copy may have failed. */
+                if (run_observe(run, &(Diag){ 0 }) == 0)
+                        roll_out(run);
+        }
         run_send_verdicts(run, true);
         make_result(run, prunes && code == EXIT_OK);
 

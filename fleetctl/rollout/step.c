@@ -356,7 +356,10 @@ static JobState former_desired(const Step *step) {
 
 static void await_former(Step *step, const Unit *unit, JobState goal) {
         const Copy *before = step->copies.n_items > 0 ? step_copy(step, 0) : NULL;
-        const bool must_run = before && before->wait.unit.must_run;
+        /* systemd stops an unneeded unit. It returns with its users, which are started afterwards. */
+        const bool must_run = before && before->wait.unit.must_run &&
+                              !(step->former &&
+                                unit_file_is_true(step->former, "Unit", "StopWhenUnneeded"));
 
         locate(step, goal != JOB_STATE_INACTIVE && found_is_global(unit));
         if (step->question != QUESTION_NONE)

@@ -23,18 +23,23 @@ static bool may_bring_back(const Rollout *rollout) {
         return has_stopped_any;
 }
 
-void rollout_list_unwatched(const Rollout *rollout, StrList *ret_names) {
+static bool ran_before(const Change *change) {
+        return change->kind != CHANGE_PRUNE && change->workload == WORKLOAD_SERVICE &&
+               change->desired == JOB_STATE_LAUNCHED && health_is_up(change->health);
+}
+
+void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names) {
         const Changes *changes = rollout->changes;
         const char *last = NULL; /* the changes for the copies of a global unit follow each other */
 
-        if (!may_bring_back(rollout))
+        if (!has_pruned && !may_bring_back(rollout))
                 return;
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 const Step *step = rollout_find_step(rollout, change->name);
 
-                if (change->kind != CHANGE_PRUNE && change->workload == WORKLOAD_SERVICE &&
-                    change->desired == JOB_STATE_LAUNCHED && health_is_up(change->health) &&
-                    (!step || step->state == STEP_LEFT || step->service->is_blameless) &&
+                if (ran_before(change) &&
+                    (has_pruned || !step || step->state == STEP_LEFT ||
+                     step->service->is_blameless) &&
                     !streq_optional(last, change->name)) {
                         xstrlist_add(ret_names, change->name);
                         last = change->name;
@@ -52,7 +57,8 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
                 return;
         change.file = unit->options;
         health = unit_state_health(state, EXPECT_START).health;
-        if (state->is_stopped || health == HEALTH_FAILED)
+        /* A unit with a healthy period is still watched, and its failure is one of the update. */
+        if (state->is_stopped || (health == HEALTH_FAILED && !unit->healthy_ms))
                 change.kind = CHANGE_STATE;
         else if (health == HEALTH_STARTING)
                 change.kind = CHANGE_AWAIT;

@@ -37,7 +37,7 @@ static const Rule rules[] = {
         { "OnFailure OnSuccess Sockets", ANY },
         { "Accept DynamicUser IgnoreOnIsolate Persistent PrivateNetwork RemainAfterExit ReusePort",
           BOOLEAN | LAST },
-        { "PermissionsStartOnly", BOOLEAN | LAST },
+        { "PermissionsStartOnly StopWhenUnneeded", BOOLEAN | LAST },
         { "Type", LAST, "simple exec forking oneshot dbus notify notify-reload idle" },
         { "Restart", LAST, "no always on-success on-failure on-abnormal on-abort on-watchdog" },
         { "KillMode", RESET | LAST, "control-group mixed process none" },

@@ -26,8 +26,12 @@ def _earlier(unit):
 
 
 def _causes(difference):
-    """Return the units of the step that restart those of the difference: by themselves, or since systemd takes them along."""
-    return [named for named in difference.step.units if any(named in _needed(unit) for unit in difference.units)]
+    """Return the units of the step that start those of the difference: they are named, systemd takes them along, or they are jobs that are pulled in."""
+    def starts(named, unit):
+        taken_along = [other for other in difference.story.units if named in _needed(other)]
+        return unit in taken_along or (unit.kind == "job" and any(unit in _reachable(other, lambda each: each.pulls) for other in taken_along))
+
+    return [named for named in difference.step.units if any(starts(named, unit) for unit in difference.units)]
 
 
 def _only_starts_more(difference):
@@ -41,8 +45,8 @@ def _is_of_turns(difference):
 
 def _job_stops_nothing(difference):
     jobs = [unit for unit in difference.step.units if unit.kind == "job"]
-    if difference.kind == "starts":
-        return not difference.found and any(job in _needed(difference.units[0]) for job in jobs)
+    if difference.kind == "starts" and not difference.found:
+        return any(job in _needed(difference.units[0]) for job in jobs)
     return difference.step.verb == "change" and _is_of_turns(difference) and any(job in _earlier(cause) for job in jobs for cause in _causes(difference))
 
 
@@ -50,9 +54,8 @@ def _restart_takes_turns(difference):
     def go_together(one, other):
         return "job" not in (one.kind, other.kind) and (one in _earlier(other) or other in _earlier(one))
 
-    if difference.step.verb != "restart" or all(go_together(*pair) for pair in combinations(difference.step.units, 2)):
-        return False
-    return _is_of_turns(difference) or (_only_starts_more(difference) and difference.units[0].kind == "job")
+    return (difference.step.verb == "restart" and _is_of_turns(difference) and
+            not all(go_together(*pair) for pair in combinations(difference.step.units, 2)))
 
 
 def _container_passes_first(difference):

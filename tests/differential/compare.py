@@ -5,7 +5,7 @@ from collections import namedtuple
 
 from draw import CRASHES, LOGGING
 
-Difference = namedtuple("Difference", "kind number step units found expected")
+Difference = namedtuple("Difference", "story kind number step units found expected")
 
 
 def _lines(outcome, event, unit):
@@ -45,7 +45,7 @@ def _facts(story, step, outcome):
 
 
 def describe_difference(difference):
-    kind, _, _, units, found, expected = difference
+    _, kind, _, _, units, found, expected = difference
     if kind == "hang":
         return found
     names = [unit.name for unit in units]
@@ -64,13 +64,13 @@ def compare(story, outcomes, first, second):
             break
         n_compared = number
         if outcome.running is None:
-            differences.append(Difference("hang", number, step, (), outcome.output.splitlines()[0], None))
+            differences.append(Difference(story, "hang", number, step, (), outcome.output.splitlines()[0], None))
             break
         found, expected, again = (_facts(story, step, each) for each in (outcome, one, other))
         for (kind, units), value in expected.items():
             is_binding = value == again[kind, units] and value is not None and value is not False  # an order that systemd breaks binds nobody
             if is_binding and found[kind, units] not in (value, None):
-                differences.append(Difference(kind, number, step, units, found[kind, units], value))
+                differences.append(Difference(story, kind, number, step, units, found[kind, units], value))
         if not (outcome.running == one.running == other.running and outcome.has_succeeded == one.has_succeeded):
             break
     return differences, n_compared

@@ -24,6 +24,7 @@ class Unit:
     lines: list = field(default_factory=list)  # (section, key, value); the section "machine" is [Unit] in a drop-in that only the machines have
     after: list = field(default_factory=list)  # the units that it is ordered after, by whichever setting
     needs: list = field(default_factory=list)  # those whose restart systemd extends to it
+    pulls: list = field(default_factory=list)  # those that its start pulls in
     start_s: float = 0  # a job's run, like every stop, lasts long enough for one systemctl to queue all that it was asked for
     stop_s: float = 0
     has_check: bool = False
@@ -134,6 +135,8 @@ class Story:
             unit.lines.append(("machine" if self._chance(0.1) else "Unit", key, other.name))
         if key in TAKES_ALONG:
             unit.needs.append(other)
+        if key in NEEDS:
+            unit.pulls.append(other)
         other.is_upheld |= key == "Upholds"
         other.is_needed |= key in NEEDS and unit.kind not in ENDING and self.units.index(other) < self.units.index(unit)
 

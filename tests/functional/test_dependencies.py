@@ -217,6 +217,28 @@ class Updates(DependencyTest):
         self.assert_runs("web", 1)
         self.assertNotIn("failed", self.home.fleetctl("history", "web").ok())
 
+    def test_pruning_a_target_leaves_its_parts_running(self):
+        (self.folder / "fleet.set").write_text("app\n")
+        self.put(target="Wants=web.service", web=server("PartOf=app.target"), db=server())
+        self.apply().ok()
+        (self.folder / "app.target").unlink()
+        self.run_to_end("apply", "--prune", FOLDER).ok()
+        self.assert_runs("web", 1)
+
+    def test_a_revert_brings_back_an_unneeded_unit_with_its_user(self):
+        self.put(vpn=server("StopWhenUnneeded=yes"), client=server("BindsTo=vpn.service", "After=vpn.service"))
+        self.apply().ok()
+        self.edit("/bin/sleep infinity", shell("sleep 1", "exit 1"), "vpn")
+        self.assertEqual(self.apply(healthy_s=3).rc, 1)
+        self.assert_runs("vpn", 1)
+        self.assert_runs("client", 1)
+
+    def test_a_unit_behind_a_cycle_does_not_begin_first(self):
+        self.put(target="Requires=queue.service", edge=server("PartOf=app.target"), queue=server("After=edge.service"), db=server("After=queue.service"))
+        self.apply().ok()
+        self.update("db", "edge", "queue").ok()
+        self.assert_started_in_turn("edge", "queue", "db")
+
     def test_an_upheld_service_ends_with_its_unit(self):
         self.put(target="Upholds=worker.service", worker=unit_file([], ["ExecStart=/bin/sleep 7002"]))
         for _ in range(10):  # the unload races with the signals of the new start
