@@ -90,7 +90,7 @@ class Upgrade:
             first.put_unit(name, text)
         first.fleetctl("load", *ACTIVATED).ok()
         first.fleetctl("start", *STARTED).ok()
-        self.write_changing(first)
+        self.write_changing()
         self.fleetctl(OLD, first, "apply", "shop")
         self.cluster.placed_on("echo.socket").exec("python3", "-c", CONNECT).ok()
         self.cluster.wait_active(*LASTING)
@@ -118,20 +118,23 @@ class Upgrade:
     def reconfigure(self, machine, command):
         machine.exec("sh", "-c", f"{command} && systemctl reload fleet").ok()
 
-    def write_changing(self, machine):
-        """Give the one unit that is not expected to keep its process a new content, and return that."""
+    def write_changing(self):
+        """Give new contents to the two units that are not expected to keep their processes. One requires the other."""
         self.n_updates += 1
         text = service(description=f"update {self.n_updates}", service_lines=[f"Environment=UPDATE={self.n_updates}"])
-        (machine.root / "root/shop/changing.service").write_text(text)
-        return text
+        needs = "[Unit]\nRequires=changing.service\nAfter=changing.service\n[X-Fleet]\nMachineOf=changing.service\n"
+        for machine in self.machines:
+            (machine.root / "root/shop/changing.service").write_text(text)
+            (machine.root / "root/shop/needing.service").write_text(text + needs)
 
     def update(self, machine):
         """Apply a change with the machine's own fleetctl, so that each version writes records for the other to read."""
-        text = self.write_changing(machine)
+        self.write_changing()
         self.fleetctl(self.versions[machine], machine, "apply", "--healthy-for=0", "shop")
-        self.assertEqual(self.cluster.placed_on("changing.service").show("changing.service", "Environment"), f"UPDATE={self.n_updates}")
-        for other in self.machines:
-            (other.root / "root/shop/changing.service").write_text(text)
+        home = self.cluster.placed_on("changing.service")
+        for name in "changing.service", "needing.service":
+            wait_for(lambda name=name: f"UPDATE={self.n_updates}\0" in (home.root / f"proc/{home.main_pid(name)}/environ").read_text(),
+                     what=f"{name} runs in its new version")
 
     def check_clients(self, machine):
         """Both clients, through this daemon and through another: the folder needs no change, and the history is complete."""
