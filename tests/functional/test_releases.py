@@ -138,14 +138,15 @@ class WaysBack(UpdateTest):
                     "web.service": server(web, unit=["After=migrate.service"])}
 
         self.deploy(files(1, 1))
-        for version, later_migration in (2, 2), (3, 4):  # the later apply changes nothing, or the job
+        # The later apply changes nothing, or the job.
+        for version, later_migration, said in (2, 2, "is rolling the set site back"), (3, 4, r"taken over the set site, with release \d+ by root@m1"):
             self.mark("slow")
             self.put_folder(files(version, version))
             earlier = self.in_background("apply", FOLDER)
             wait_for(lambda v=version: ("migrate", v) in self.starts())
             self.put_folder(files(later_migration, 1))
             later = self.in_background("apply", FOLDER)
-            self.assertRegex(earlier.result().err, "is rolling the set site back" if version == 2 else r"has taken over the set site, with release \d+ by root@m1")
+            self.assertRegex(earlier.result().err, said)
             self.assertEqual(earlier.result().rc, 1)
             self.unmark("slow")
             later.result().ok()
@@ -153,7 +154,8 @@ class WaysBack(UpdateTest):
 
     def test_a_new_unit_gives_its_port_back_to_a_revert(self):
         self.deploy({"app.service": pinned(1, self.here, "Port=80")})
-        files = {"app.service": pinned(2, self.here, "Port=8080", fault=EXITS_1_SOON), "front.service": pinned(2, self.here, "Port=80"), "other.service": server(2)}
+        files = {"app.service": pinned(2, self.here, "Port=8080", fault=EXITS_1_SOON), "front.service": pinned(2, self.here, "Port=80"),
+                 "other.service": server(2)}
         for _ in range(2):
             self.assertIn("front.service was unloaded, to make room for the former version of app.service", self.apply(files, code=1))
             self.assert_alive([("app", 1), ("other", 2)])

@@ -187,7 +187,7 @@ MUTATIONS = [
      "",
      "tests/unit/fleetctl/test-rollout", "a new unit is only loaded until the job has succeeded that it is After="),
     ("prune-destroys-what-is-required", "fleetctl/apply/changes.c",
-     "check_names(comparison, wanted, &needs.to_start, false)",
+     "check_names(comparison, wanted, &needed, false)",
      "0",
      "tests/unit/fleetctl/test-changes", "--prune is refused if the folder still requires the unit"),
     ("evict-forgets-failure-after-wait", "fleetctl/commands/machines/evict.c",

@@ -244,4 +244,13 @@ MUTATIONS = [
     ("name-takes-an-alias", "lib/host/systemd/probe.c",
      "|| alias_is_pending(op, name)", "",
      "tests/unit/host/test-systemd-probe", "the same, if both are loaded at once"),
+    ("stops-begin-without-their-barrier", "lib/host/systemd/barrier.c",
+     "op_stops) < 2", "op_stops) < 3",
+     "tests/unit/host/test-systemd-relations", "the stops of one turn are requested only when their barrier runs"),
+    ("refused-barrier-blocks-the-stops", "lib/host/systemd/barrier.c",
+     "!systemd_reply_is_void(batch->host) &&", "!batch &&",
+     "tests/unit/host/test-systemd-relations", "units stop although systemd refuses their barrier"),
+    ("relations-are-lost-with-the-daemon", "lib/host/systemd/systemd.c",
+     "        systemd_relations_renew_all(host);\n", "",
+     "tests/unit/host/test-systemd-relations", "a new daemon reads how the running units depend on each other"),
 ]
