@@ -7,13 +7,14 @@
  *    |  +----------------------------|------the store answers-------+
  *    +--the machine is a member--> OVER
  *
- * While RUNNING, the units have the assignments of the file, and the usual steps bring them up, with
- * Agent.recall in place of the store. Those that choose.h leaves out get no decision at all. So when the
- * store returns, the agent is in the state of one that was cut off.
+ * While RUNNING, the units take their assignments from the file, and the usual steps bring them up,
+ * reading from Agent.recall instead of the store. The agent does nothing about units that choose.h
+ * leaves out. So when the store returns, the agent behaves as if it had been cut off.
  *
- * A daemon that finds the lease of an earlier run has not booted, and its units are running. One that
- * follows a run without a lease goes through all this again, and repeats no start: each leaves a
- * symbolic link in the folder of requests, with its generation and boot.
+ * If the daemon finds the lease of an earlier run, the machine has not just booted, and its units
+ * are running. If the earlier run had no lease, the daemon goes through these phases again. It
+ * starts no unit twice, because each start leaves a symbolic link with its generation and boot in
+ * the folder of requests.
  */
 
 #include "agent/boot/boot.h"
@@ -268,8 +269,9 @@ static void task_done(AgentDiskTask *task, int status, const char *answer, size_
 
 /* WAITING */
 
-/* Begins to read the schedule on disk when the wait is over. Not if a connected store has listed the
- * schedule: the machine then either joins in a moment, or is kept out on purpose. But a full store grants no lease. */
+/* Begins to read the schedule on disk when the wait for the store is over. If a connected store has
+ * already listed the schedule, the disk is not used: the machine either joins in a moment, or is
+ * kept out on purpose. The exception is a full store, which grants no lease. */
 static void check_store(Boot *boot) {
         const Agent *agent = boot->writer.agent;
         const Store *store = registry_store(agent->registry);
@@ -354,8 +356,8 @@ void agent_delete_copy(Agent *agent) {
         notify(boot, AGENT_COPY_DELETED, "");
 }
 
-/* systemd stops the units at the same time, so they may be gone before the leader has answered. It either
- * removes an assignment, or marks it. */
+/* During a shutdown systemd stops the units in parallel with fleetd, so they may be gone before the
+ * leader has answered. The leader answers by removing each assignment, or by marking it as leaving. */
 bool agent_boot_awaits_leader(Agent *agent) {
         Boot *boot = boot_of(agent);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Where the agent keeps its schedule: one file that outlives the boot. A disk may be full or
- * hang, so the agent touches it only from a task, which the disk runs off the loop. fleetd runs tasks in
+/* Where the agent keeps its schedule: one file that outlives the boot. A disk may be full or hang,
+ * so the agent touches it only from a task, which the disk runs off the loop. fleetd runs tasks in
  * a child process; the simulator runs them on a timer. */
 
 #include "lib/base/buf.h"

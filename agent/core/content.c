@@ -41,7 +41,8 @@ typedef struct AgentFile {
         RecordKind kind;
         bool is_queued; /* its read waits for the end of another */
         List waiters;   /* AgentOp.file_node */
-        char key[]; /* its hash; the name of a unit, whose record has that; or a secret's NAME/VERSION */
+        char key[];     /* a hash; or a unit's name, if its record gives the hash; or a secret's
+                           NAME/VERSION */
 } AgentFile;
 
 static int fetch(AgentOp *op, RecordKind kind, const char *key) {

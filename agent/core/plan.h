@@ -15,7 +15,8 @@ typedef enum AgentStep {
         AGENT_STEP_DONE,    /* the request is fulfilled: report it */
         AGENT_STEP_PREPARE, /* get its secrets; generate a Quadlet unit's service, pull its image */
         AGENT_STEP_LOAD,    /* install the desired unit file */
-        AGENT_STEP_REPLACE, /* install it under the running unit, and reload that for ReloadOn=, if that is enough */
+        AGENT_STEP_REPLACE, /* install it while the unit runs; reload the unit if ReloadOn= covers
+                               the change */
         AGENT_STEP_INSTALL, /* install it, whatever runs */
         AGENT_STEP_REPAIR,  /* restore the unit file, without touching the unit */
         AGENT_STEP_WAIT,    /* none yet: it may not be loaded or started here */

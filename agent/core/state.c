@@ -106,8 +106,8 @@ static bool unit_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint) {
         return false;
 }
 
-/* A failing check, and a resolver that the unit needs and lacks, are reported as a failed request, which
- * every version of fleet judges as a failure. */
+/* A failing health check, and a missing resolver that the unit needs, are reported as a failed
+ * request, because every version of fleet understands that as a failure. */
 static const char *unit_why(const AgentUnit *unit) {
         const char *fault = host_resolver_fault(unit->agent->host);
         const HostUnit *host_unit = fault ? agent_host_unit(unit) : NULL;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: says what a start, or the end of a healthy period, is held up by if the unit's check takes long
- * to pass. Most pass sooner, and cost no write. */
+/* The agent: reports that a start, or the end of a healthy period, is waiting for the unit's health
+ * check. It does so only if the check is slow to pass, so most checks cost no write. */
 
 #include "agent/feature-table.h"
 #include "lib/base/text.h"

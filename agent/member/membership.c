@@ -22,10 +22,10 @@
  * the old one is kept, the record is rewritten on it, and then the listener is called; the old
  * lease expires. If the TTL has changed again by then, it moves once more.
  *
- * A new lease has the right TTL from the start, so none is requested before the leader's record has been
- * read. A member moves at once if its configuration changes. If the cluster's TTL changes, each member
- * waits for a random time first, since a move writes all its states again. It then moves right after a
- * renewal: the store has just answered, and the old lease has all its time left for the move.
+ * A new lease has the right TTL from the start, so none is requested before the leader's record has
+ * been read. A member moves at once if its configuration changes. If the cluster's TTL changes, each
+ * member waits for a random time first, since a move writes all its states again. It then moves right
+ * after a renewal: the store has just answered, and the old lease has all its time left for the move.
  *
  * We watch the record, so that we notice its loss even while keep-alives succeed (etcd before
  * 3.4.31 could revoke a lease wrongly). Whoever removed or moved the record, we write it on our

@@ -32,8 +32,8 @@ typedef struct MembershipListener {
          * open again. While it is closed, a registered machine stays registered but nothing lasting
          * may be written, and an unregistered one waits. May be NULL. */
         void (*on_closed)(bool is_closed, void *userdata);
-        /* The store has a higher epoch than the one that this run has used: only a new run can follow it.
-         * May be NULL. */
+        /* Called if the store has a higher epoch than this run of the daemon has used, which means
+         * that it was restored. The daemon must restart to follow it. May be NULL. */
         void (*on_restored)(void *userdata);
         /* Returns the cluster's TTL as the leader's record last gave it, or 0 (engine_cluster_ttl_s()).
          * May be NULL; then changes of it are not followed. */

@@ -5,9 +5,9 @@
  *   checkup/ask changes --> wait, if it says so --> ask our store member for its status --> write
  *   report/<machine>/<lease>
  *
- * One answer is in progress at a time; all doctor runs that arrive meanwhile get one answer after it.
- * A failed write is not retried: the doctor run treats silence as an answer. Each answer replaces the last,
- * maybe before that was read, so it must serve the earlier question, too.
+ * One answer is in progress at a time; all doctor runs that arrive meanwhile share the next answer. A
+ * failed write is not retried, since the doctor run treats silence as an answer. An answer may
+ * overwrite the previous one before anybody has read it, so it must also answer the previous question.
  */
 
 #include "agent/requests/doctor.h"

@@ -2,10 +2,11 @@
 
 /* The agent: Exclusive units after a restore.
  *
- * The locks of the former store mean nothing in the restored one. So the restore writes awaited/<machine>
- * for each machine, and no Exclusive unit is loaded anywhere while such a record exists. A machine stops
- * the Exclusive units that it had, and only then deletes its record; `fleetctl remove` deletes that of a
- * lost one. Nothing adds a record later, so the watch ends with the last one.
+ * The locks of the former store mean nothing in the restored one. So the restore writes
+ * awaited/<machine> for each machine, and no Exclusive unit is loaded anywhere while such a record
+ * exists. A machine stops the Exclusive units that it had, and only then deletes its record;
+ * `fleetctl remove` deletes the record of a lost machine. No such record is added later, so the
+ * watch ends when the last one is deleted.
  */
 
 #include <stdio.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: a unit that is here from before a restore, and has no assignment in the restored store. It
- * was created, started or moved here after the backup. Its record is watched:
+/* The agent: decides what happens to a "found" unit, which is on this machine from before a
+ * restore, but has no assignment here in the restored store. It was created, started or moved here
+ * after the backup. The agent watches the unit's record:
  *
  *   ASKING --> missing, or inactive as in the backup   LACKING: it keeps running, and differs
  *          --> to be loaded or launched                CLAIMED: the leader is asked to place it here
@@ -10,11 +11,15 @@
  *   CLAIMED --30 s--> DECLINED if the request is the backup's: it keeps running, and differs
  *                 --> released otherwise
  *
- * A claim wins against the machine that has the unit in the backup, where it may just have been started.
- * So none is made for a copy that was itself started after the restore, as on a machine that boots late,
- * nor for one that is older than the backup, as from an old schedule on disk, nor against a request that
- * was made before this machine followed. The leader does not say that it declines a claim, as it does
- * for a global unit. So a claim expires.
+ * A claim asks the leader to prefer this machine to the one that has the unit in the backup,
+ * although the unit may just have been started there. So the agent makes no claim if
+ *
+ *   - this copy was itself started after the restore, as on a machine that boots late;
+ *   - this copy is older than the backup, as when it came from an old schedule on disk; or
+ *   - a user has made a new request for the unit before this machine followed the restore.
+ *
+ * The leader may ignore a claim without saying so, for example for a global unit. So a claim
+ * expires after 30 s.
  */
 
 #include "agent/queries.h"
@@ -22,7 +27,8 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
-enum { CLAIM_US = 30 * US_PER_S /* for a leader, or the next one, to notice it */ };
+/* How long a claim lasts: enough for the leader, or its successor, to notice it. */
+enum { CLAIM_US = 30 * US_PER_S };
 
 typedef enum FoundState {
         FOUND_ASKING,
@@ -37,14 +43,14 @@ typedef struct Found {
         RegistryFollow follow;
         LoopTimer timer; /* ends a claim */
         FoundState state;
-        uint64_t generation; /* of the unit's record; 0 = it has none */
-        uint64_t request;    /* the last one in that record that did more than change the content */
-        bool is_wanted;      /* that record has it loaded or launched */
-        bool is_listed;      /* the current listing contains it */
+        uint64_t generation; /* of the unit's record; 0 = there is no record */
+        uint64_t request;    /* the record's last generation that changed more than the content */
+        bool is_wanted;      /* the record's desired state is loaded or launched */
+        bool is_listed;      /* the record was seen since the watcher last began to list */
         bool was_destroyed;
 } Found;
 
-/* What the machine's record is to say. */
+/* The found units that this machine reports to the leader, in MachineRecord.found. */
 typedef struct FoundList {
         Refusals units;
         bool is_outdated;
@@ -73,7 +79,7 @@ bool agent_is_found_differing(const AgentUnit *unit) {
         return found && (found->state == FOUND_LACKING || found->state == FOUND_DECLINED);
 }
 
-/* ---- the record */
+/* ---- watching the unit's record */
 
 static void found_set(Found *found, FoundState state) {
         AgentUnit *unit = found->unit;
@@ -180,7 +186,8 @@ static bool is_found(AgentUnit *unit) {
                (agent_unit_is_running(unit) || agent_note(unit).mark == NOTE_LOADED);
 }
 
-/* A unit that is only loaded may be the service of a timer or socket that the backup lacks, too. */
+/* Can this found unit, which differs and is only loaded, be released? Not while any found unit
+ * runs: that may be a timer or socket which starts this one. */
 static bool is_of_no_use(const AgentUnit *idle) {
         if (!agent_is_found_differing(idle) || agent_unit_is_running(idle))
                 return false;
@@ -229,9 +236,10 @@ static void found_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = "runs on: whether it stays here is not decided yet";
 }
 
-/* ---- the list */
+/* ---- the list for the machine's record */
 
-/* If the list is full or memory runs out, the other units are added once a unit has left the list. */
+/* Adds the found units that are in this state. If the list is full or memory runs out, the rest are
+ * left out until a unit leaves the list and it is built again. */
 static void list_add(Agent *agent, FoundState state) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (found_of(unit) && found_of(unit)->state == state &&

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: a unit with Port= is announced while it is up, its check is not failing, and it can be reached.
- * state.c writes the record together with the unit's state.
+/* The agent: announces a unit with Port= while the unit is up, its check is not failing, and other
+ * machines can reach it. state.c writes the endpoint's record together with the unit's state.
  *
  * Before the agent stops or restarts a unit, it withdraws that unit and those that systemd stops with
  * it, and gives their clients time to notice:
@@ -193,8 +193,9 @@ static void read_address(Announcement *announcement) {
                                  : "this machine knows no IP address of its own; set public_ip");
 }
 
-/* With REACH_SOME and REACH_NONE, `ret_reason` says what to change. Only a loopback address or the wrong
- * family counts against a socket: any other address may be the target of a NAT. */
+/* With REACH_SOME and REACH_NONE, `ret_reason` says what to change. A socket counts as unreachable
+ * only if it is bound to the loopback or has the wrong address family: any other address may be the
+ * target of a NAT. */
 static Reach reach_find(const Announcement *announcement, Diag *ret_reason) {
         const char *address = address_of(announcement), *own_network = announcement->own_network;
         const EndpointPorts *ports = &announcement->ports;

@@ -10,9 +10,9 @@
  * alias, so a start that lacks an unknown name waits for all units that are being loaded.
  *
  * When systemd stops a unit, it stops those that need it. For an update, systemd starts them again
- * (agent/order/hold.c). If it does not, as after the stop of a socket or a failed load, they are started
- * here, after that unit. Until then their last request counts as open in their reports, so that the next
- * run of the daemon starts them if this one cannot.
+ * (agent/order/hold.c). Where systemd does not, as after the stop of a socket or a failed load,
+ * this file starts them, after the unit that they need. Until then their last request counts as
+ * open in their reports, so that the next run of the daemon starts them if this one cannot.
  *
  * What a unit needs is read from its file when it is started; an alias stands for its unit. The units
  * that an earlier run of the daemon started are read when one is first stopped to be started again,

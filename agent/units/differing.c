@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: a unit that runs content from a later request than its assignment's, because the store was
- * restored, is left running until the next request. All its replicas find that out at the same moment,
- * and would otherwise restart together.
+/* The agent: after a restore, a unit may run newer content than the store assigns to it. The agent
+ * leaves such a unit running until the next request, and reports it as "differing". Otherwise all
+ * its replicas would restart together, since they learn of the restore at the same moment.
  *
- * Each unit has a note of the request for which it has its content, and of that assignment's revision
- * (request-note.c). An assignment with other content that is older in both comes from a backup. The
- * note then takes the assignment's request instead, and the unit differs until a later one: a restored
- * etcd uses the lost generations again. After `fleetd restore` all revisions are higher; there, the note
- * is known to be from a lower epoch.
+ * For each unit, a note records the request that its content came from, and the revision of that
+ * assignment (request-note.c). If an assignment has other content, an older request and an older
+ * revision, it comes from a backup. The agent then writes the assignment's request into the note,
+ * because a restored etcd reuses the lost generations, and the unit differs until a later request.
+ * After `fleetd restore` all revisions are higher, so there the agent goes by the note's lower epoch.
  *
  * The next run of the daemon cannot learn any of this from the store. Without the note, it replaces the
  * unit.

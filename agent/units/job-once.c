@@ -2,10 +2,10 @@
 
 /* The agent: a job runs once for one change, however many units require it.
  *
- * An apply runs a job first, and then starts the units that follow it. Each such start is a transaction of
- * its own, and would run the job again. So while the agent starts a unit whose request says that it follows
- * a job, systemd skips the jobs that have succeeded here since that unit's previous request. Any other job
- * that the unit requires runs as on systemd. */
+ * An apply runs a job first, and then starts the units that follow it. Each such start is a
+ * separate transaction of systemd's, which would run the job again. So while the agent starts a
+ * unit whose request says that it follows a job, systemd skips the jobs that have succeeded here
+ * since that unit's previous request. Any other job that the unit requires runs as usual. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
