@@ -38,8 +38,8 @@ int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]);
 /* The highest role of the rules that match the client; but none if one of them says so. */
 Role access_role(const Access *access, const HttpPeer *peer);
 
-/* The same, but the role of the client's key in the cluster counts like a rule, and a key that the table
- * refuses has none. */
+/* Like access_role(), but the role that the cluster has recorded for the client's key counts as one
+ * more rule. A client whose key the table refuses has no role. */
 Role access_role_with_keys(const Access *access, const KeyTable *keys, const HttpPeer *peer);
 
 /* Write "cert:anna", "user:ben" or "anonymous", and return `ret_text`. */

@@ -81,9 +81,10 @@ int list_reply(ListCall *list, Page page, const char *last);
 /* A state record as the API shows it. Borrows from the record. */
 UnitState list_state_of(const Record *record);
 
-/* For each read, etcd walks the index up to the end of the range, whatever the limit. So once a list of
- * states has turned out to be long, a page covers at most the machines whose IDs share their first digit.
- * Writes where the page after this key ends: "" for the last one, and if `after` is NULL. */
+/* For each read, etcd walks its index to the end of the range, whatever the limit. So in a long
+ * list of states, a page covers only machines whose IDs have the same first digit. This writes the
+ * end of the range for the page that follows the key `after`. It writes "" for the last range, and
+ * if `after` is NULL. */
 void list_bound_states(const char *after, char ret_until[static 3]);
 
 /* Is it the key of a drain operation? */

@@ -43,8 +43,8 @@ const char *check_remedy_unmoved(const DoctorView *view) {
 
 /* Records */
 
-/* `remedy` speaks of deleting the record `word` + `key`; this adds the command for this cluster's store. The
- * caller frees the result. */
+/* Returns `remedy`, followed by the command that deletes the record `word` + `key` from this
+ * cluster's store. The caller frees the result. */
 static char *with_deletion(Findings *findings, const char *remedy, const char *word,
                            const char *key) {
         const DoctorView *view = findings->view;

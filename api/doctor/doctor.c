@@ -6,8 +6,9 @@
  *   revision, page by page --> wait until every machine has answered, or the time is up --> ask the
  *   members of a replicated store --> check
  *
- * In a large cluster the daemons spread their answers, and the store gets a rest after each read. A quick run
- * reads only the few records first, and then asks the leader alone.
+ * In a large cluster the daemons spread their answers over time, and the doctor pauses after each
+ * read to spare the store. A quick run reads only the kinds of records of which there are few, and
+ * then asks only the leader.
  *
  * While this machine has no store, or is not a member, the answer is what it knows by itself. A machine
  * allows only one full run at a time, because it holds the records of the whole cluster in memory.
@@ -62,8 +63,9 @@ enum {
         /* Beyond this many machines, each adds this much to the time over which they answer. */
         PROMPT_MACHINES = 200,
         SPREAD_US = 3 * US_PER_MS,
-        /* A renewal waits behind a page, which takes TCP several round trips. If these are long, pages begin
-         * small, and double while they take little more than one. */
+        /* The renewal of our lease has to wait while a page is transferred, which takes TCP several
+         * round trips. So if round trips are long, the first page is small, and the size doubles as
+         * long as a page takes little more than one round trip. */
         FAR_US = 100 * US_PER_MS,
         FAR_PAGE_KEYS = 250,
         FAR_PAGE_US = 2 * US_PER_S,
@@ -194,8 +196,8 @@ static void on_timer(LoopTimer *timer) {
         api_call_proceed(&doctor->call, doctor->next(&doctor->call));
 }
 
-/* Leaves the store alone for as long as the last read took, and `least_us` at least. Whoever has to wait is
- * told of the progress from then on. */
+/* Pauses for as long as the last read took, and for at least `least_us`, to spare the store. From
+ * the first real pause on, a client that has asked for progress reports gets them. */
 static int doctor_rest(DoctorCall *doctor, uint64_t least_us, ApiStep next) {
         Loop *loop = api_call_loop(&doctor->call);
 

@@ -221,8 +221,8 @@ int doctor_view_answer(DoctorView *view, const Record *record, uint64_t now_ms);
 /* How many of the machines that were asked have not answered. */
 size_t doctor_view_count_silent(const DoctorView *view);
 
-/* Run all checks on what was read. `outcome` is zeroed; the caller frees it, also after an error. Returns
- * 0 or -ENOMEM. */
+/* Run all checks on what was read. `outcome` is zeroed; the caller frees it, also after an error.
+ * Returns 0 or -ENOMEM. */
 int doctor_check(DoctorView *view, DoctorOutcome *outcome);
 
 /* The outcome of a run that could not read the store to the end. Otherwise as doctor_check(). */

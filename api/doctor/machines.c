@@ -205,7 +205,8 @@ static void check_ttl(Findings *findings, const DoctorView *view) {
         size_t n_longest = 0;
 
         for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
-                /* A longer one is that of a move of the store, which the machine gives up when it follows. */
+                /* A TTL outside the valid range comes from a move of the store. The machine gives
+                 * it up when it follows the move. */
                 if (!machine->is_present || !machine->record.has_auto_ttl ||
                     !cluster_ttl_is_valid(machine->record.ttl_s))
                         continue;

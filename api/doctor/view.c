@@ -443,8 +443,9 @@ static int apply_releases(DoctorView *view, const Record *record) {
         return 0;
 }
 
-/* An instance is ahead of its service if another instance still has a content that this one has left. That
- * is intended if a release of its set has done it, and an unfinished release is reported as such. */
+/* An instance is "ahead" if another instance of its service still has one of its former contents.
+ * That is no finding if a release of the set made the change: it is then intended, and an
+ * unfinished release is reported separately. */
 static int apply_versions(DoctorView *view, const Record *record) {
         const VersionsRecord *history = &record->versions;
         DoctorUnit *unit = doctor_unit(view, record->key.unit);

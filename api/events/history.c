@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET history: the matching events that end last, a page at a time.
+/* GET history: the most recent matching events, by the time of their end, a page at a time.
  *
  *   head and leader -> the leader's machine -> the indexes -> rounds of batches -> the reply
  *
- * The batches are read from the latest back, until none can improve the page. A round is small, so that
- * decoding it does not hold up the loop, and after each only a page's worth of events is kept. All reads
- * are at one revision, which the token passes on; nothing is kept between two pages. */
+ * The batches are read from the newest backwards, until no older batch can have an event for this
+ * page. A round reads few batches, so that decoding does not hold up the loop, and keeps only a
+ * page's worth of events. All reads use one revision, which the page token carries; the daemon
+ * keeps nothing between two pages. */
 
 #include <errno.h>
 

@@ -10,8 +10,9 @@
 /* Parse the text after '?' of GET events, which may be NULL. Returns 0, or -EINVAL with a message. */
 int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag);
 
-/* Read a parameter that is a number from 1 up; without it, `*number` stays. Returns 0, or -EINVAL with a
- * message that it must be `what`, or (NULL) such a number. */
+/* Read a parameter that is a positive number. If it is absent, `*number` is unchanged. Returns 0,
+ * or -EINVAL with a message that the parameter must be `what`; if `what` is NULL, the message asks
+ * for such a number. */
 int events_parameter(const char *query, const char *name, const char *what, uint64_t *number,
                      Diag *diag);
 

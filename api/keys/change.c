@@ -2,9 +2,9 @@
 
 /* POST revocations, PUT users/NAME and POST discard: each changes some tokens and some keys.
  *
- * An attempt reads the tokens first. An invitation that is redeemed after that fails the comparison of
- * the write, and one that was redeemed before has left its key, so no key slips through. If more records
- * change than one transaction takes, further attempts follow.
+ * Each attempt reads the tokens first, so that no key is missed: an invitation that is redeemed
+ * after that read makes the write's comparison fail, and one that was redeemed earlier has already
+ * stored its key. If more records change than fit into one transaction, further attempts follow.
  */
 
 #include <errno.h>

@@ -2,9 +2,9 @@
 
 /* POST redemptions and POST renewals: the authority asks whether it may sign a certificate for a key.
  *
- * A redemption reads the token, then the key, and writes both on the condition that neither has changed.
- * So an invitation admits one key, and none after it was revoked. Only a client that knows the hash
- * learns anything about a token. The messages are for the holder of the key.
+ * A redemption reads the token, then the key, and writes both on the condition that neither has
+ * changed. So an invitation admits at most one key, and a revoked invitation admits none. Only a client
+ * that knows the hash learns anything about a token. The messages are for the holder of the key.
  */
 
 #include <errno.h>

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* GET journal and GET status: run this machine's journalctl or systemctl for units that are
- * scheduled here, for as long as the client reads. Of a unit that was here, the journal of that time can
- * be read. The role operate can schedule a unit with the name of one of the machine's own, which the
- * agent then refuses to load. So below admin, fleet must also have loaded the unit.
+ * scheduled here, for as long as the client reads. For a unit that has left, the client can read
+ * the journal of the time when it was here.
+ *
+ * A client with the role operate could schedule a unit that is named like one of the machine's own
+ * services, in order to read that service's journal. The agent refuses to load such a unit. So for
+ * roles below admin, fleet must also have loaded the unit.
  *
  * The next piece of output is read when the client has taken the last one. So a reader costs the daemon
  * one piece of memory, and one piece of work per turn, however much the program prints.
@@ -177,8 +180,9 @@ static const Stay *choose_stay(const LogsCall *logs) {
         return NULL;
 }
 
-/* A unit may be gone from here although its stay is still open. Its journal is then readable only up to
- * its last event: otherwise, if the history stopped, that of a local unit with the same name would be. */
+/* The history may still show a unit on this machine after it has gone. Its journal is then readable
+ * only up to its last event. Otherwise a history that has stopped would expose the journal of a
+ * later local unit with the same name. */
 static int on_stays(ApiCall *call) {
         LogsCall *logs = container_of(call, LogsCall, call);
         LogsRequest *asked = &logs->query.logs;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET backup: the entries of a backup (lib/backup/entry.h), a page at a time. The token of the next page
- * is the revision and, in hexadecimal, the key after which it begins. So all pages are of one moment, and
- * nothing is kept between them. Values are passed on as they are stored, also damaged ones. */
+/* GET backup: the entries of a backup (lib/backup/entry.h), a page at a time. The token of the next
+ * page is the revision and, in hexadecimal, the key after which it begins. So all pages show the
+ * store at one moment, and the daemon keeps nothing between them. Values are passed on as they are
+ * stored, even if they are damaged. */
 
 #include <inttypes.h>
 #include <stdio.h>

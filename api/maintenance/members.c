@@ -216,8 +216,9 @@ static int members_start(ApiCall *call) {
 
 const ApiHandler api_members = { members_start };
 
-/* DELETE members/MACHINE asks for a member to be taken out of the replicated store (docs/api.md). It only
- * marks it in the record `cluster`; fleet-members.service on the others does the rest. */
+/* DELETE members/MACHINE asks for a member to be taken out of the replicated store (docs/api.md).
+ * The request only marks the member in the record `cluster`; fleet-members.service on the other
+ * members does the rest. */
 
 /* After an interrupted `fleetd join --store`, only etcd may know the member. */
 static int take_out_mark(ClusterRecord *cluster, const char *machine, const QuorumMember *listed) {
@@ -257,12 +258,13 @@ static int take_out_read_cluster(ApiCall *call) {
         return api_call_get(call, (RecordKey){ RECORD_CLUSTER }, take_out_on_cluster);
 }
 
-/* After a lost quorum, the survivor's etcd has dropped the other members, but gives their leases a whole
- * agent_ttl again. Meanwhile they seem to lead and to run units. So the first removal ends the leases of
- * all of them, or its units would move to the next.
+/* After a lost quorum, the survivor's etcd has dropped the other members, but gives their leases a
+ * whole agent_ttl again. Meanwhile those machines seem to lead and to run units. So removing one of
+ * them ends the leases of all; otherwise its units would move to another dropped machine.
  *
- * Such a machine may only be cut off, and run Exclusive units for as long as it trusts its lease. So that
- * time is first added to the time that its locks allow for a stop (engine/failure/locks.c). */
+ * A dropped machine may only be cut off, and then runs Exclusive units for as long as it trusts its
+ * lease. So before a lease is ended, that time is added to the time that the machine's locks allow
+ * for a stop (engine/failure/locks.c). */
 
 static int dropped_next(ApiCall *call);
 static int dropped_read_locks(ApiCall *call);

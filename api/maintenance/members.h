@@ -20,8 +20,8 @@ const Quorum *api_call_quorum(const ApiCall *call);
 /* After that step: returns true if the action is safe. Otherwise answers 409 and ends the call. */
 bool api_call_require_quorum(ApiCall *call, const char *machine, QuorumAction action);
 
-/* Add comparisons to call->write that fail if another member was sent away since that step began. Of two
- * concurrent requests, the later one thus decides again. */
+/* Add comparisons to call->write that fail if another member was told to leave since
+ * api_call_read_members() began. The later of two concurrent requests thus has to decide again. */
 void api_call_compare_members(ApiCall *call);
 
 /* Free ApiCall.members. Takes NULL. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Prints the OpenAPI document as C source, for the build. The operations come from api/route-list.h, and
- * the schemas from the tables that encode and decode the bodies. */
+/* Prints the OpenAPI document as C source, for the build. The operations come from
+ * api/route-list.h, and the schemas from the tables that encode and decode the bodies. */
 
 #include <ctype.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@
  *
  *   states ─> units ─> a unit's versions, for its set ─> contents that may be jobs ─> releases
  *
- * The instances of a large service are only counted if they are as many as its states, and all of these are
- * up with one content. That halves what a large cluster's store has to read. */
+ * If a large service has as many instances as states, and all states are up with the same content, its
+ * instances are counted instead of read. That halves what the store of a large cluster has to read. */
 
 #include "lib/model/entity/service.h"
 

@@ -132,8 +132,8 @@ static int write_list(ApiCall *call) {
         return api_call_commit(call);
 }
 
-/* Adds the text of the content that follows those of the transaction, which begin at `first`. Returns 0, 1
- * if it must go into the next transaction, or a negative errno. */
+/* Adds the next content's text to the transaction. `first` is the transaction's first content.
+ * Returns 0; 1 if the text must go into the next transaction; or a negative errno. */
 static int add_text(RegistryWrite *txn, ReleaseContent *first) {
         ReleaseContent *content = first + txn->n_ops;
         _cleanup_(buf_done) Buf text = buf_make(RECORD_MAX_BYTES);

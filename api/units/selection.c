@@ -66,8 +66,8 @@ static bool is_shown(const UnitsItem *item) {
 
 /* The answer */
 
-/* A unit that has moved counts on a former machine only until its own one reports it. Its own copy comes
- * first. */
+/* A state on a unit's former machine counts only until its present machine reports the unit. In
+ * `copies`, the copy on the present machine comes first. */
 static size_t take_states(const SelectionCall *selection, UnitState *states) {
         const UnitsItem *settled = NULL;
         size_t n = 0;

@@ -154,7 +154,8 @@ static void verdict_done(ApiCall *call) {
         versions_record_done(&verdict_of(call)->versions);
 }
 
-/* Writes the versions if the verdict changes them or has ended a watch: the history takes it from there. */
+/* Writes the record of versions if the verdict changes it, or if the transaction already ends the
+ * watch of an update. The history learns of the verdict from this write. */
 static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
         bool is_news = !registry_write_is_empty(txn);
 

@@ -15,8 +15,8 @@
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 
-/* The most that a put needs besides its value: the key, and its part of the request's encoding. The record
- * of a unit and its versions have room in it, too. */
+/* The most bytes that a put needs besides its value, for the key and the encoding of the request.
+ * The number is large enough to cover a unit's record and its versions, too. */
 enum { PUT_OVERHEAD_BYTES = 512 };
 
 int write_refuse(WriteCall *write, int status, const char *name, const char *message) {

@@ -3,9 +3,10 @@
 /* PUT units/NAME and POST units: create units, replace their content, set their desired state.
  *
  * A PUT is a batch of one. The records of all units are read at one revision, and each change is
- * decided (write-check.c). The further steps are in circles.c, write-versions.c and write-commit.c. After
- * a conflict, or if an answer never arrives, it starts again by reading. The records then show whether
- * the earlier transaction was carried out after all, because each attempt writes its own generations.
+ * decided (write-check.c). The further steps are in circles.c, write-versions.c and write-commit.c.
+ * After a conflict, or if an answer never arrives, the call starts again by reading. The records
+ * then show whether the earlier transaction was carried out after all, because each attempt writes
+ * its own generations.
  */
 
 #include "api/units/write.h"

@@ -261,12 +261,13 @@ static WaitOutcome judge_departure(const WaitUnit *unit, WaitTarget target, cons
         return WAIT_PENDING;
 }
 
-/* The healthy period of units that are up. Many programs fail only after systemd counts their start as a
- * success, when they read their configuration or open their port. Within the period, judge_started()
- * notices if a unit fails or restarts unexpectedly; after it, the unit has reached the client's target.
+/* The healthy period of units that are up. Many programs fail only after systemd counts their start
+ * as a success, when they read their configuration or open their port. Within the period,
+ * judge_started() notices if a unit fails or restarts unexpectedly; after it, the unit has reached
+ * the client's target.
  *
- * A silent machine does not prove that a unit is healthy. If the unit's machine times the period, too,
- * its state is provisional until it reports again, and that report is awaited. */
+ * A silent machine does not prove that a unit is healthy. If the unit's machine also times the
+ * period, it marks the state as provisional, and the wait lasts until the machine reports again. */
 
 /* How long the unit's machine keeps the state provisional; 0 if that is not known. A move has a period
  * of its own, which the leader times. */
@@ -303,7 +304,8 @@ static WaitOutcome await_report(WaitUnit *unit, const char **ret_why) {
         return WAIT_FAILED;
 }
 
-/* Returns `outcome`, but in place of WAIT_UP: WAIT_REACHED, WAIT_PENDING, or another one with `ret_why`. */
+/* Returns `outcome` unless that is WAIT_UP. For a unit that is up, returns WAIT_REACHED if its
+ * healthy period is over, WAIT_PENDING if not, or another outcome with a reason in `ret_why`. */
 static WaitOutcome time_health(WaitUnit *unit, WaitOutcome outcome, const char **ret_why) {
         const StateRecord *state = wait_unit_state(unit);
 

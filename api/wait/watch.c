@@ -342,7 +342,8 @@ static int narrow_start(WaitUnit *unit) {
 
         unit->narrow->owner = unit;
         wait_watch_follow_machines(unit);
-        /* For a global unit, the assignments matter too. Those of all machines cannot be selected by unit. */
+        /* For a global unit, the assignments matter too. Their keys begin with the machine, so a
+         * watch of all machines cannot be limited to one unit. */
         if (wait_is_for_arrival(unit->wait) && unit->hint) {
                 keys[n_keys++].key = (RecordKey){ RECORD_MACHINE, unit->hint };
                 keys[n_keys++].key = (RecordKey){ RECORD_SCHEDULE, unit->hint, unit->name };
