@@ -194,8 +194,8 @@ static bool election_has_stale_record(const Election *election) {
         return election->is_bad || streq_optional(election->leader, election->machine);
 }
 
-/* Whatever the outcome, the watch reports what the record has become. Until then, the comparison refuses
- * a second write. */
+/* The status is ignored, because the watch reports what the leader's record has become. Until then,
+ * the write's comparison would refuse a second write. */
 static void on_rewritten(RegistryWrite *write, int status, int64_t revision) {
         Election *election = container_of(write, Election, write);
 
@@ -303,7 +303,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 election->leader = strdup(record->leader.machine);
                 set_text(&election->standby, record->leader.standby);
         }
-        /* The standby may see its own record before the answer to its write, and needs its view then. */
+        /* A standby may see its own leader record before the answer to its write. It must keep its
+         * view then, so only another machine's record counts here. */
         if (election->leader && !streq(election->leader, election->machine)) {
                 set_text(&election->predecessor, election->leader);
                 election_check_standby(election);

@@ -5,10 +5,10 @@
  * leader decides.
  *
  * The leader is the machine that created engine/leader, on its own lease. It keeps a view of the
- * whole cluster (engine/view/cluster.h) from one list and one watch, decides with pure functions over
- * that view (engine/schedule/placement.h), and commits the differences. Each transaction requires its
- * engine/leader to be there still, so a deposed leader cannot write. In a large cluster one other machine,
- * the standby, keeps such a view, too.
+ * whole cluster (engine/view/cluster.h) from one list and one watch, decides with pure functions
+ * over that view (engine/schedule/placement.h), and commits the differences. Each transaction
+ * requires that its record engine/leader still exists, so a deposed leader cannot write. In a large
+ * cluster one other machine, the standby, keeps such a view, too.
  */
 
 #include "engine/failure/eviction-rule.h"

@@ -7,9 +7,10 @@
  * somebody else wrote: it then reads them again. It reads everything again every ENGINE_RELIST_US, in
  * case a watch missed an event (etcd before 3.4.36), and whenever a watch has lost its position.
  *
- * The view stays meanwhile. Planning waits only for the list of the few records (machines, files, locks);
- * units, placements and assignments are compared beside it (engine/reread.h). Only a new leader builds
- * a view, one that was out of memory, and one that polls.
+ * The leader keeps its view during such a read. Planning waits only for the short lists (machines,
+ * files, locks); units, placements and assignments are compared while planning goes on
+ * (engine/reread.h). The view is built from scratch only by a new leader, after memory ran out, and
+ * by a leader that polls.
  */
 
 #include <errno.h>

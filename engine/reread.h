@@ -2,13 +2,14 @@
 #pragma once
 
 /* Reads all units, placements and assignments again, and corrects the view where it differs
- * (engine/view/cluster-refresh.h). The leader continues placing meanwhile: a page of the list, or a part of
- * the sweep, takes one turn of the loop.
+ * (engine/view/cluster-refresh.h). The leader continues placing meanwhile: a page of the list, or a
+ * part of the sweep, takes one turn of the loop.
  *
  *   IDLE --due, and no commit is pending--> LISTING --complete--> SWEEPING --all units--> IDLE
  *
- * A standby fills its empty view in this way. It lists the assignments first, whose range can be split at the
- * machines, to learn the names at which the others can. */
+ * A standby fills its empty view in the same way. It lists the assignments first, because their
+ * keys can be split into ranges by machine. From them it learns unit names at which to split the
+ * lists of units and placements. */
 
 #include "engine/view/long-list.h"
 

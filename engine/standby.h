@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The leader's choice of a standby: the one machine that keeps a view like its own, and is elected after
- * it. Only a cluster that takes long to read has one. Pure. */
+/* Chooses the standby: the one machine that keeps a view like the leader's, and becomes the next
+ * leader. Only a cluster that takes long to read has a standby. Pure. */
 
 #include "engine/view/cluster.h"
 
@@ -11,7 +11,7 @@ enum {
         STANDBY_CHOICE_US = 10 * US_PER_S, /* how often the leader chooses */
 };
 
-/* The ID of the standby, borrowed from the view; or NULL for none. `named` is the present one, or NULL; it
- * stays as long as it can. `n_units` is STANDBY_UNITS, except in tests. */
+/* Returns the ID of the standby, borrowed from the view, or NULL for none. `named` is the present
+ * standby, or NULL; it is kept as long as it qualifies. `n_units` is STANDBY_UNITS, except in tests. */
 const char *standby_choose(const Cluster *cluster, const char *leader, const char *named,
                            size_t n_units);

@@ -7,11 +7,12 @@
  *   turn.c     what each role does in a turn of the loop: plan, commit, or get ready to lead
  *   follow.c   keeps the view in step with the store
  *
- * A standby follows the same records as the leader, with all that the leader writes, and has none of its
- * duties. Once elected, it must have seen its predecessor's last commit before it plans:
+ * A standby follows the same records as the leader, and also all that the leader writes, but has
+ * none of the leader's duties. Once elected, it must have seen its predecessor's last commit before
+ * it plans. So it writes marks, and waits until its watches report them:
  *
- *   NONE --named--> STANDBY --elected--> SUCCESSOR --its watches report the marks that it writes--> LEADER
- *     +------------------------------------elected-------------------------------------------------^
+ *   NONE --named--> STANDBY --elected--> SUCCESSOR --sees its marks--> LEADER
+ *     +--------------------------elected---------------------------------^
  */
 
 #include "engine/catch-up.h"

@@ -10,12 +10,13 @@
  *
  * After a commit that failed, the view may differ from the store:
  *
- *   refused (conflict)  we are deposed, even if the watch has not said so yet: stop leading, and
- *                       look up who leads
- *   unreachable         nothing was written: take it back in the view, wait, and list the machines again
- *   full                the same; if it was written after all, the watch reports it
- *   unknown             it may still be written: resign first, so that our fence falls and a late
- *                       copy is refused; then lead again
+ *   refused (conflict)   we are deposed, even if the watch has not said so yet: stop leading, and
+ *                        look up who leads
+ *   unreachable          nothing was written: undo the commit in the view, wait, and list the
+ *                        machines again
+ *   full                 the same; if it was written after all, the watch reports it
+ *   unknown              it may still be written: resign first, so that our fence falls and a late
+ *                        copy is refused; then lead again
  */
 
 #include <errno.h>

@@ -50,6 +50,6 @@ bool operations_have_progress(const Operations *operations);
  * has changed. The view must be committed. */
 void operations_fill(Operations *operations, RegistryWrite *write);
 
-/* A transaction has ended. If it had progress, and not `is_stored`, that is written again after the next
- * change. */
+/* A transaction has ended. If it contained the progress of an operation and `is_stored` is false,
+ * that progress is written again after the next change. */
 void operations_committed(Operations *operations, bool is_stored);

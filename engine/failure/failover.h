@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What follows in the view from how long a machine has been away.
+/* Updates the view according to how long a machine has been away.
  *
- * Just after its loss, its units that are being updated wait for the outcome of the update before they go
- * elsewhere (cluster_awaits_update()): the new content may be what has cut the machine off.
+ * Just after a machine is lost, those of its units that are being updated wait for the outcome of
+ * the update before they move (cluster_awaits_update()), because the new content may be what cut
+ * the machine off.
  *
  * The assignments of its global units stay while it may come back, so that a reboot causes no writes.
  * After GONE_AFTER_US they are removed; nothing else would ever do that where machines are created and

@@ -131,9 +131,9 @@ int missing_seen(MissingSet *missing_set, const char *id, const MachineRecord *r
         return machine_set_details(machine, record->address, record->hostname, &record->metadata);
 }
 
-/* While machines move to another TTL, those with the shorter one vanish first: after two thirds of it
- * at the earliest. The probe waits until others that were cut off with them are overdue, which takes half
- * of the longer one. */
+/* While the cluster changes its TTL, machines with the shorter TTL vanish first, at the earliest after
+ * two thirds of it. Machines with the longer TTL that were cut off at the same time are overdue only
+ * after half of theirs. The probe waits for the difference, so that it finds them too. */
 static uint64_t probe_delay_us(const MissingSet *missing_set, const KnownMachine *machine) {
         const uint64_t overdue_s = missing_set->longest_auto_ttl_s / 2 + 1;
         const uint64_t silent_s = (uint64_t)machine->ttl_s * 2 / 3;

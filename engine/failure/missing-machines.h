@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The missing set: the leader's record of its machines, which are present, which are missing and since
- * when, and which of the missing ones keep their units for now. A plain data structure; the clock is an
- * argument (env_now_us()).
+/* The missing set: the leader's list of machines. It says which are present, which are missing and
+ * since when, and which missing machines keep their units for now. It is a plain data structure;
+ * the time is an argument (env_now_us()).
  *
  * A missing machine keeps its units while
  *
@@ -11,8 +11,9 @@
  *   or it has been given time to come back,
  *   or the eviction pause retains all missing machines (eviction-rule.h), and for a while after that,
  *
- * unless an operator has given it up. Once it keeps nothing, and was given up or vanished too long ago to
- * count, it is no longer missing, but gone. The set still knows since when, for all parts of the engine.
+ * unless an operator has given it up. A machine that keeps no units any more, and was given up or
+ * vanished too long ago to count, is "gone" instead of missing. The set still records when it
+ * vanished, for all parts of the engine.
  */
 
 #include "engine/failure/eviction-rule.h"
@@ -57,8 +58,9 @@ typedef struct MissingSet {
         size_t n_present;
         EvictRule rule;
         uint64_t own_ttl_us; /* the leader's agent_ttl, which older daemons are assumed to share */
-        /* The longest TTL of the machines, and of those that follow the cluster's; and twice the longest
-         * of all these times. missing_evaluate() brings them up to date. */
+        /* The longest TTL of all machines, and of the machines that follow the cluster's TTL.
+         * `window_us` is twice the longest TTL, including the leader's own. missing_evaluate()
+         * updates all three. */
         uint32_t longest_ttl_s, longest_auto_ttl_s;
         uint64_t window_us;
         uint64_t version;      /* grows whenever the content of engine/brake may have changed */
@@ -104,8 +106,9 @@ int missing_add_missing(MissingSet *missing_set, const char *id, const Machine *
 /* Give every missing machine that awaits a lease probe at least until `until_us` to come back. */
 void missing_give_time(MissingSet *missing_set, uint64_t until_us);
 
-/* The store is overloaded, and `ttl_us` is the lease time; 0 = it is not. Missing machines that still have their
- * units get a third of that from now on, up to MISSING_OVERLOAD_TTLS times it after they vanished. */
+/* Give missing machines more time while the store is overloaded. `ttl_us` is the lease time, or 0
+ * if the store is not overloaded. A machine that still has its units keeps them for another third
+ * of `ttl_us`, but no longer than MISSING_OVERLOAD_TTLS times `ttl_us` after it vanished. */
 void missing_extend_time(MissingSet *missing_set, uint64_t now_us, uint64_t ttl_us);
 
 /* Request another lease probe for the machines that still have time to come back. */

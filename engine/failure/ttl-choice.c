@@ -6,8 +6,9 @@
 #include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"
 
-/* A daemon that started while nobody led has seen no TTL, but the machines' records show it. One of them
- * may be left from a former agent_ttl, so it counts only as far as the cluster's size allows. */
+/* A daemon that started while there was no leader has not seen the cluster's TTL, so it takes the
+ * longest TTL in the machines' records. That one may be left from a former agent_ttl, so it is
+ * limited to what suits the cluster's size. */
 static uint32_t found_ttl_s(const TtlChoice *choice, const MissingSet *missing_set,
                             size_t n_known) {
         const uint32_t longest_s = missing_set->longest_auto_ttl_s;

@@ -53,8 +53,9 @@ void unused_blobs_end(UnusedBlobs *blobs);
 /* Free everything. No request may be in flight. */
 void unused_blobs_done(UnusedBlobs *blobs);
 
-/* unused-secrets.c: the versions of secrets that are not current, and that no unit file pins. The former
- * contents in a unit's history keep none: a password that was replaced is meant to go. */
+/* unused-secrets.c: removes the versions of secrets that are not current, and that no unit file
+ * pins. A unit's former contents do not keep a version, because a password that was replaced should
+ * disappear. */
 
 /* Embed it; call unused_secrets_init() once. */
 typedef struct UnusedSecrets {

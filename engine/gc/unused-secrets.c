@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A scan takes the pins from the files in the view, reads the current versions, and then the keys of all
- * versions. The removal compares that no file and no current version has been written since, because
- * either may refer to a version again.
+/* A scan collects the pinned versions from the files in the view, reads which versions are current,
+ * and then lists the keys of all versions. The removal succeeds only if no file and no current
+ * version has been written since, because either could refer to a version again.
  *
- * A version goes only if two scans in a row find it unused, so that a failed rollout can still return to
- * it. With the last version that is not current, the notice in kept/ goes, and the scans end. */
+ * A version is removed only if two scans in a row find it unused, so that a failed rollout can
+ * still return to it. When only current versions are left, the notice in kept/ is removed too, and
+ * the scans end. */
 
 #include <errno.h>
 #include <inttypes.h>

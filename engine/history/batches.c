@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A quiet cluster has a few events at a time. So the last batch is written again with the new ones while
- * it is small: that bounds the number of keys, and costs the store's own history little. */
+/* A quiet cluster has only a few events at a time. So while the last batch is small, new events are
+ * added to it, and it is written again. That limits the number of keys, and adds little to the
+ * store's own history of revisions. */
 
 #include "engine/history/batches.h"
 

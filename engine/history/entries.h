@@ -7,12 +7,14 @@
 #include "engine/history/batches.h"
 #include "lib/base/collections/hash-map.h"
 
-/* Repeats fold the states of a unit that keeps failing on a machine into one entry with a count.
+/* A "repeat" is one entry with a count that stands for all the states of a unit that keeps failing
+ * on a machine.
  *
- * From its first failure, the entry is in the open batch, followed by the unit's latest state if that is
- * no failure. Both move to an ordinary batch when the unit gets another request or leaves the machine,
- * or has not failed for REPEAT_QUIET_MS. Beyond REPEATS_OPEN_MAX entries, a first failure goes to an
- * ordinary batch at once, and those after it are written only at the end. */
+ * From the first failure on, the repeat is in the open batch, followed by the unit's latest state
+ * unless that is a failure. Both move to an ordinary batch when the unit gets another request,
+ * leaves the machine, or has not failed for REPEAT_QUIET_MS. If REPEATS_OPEN_MAX repeats are open,
+ * a unit's first failure goes to an ordinary batch at once, and its later failures are written only
+ * when the repeat ends. */
 enum {
         REPEAT_QUIET_MS = 15 * 60 * 1000,
         REPEAT_DELAY_MAX_MS = 60 * 1000, /* until a higher count is written */

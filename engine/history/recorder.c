@@ -5,25 +5,26 @@
  *                 |          v         v   |
  *                 +------ WAITING     CHECKING
  *
- * LOADING reads the head, the indexes and the open batch. LISTING reads the machines as they were at the
- * head's revision, from where the watch begins. After any trouble, WAITING leads to a new start from what
- * is stored.
+ * LOADING reads the head, the indexes and the open batch. LISTING reads the machines as they were
+ * at the head's revision, which is where the watch begins. After any error the recorder is WAITING,
+ * and then starts again from what is stored.
  *
- * Entries that come faster than they are written wait in filled transactions, each with its own head. Only
- * when these are too many is the watch stopped until all are written (BEHIND), since a watch from an earlier
- * revision makes etcd read all later ones.
+ * Entries that arrive faster than they can be written are queued as complete transactions, each
+ * with its own head. If the queue gets too long, the watch is stopped until the queue is empty
+ * (BEHIND). That is a last resort, because a watch from an earlier revision makes etcd read all
+ * later revisions.
  *
- * etcd does that again for each 1,000 revisions that it reports, and writes nothing meanwhile. In a large
- * cluster such a watch may never catch up, and stall the store until leases expire. So one that is slow and
- * far behind is given up, and a gap is marked.
+ * etcd repeats that read for every 1,000 revisions that it reports, and writes nothing meanwhile.
+ * In a large cluster such a watch may never catch up, and may stall the store until leases expire.
+ * So the recorder gives up a watch that is slow and far behind, and marks a gap in the history.
  *
- * If the next revision is compacted, that need not be a gap: the revisions may have been those of doctor
- * runs, or of other users of etcd. CHECKING lists the records at the oldest revision that remains, and
- * marks a gap if one has changed since, or a machine is missing.
+ * If the next revision is compacted, that need not be a gap: the revisions may have been those of
+ * doctor runs, or of other users of etcd. CHECKING lists the records at the oldest revision that
+ * remains, and marks a gap if one has changed since, or a machine is missing.
  *
- * A write compares the fence and the head. So it can be repeated until there is an answer, and only one
- * copy is carried out. The history's own records make no entries, and old batches are deleted only along
- * with new entries, so an idle cluster writes nothing. */
+ * A write compares the fence and the head. So it can be repeated until there is an answer, and only
+ * one copy is carried out. The history's own records make no entries, and old batches are deleted
+ * only along with new entries, so an idle cluster writes nothing. */
 
 #include "engine/history/recorder.h"
 

@@ -8,9 +8,10 @@
 
 typedef struct Recorder Recorder;
 
-/* Record in the current term, or else stop and leave what is unwritten to the next leader. May be
- * repeated. Creates `*io_recorder` when it is first needed, which borrows `term`; out of memory, nothing
- * is recorded. `is_elected_now`: the term has only just begun, so the changes since its fence are recent. */
+/* If `runs`, record events in the current term; otherwise stop, and leave unwritten events to the
+ * next leader. May be called repeatedly. Creates `*io_recorder`, which borrows `term`, when it is
+ * first needed; if memory runs out, nothing is recorded. `is_elected_now` says that the term has
+ * only just begun, so the changes since its fence are recent. */
 void recorder_set_running(Recorder **io_recorder, const Term *term, bool runs, bool is_elected_now);
 
 /* Free it, once the scope is closed. Takes NULL. */

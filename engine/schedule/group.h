@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What an operation may move, and where to. Units that MachineOf keeps together move as a group, or not at all. */
+/* Decides which units an operation may move, and to which machine. Units that MachineOf= keeps
+ * together move as a group, or not at all. */
 
 #include "engine/schedule/candidates.h"
 

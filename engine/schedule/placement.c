@@ -244,7 +244,9 @@ static ClusterMachine *found_machine(const Cluster *cluster, const ClusterUnit *
         return machine;
 }
 
-/* The exception ends once the ordinary rules keep the unit there. A drain in the backup would move it. */
+/* Keeps a unit on the machine where it was found after a restore. Once the ordinary rules would
+ * keep it there, the unit is no longer marked as found. The mark stays on a drained machine, since
+ * the unit would otherwise move. */
 static int keep_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine) {
         int r = place_on(cluster, unit, machine);
 

@@ -20,8 +20,9 @@
 
 typedef struct Ranking Ranking;
 
-/* Rank `n_machines` > 0 machines, given as indexes into Cluster.by_id, which must be sorted. Of the
- * keys in `spread`, REQUIREMENTS_SPREAD_MAX count. Free the result with free(); NULL if out of memory. */
+/* Rank `n_machines` > 0 machines, given as indexes into Cluster.by_id, which must be sorted. At
+ * most REQUIREMENTS_SPREAD_MAX keys of `spread` are used. Returns NULL if out of memory; free the
+ * result with free(). */
 Ranking *ranking_new(const Cluster *cluster, const uint32_t *ranks, size_t n_machines,
                      const StrList *spread);
 

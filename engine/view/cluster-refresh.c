@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A long list shows the store as of one revision, while the view moves on. So of each record, the view
- * must know whether it has something newer:
+/* A long list shows the store at one revision, while the view keeps changing. So for each listed
+ * record, the view must know whether it already has something newer:
  *
- *   unit                  ClusterUnit.revision says as of when it is known, by a watch or by the list.
- *   placement, assignment The leader's own writes are newer. They mark the object with the number of the
- *                         list, as the list itself does; Cluster.removed has the assignments that are
- *                         gone. What others write meanwhile is noticed, and causes another list.
+ *   unit                    ClusterUnit.revision is the revision at which a watch or the list last
+ *                           reported it.
+ *   placement, assignment   The leader's own writes are newer. They mark the object with the
+ *                           list's number, as the list itself does; Cluster.removed has the
+ *                           deleted assignments. A write by anybody else causes another list.
  *
- * No unit is freed during the list, so that it keeps these marks. Afterwards, whatever is stored and has
- * no mark is missing in the store. A record that differs is taken as by a new leader. */
+ * No unit is freed during the list, so that these marks survive. Afterwards, an object that the
+ * view regards as stored but that has no mark is missing in the store. If a record differs from the
+ * view, the leader adopts it, as a new leader would. */
 
 #include "engine/view/cluster-refresh.h"
 
@@ -325,8 +327,8 @@ int cluster_compare_sweep(Cluster *cluster, size_t *io_cursor) {
         return *io_cursor < units->n_buckets;
 }
 
-/* A standby's mirror. What its watches report counts like the leader's own writes. If that is older than the
- * list, the watch brings the rest, too. */
+/* In a standby's view, what the watches report counts like the leader's own writes. If a report is
+ * older than the list, the watch will also bring the later changes. */
 
 int cluster_mirror(Cluster *cluster, const Record *record) {
         ClusterUnit *unit = cluster_unit(cluster, record->key.unit);

@@ -40,8 +40,8 @@ bool cluster_is_ahead_of(const Cluster *cluster, const Record *record);
  * Returns 0 or -ENOMEM. */
 int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment);
 
-/* A standby's view is a mirror (Cluster.is_mirror): watches bring it what the leader writes, and nothing is
- * planned. */
+/* A standby's view is a mirror (Cluster.is_mirror): it learns the leader's writes from watches, and
+ * the standby plans nothing. */
 
 /* Take a placement or an assignment that a watch reports, or its deletion. Returns 0 or -ENOMEM. */
 int cluster_mirror(Cluster *cluster, const Record *record);

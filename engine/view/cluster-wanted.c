@@ -387,8 +387,8 @@ bool cluster_assignment_differs(const ClusterAssignment *assignment) {
                 !cluster_schedule_equals(&assignment->wanted, assignment->stored));
 }
 
-/* May a copy still be stopping after this assignment is removed? Usually not if its machine is lost, which
- * spares the unit a ClusterUnitExtra. */
+/* Might the unit's copy still be stopping after this assignment is removed? If its machine is lost,
+ * the answer is usually no, which saves allocating a ClusterUnitExtra for the unit. */
 static bool may_be_ending(const Cluster *cluster, const ClusterAssignment *assignment) {
         return assignment->machine->has_record || assignment->wanted.after ||
                !list_is_empty(&cluster->leaving_machines);

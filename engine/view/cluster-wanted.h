@@ -78,8 +78,8 @@ void cluster_placement_stored(ClusterUnit *unit);
 /* Note that the wanted assignment was written, or removed. May free it. */
 void cluster_assignment_stored(ClusterAssignment *assignment);
 
-/* The store has this assignment, or with NULL none: want just that, and plan the unit again. Returns 0 or
- * -ENOMEM. */
+/* Set both the stored and the wanted assignment to `schedule`, which is what the store has (NULL =
+ * none), and plan the unit again. Returns 0 or -ENOMEM. */
 int cluster_load_assignment(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
                             const ClusterSchedule *schedule);
 

@@ -215,9 +215,9 @@ static const char *rule_of(const Cluster *cluster, const ClusterUnit *unit) {
                             : "fewest units of the machines that fit";
 }
 
-/* Why the unit has got another machine than the stored one, in words for the history. They name the rule
- * that decided (engine/schedule/ranking.h), and no machine. They are made only now, from the view, so that
- * planning keeps nothing for them. */
+/* Describes, for the history, why the unit gets another machine than the stored one. The text names
+ * the rule that decided (engine/schedule/ranking.h), but no machine. It is derived from the view at
+ * commit time, so that planning need not keep anything for it. */
 static const char *choice_describe(const Cluster *cluster, const ClusterUnit *unit,
                                    char text[static CHOICE_TEXT_BYTES]) {
         const ListNode *link = list_first(&unit->extra->follows);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A unit with local data (lib/unit/options/data.h) has a home: the machine that it was placed on. It fits on
- * no other, until it is destroyed, names a machine in MachineID, or has no local data any more. The
- * home is part of its placement, so it is written together with the first schedule assignment, and
- * every later leader knows it. */
+/* A unit with local data (lib/unit/options/data.h) has a home: the machine that it was placed on.
+ * The unit fits on no other machine until it is destroyed, names a machine in MachineID, or has no
+ * local data any more. The home is part of its placement, so it is written together with the first
+ * schedule assignment, and every later leader knows it. */
 
 #include "engine/view/cluster.h"
 

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The records that the leader holds for every unit, in less memory: only what planning needs or compares.
- * The members mean what they do in lib/model/record/. Strings are references to shared texts. */
+/* Compact forms of the records that the leader holds for every unit, with only what planning needs
+ * or compares. The members have the same meaning as in lib/model/record/. Strings are references to
+ * shared texts. */
 
 #include "lib/base/collections/hash-map.h"
 #include "lib/model/record/record.h"
 
-/* Shared texts are strings that many units have in common, held once and counted: machine IDs, hashes,
- * reasons. Two of one map are equal only if their pointers are. NULL and "" stand for themselves, and are
- * not counted. keyed_free_all() frees the texts of a map, whoever refers to them. */
+/* Shared texts are strings that many units have in common, such as machine IDs, hashes and reasons.
+ * A map holds each once, with a reference count, so two texts of one map can be compared by their
+ * pointers. NULL and "" are used as they are, without a count. keyed_free_all() frees all texts of
+ * a map, even those that are still referenced. */
 
 /* Get a reference to the map's copy of `text`. Returns 0 or -ENOMEM. */
 int shared_text_get(HashMap *texts, const char *text, const char **ret_shared);
@@ -75,8 +77,8 @@ typedef struct ClusterPlacement {
         bool is_return : 1;
 } ClusterPlacement;
 
-/* Convert from a record, and back. The record then owns its lists, and borrows its other strings. Return
- * 0 or -ENOMEM; free the result in either case. */
+/* Convert a record to its compact form, and back. A resulting record owns its lists, and borrows
+ * its other strings. These return 0 or -ENOMEM; free the result in either case. */
 int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                                  ClusterSchedule *ret_schedule);
 int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *ret_record);
