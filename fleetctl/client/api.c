@@ -77,7 +77,8 @@ ApiRefusal api_refusal(const HttpRequest *request) {
                 (void)error_decode(reply_text(request), request->reply.n_bytes, &refusal.code,
                                    &message);
         (void)snprintf(refusal.message, sizeof(refusal.message), "%s", message ?: "");
-        /* The API has no code for this, and its wording, that of fleet 1.0, does not say where to look. */
+        /* The API has no error code for an unreachable store, only the message of fleet 1.0, which
+         * does not say what to do. */
         refusal.lacks_store = streq(refusal.message,
                                     "fleet server unable to communicate with etcd");
         refusal.advice = refusal.lacks_store ? "; see: fleetctl doctor" : "";

@@ -197,8 +197,8 @@ int client_retained(Client *client, PauseRecord *ret_retained, Diag *diag);
 /* Evict a missing machine, so that its units move (PUT /fleet/v1/evictions/MACHINE). */
 int client_evict(Client *client, const char *machine, Diag *diag);
 
-/* Run the cluster's health checks (GET /fleet/v1/doctor). `on_reply` must remove the lines about progress
- * (HttpRequest.on_reply). The caller calls doctor_outcome_done(). */
+/* Run the cluster's health checks (GET /fleet/v1/doctor). `on_reply` must remove the lines about
+ * progress (HttpRequest.on_reply). The caller calls doctor_outcome_done(). */
 int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
                   DoctorOutcome *ret_outcome, Diag *diag);
 
@@ -226,9 +226,9 @@ static inline bool client_is_local(const Client *client) {
         return client->local.n_machines > 0;
 }
 
-/* Read that machine and its units into Client.local (GET /fleet/v1/local/units). From then on, the calls
- * that read units, states and machines answer from there. Also returns -EOPNOTSUPP if the server is too
- * old. */
+/* Read the answering machine and its units into Client.local (GET /fleet/v1/local/units). From then
+ * on, the calls that read units, states and machines answer from Client.local. Also returns
+ * -EOPNOTSUPP if the server is too old. */
 int client_go_local(Client *client, Diag *diag);
 
 /* --- history.c: reads the events that last (GET /fleet/v1/history). */
@@ -238,8 +238,8 @@ int client_go_local(Client *client, Diag *diag);
  * -EOPNOTSUPP with a message if the server is too old. */
 int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag);
 
-/* For text: replace the host names in the events by those of machine_name(). A name is shared if another
- * machine has it in these events or in `known`. */
+/* Replace the host names in the events by the names that machine_name() gives, for output as text.
+ * A host name counts as shared if another machine in these events or in `known` has it too. */
 void history_name_machines(HistoryPage *page, const Page *known);
 
 /* --- selection.c: reads some units of a large cluster (GET /fleet/v1/selection), or a small part of a
@@ -261,12 +261,12 @@ typedef struct Selection {
         const StrList *machines;
 } Selection;
 
-/* Add the units and their states to two sorted lists, which keep the entries that they have. Also returns
- * SELECTION_E_WHOLE. */
+/* Add the selected units and their states to two sorted lists, which keep their present entries.
+ * May also return SELECTION_E_WHOLE. */
 int client_select(Client *client, Selection selection, Page *units, Page *states, Diag *diag);
 
-/* The following make one request. The caller calls page_done(), even after an error. A page has `next_page_token` if there is
- * more. States come with their facts. */
+/* Each of the following calls makes one request. The caller calls page_done(), even after an error.
+ * A page has `next_page_token` if more pages follow. States come with their facts. */
 
 /* The state of a unit on the machine with this ID, if there is one. */
 int client_get_state_on(Client *client, const char *unit, const char *machine, Page *ret_page,
@@ -282,7 +282,8 @@ int client_get_first_instances(Client *client, const char *template, Page *ret_p
  * -EOPNOTSUPP if the server or other members are too old for such records; the message says what to
  * upgrade. */
 
-/* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns -ENOENT if there is none. */
+/* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns
+ * -ENOENT if there is none. */
 int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag);
 
 /* Write it, replacing the previous one. The server sets `at_s`; without a `by`, the name of the caller
@@ -292,8 +293,8 @@ int sets_put(Client *client, const char *set, const SetRecord *record, Diag *dia
 /* Remove it; one that does not exist is not an error. */
 int sets_delete(Client *client, const char *set, Diag *diag);
 
-/* Read the releases, of which there may be none; unless `number` is 0, with the contents of that one. The
- * caller calls releases_record_done(). */
+/* Read the set's releases, of which there may be none. Unless `number` is 0, also read the contents
+ * of that release. The caller calls releases_record_done(). */
 int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecord *ret_record,
                  Diag *diag);
 

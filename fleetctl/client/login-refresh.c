@@ -36,7 +36,8 @@ void login_apply(const Login *login, Options *options) {
 static int lock(const char *directory, int flags) {
         int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-        /* Some network file systems cannot lock a folder. Two refreshes at once only do the work twice. */
+        /* Some network file systems cannot lock a folder. Go on without the lock there: two
+         * refreshes at once only do the work twice. */
         if (fd >= 0 && flock(fd, LOCK_EX | flags) < 0 && errno == EWOULDBLOCK) {
                 (void)close(fd);
                 return -1;
@@ -142,8 +143,8 @@ static bool is_time(const Login *login) {
                        (is_due(login) ? DUE_INTERVAL_S : INTERVAL_S);
 }
 
-/* The process ends afterwards, which releases the lock. The login is read again under it: another process
- * may have renewed or replaced it. */
+/* The lock is released when this process ends. The login is read again under the lock, because
+ * another process may have renewed or replaced it. */
 static void refresh(const Options *options) {
         _cleanup_(freep) char *stamp = xformat("%llu\n", (unsigned long long)date_now_s());
         _cleanup_(login_freep) Login *login = NULL;
@@ -160,8 +161,8 @@ static void refresh(const Options *options) {
 
 /* ---- the process */
 
-/* It must keep none of the command's descriptors, or the reader of a pipe would wait for it. Nor may the
- * command's signal handlers run in it. */
+/* The background process must close the command's descriptors, or the reader of a pipe would wait
+ * for it. It must not run the command's signal handlers either. */
 static int detach(int done_fd) {
         int null = open("/dev/null", O_RDWR);
         sigset_t none;

@@ -81,9 +81,9 @@ int login_check_expiry(const Login *login, Diag *diag);
 /* Remember that this endpoint has answered. Failures are ignored. */
 void login_note_answer(Login *login, const char *endpoint);
 
-/* --- login-refresh.c keeps a login fresh while it is used: renews the certificate when that is due, and
- * learns the endpoints of the machines. A process in the background does the work, so a slow or absent
- * authority neither delays nor fails a command. */
+/* --- login-refresh.c keeps a login fresh while it is used: renews the certificate when that is
+ * due, and learns the endpoints of the machines. A process in the background does the work, so a
+ * slow or absent authority neither delays nor fails a command. */
 
 /* Start that process for `options->login`, if it is time to. Cheap enough to call all the time. */
 void login_refresh(const Options *options);
@@ -97,5 +97,6 @@ int login_learn_endpoints(const Login *login, const Options *options, Diag *diag
 /* Set the endpoints and the files of `options` to those of the login, from which it then borrows. */
 void login_apply(const Login *login, Options *options);
 
-/* Lock the folder of a login against a refresh, waiting for one that runs. Returns a descriptor to close, or -1. */
+/* Lock the folder of a login against a refresh, waiting for one that runs. Returns a descriptor to
+ * close, or -1. */
 int login_lock(const char *directory);

@@ -57,6 +57,6 @@ typedef struct MachineNames {
 /* Free the members. */
 void machine_names_done(MachineNames *names);
 
-/* Append the machine's name or, if no host name is known, the ID as lists show it. May make requests, so
- * not for a callback of a reply. */
+/* Append the machine's name or, if no host name is known, the ID as lists show it. This may make
+ * requests, so do not call it from the callback of a reply. */
 void machine_names_append(MachineNames *names, const char *id, Buf *out);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The cluster's secrets. Calls return as those of client.h, and -EOPNOTSUPP if the server is too old. */
+/* The cluster's secrets. Calls return as those of client.h, and -EOPNOTSUPP if the server is too
+ * old. */
 
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/secret.h"

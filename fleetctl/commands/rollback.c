@@ -153,7 +153,8 @@ static int check_data(Client *client, const Changes *changes, Diag *diag) {
         return 0;
 }
 
-/* Returns a unit of the release that is gone, and that the earlier content cannot run without; or NULL. */
+/* Returns a unit of the release that no longer exists, although the content to return to needs it;
+ * or NULL. */
 static const char *find_lost_need(const Intent *intent, const Change *change) {
         _cleanup_(strlist_done) StrList needed = { 0 };
 
@@ -187,7 +188,8 @@ static int check_starts(Client *client, Intent *intent, Diag *diag) {
         return 0;
 }
 
-/* If a later release has replaced a service by one of another name, no change of contents undoes that. */
+/* Fails if the rollback would change nothing although units of the release are missing. That
+ * happens if a later release has replaced a service by one with another name. */
 static int check_reached(const Cli *cli, const Intent *intent, Diag *diag) {
         const StrList *lost = &intent->lost;
 

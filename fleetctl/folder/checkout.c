@@ -163,8 +163,8 @@ static bool is_in_checkout(const char *folder) {
         return false;
 }
 
-/* Headers begin with '#'; any other line is a change (git-status(1)). git's complaints, as about the owner of
- * the checkout, are not fleet's to print. */
+/* In git's output, header lines begin with '#', and any other line is a change (git-status(1)).
+ * git's own errors, such as about the owner of the checkout, are hidden. */
 char *checkout_commit(const char *folder) {
         static const char script[] =
                 "exec git -C \"$1\" --no-optional-locks -c core.fsmonitor= status --porcelain=v2 --branch --no-ahead-behind -- . 2>/dev/null";

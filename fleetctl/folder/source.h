@@ -37,12 +37,12 @@ int source_reach_limit(const char *path, int limit, const char *what, StrList *r
 /* `ret_path` = "FOLDER/NAME", or just the name in the current folder ("."). The caller frees it. */
 char *source_join(const char *folder, const char *name);
 
-/* --- checkout.c: what an incomplete checkout of git has in place of files and folders: pointers of Git
- * LFS, links as text (core.symlinks=false), and the empty folders of submodules. Taken as they are, they
- * would replace the content of units, or have them pruned.
+/* --- checkout.c: recognises the placeholders that an incomplete git checkout has for files and
+ * folders: pointers of Git LFS, symbolic links as text (core.symlinks=false), and the empty folders of
+ * submodules. If they were applied, they would replace the content of units, or have units pruned.
  *
- * `text` is the content of the file at `path`, with a NUL after its `n_bytes`. The checks return 0,
- * or -EBADMSG with what it is and how to get the real thing. */
+ * `text` is the content of the file at `path`, with a NUL after its `n_bytes`. The checks return 0, or
+ * -EBADMSG with a message that names the kind of placeholder, and says how to get the real file. */
 
 /* Check a file whose content is needed. */
 int checkout_check_file(const char *path, const char *text, size_t n_bytes, Diag *diag);
@@ -57,8 +57,9 @@ int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *di
 /* Check a folder that is empty. */
 int checkout_check_empty(const char *path, Diag *diag);
 
-/* Ask git for the commit of the checkout that has this folder; "-dirty" follows if the folder differs from it.
- * The caller frees it. NULL if there is no checkout, or git does not say. */
+/* Return the commit of the git checkout that contains this folder, followed by "-dirty" if the
+ * folder differs from the commit. The caller frees the result. Returns NULL if there is no
+ * checkout, or git fails. */
 char *checkout_commit(const char *folder);
 
 /* --- beside.c: a single unit file with the drop-ins beside it, "web.service.d/" next to

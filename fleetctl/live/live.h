@@ -9,9 +9,9 @@
 #include "lib/model/entity/service.h"
 #include "lib/model/usage.h"
 
-/* --- The memory and CPU use of machines and units, from the last two measurements, and when the next one
- * is due. Each makes every daemon write to the store, so they are taken only while somebody looks, and the
- * less often the larger the cluster is. */
+/* --- The memory and CPU use of machines and units, computed from the last two measurements, and
+ * the time of the next measurement. A measurement makes every daemon write to the store. So
+ * fleetctl measures only while somebody looks, and less often in a larger cluster. */
 
 /* What a machine or a unit uses. */
 typedef struct Use {
@@ -72,8 +72,9 @@ void live_done(Live *live);
 /* Somebody looks, and is assumed to for `span_ms`: measure memory and CPU until then. */
 void live_look(Live *live, uint64_t span_ms);
 
-/* Call this from the feed's on_tick(). It notices a silent daemon, and measures if that is due; during a
- * measurement it calls on_tick() in turn, and events arrive. Returns 0, or what that returned. */
+/* Call this from the feed's on_tick(). It notices a silent daemon, and measures if a measurement is
+ * due. During a measurement, events still arrive, and on_tick() is called again. Returns 0, or what
+ * on_tick() returned. */
 int live_tick(Live *live, Client *client);
 
 /* May the cluster differ from the picture? It was last known to be right at `feed.heard_ms`. */
@@ -110,8 +111,8 @@ typedef struct OverviewGroup {
         size_t n_all; /* if 1, show the unit and not the group */
         ServiceCount count;
         size_t counts[_GROUP_MAX];
-        /* How many a rollout has yet to reach; 0 = there is none. For instances, it is known once one of
-         * them was seen to change. */
+        /* How many copies a rollout has yet to reach; 0 = there is no rollout. For instances, the
+         * number is known only after one of them was seen to change. */
         size_t n_outdated;
         uint64_t n_restarts;
         Use use;

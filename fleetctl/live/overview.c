@@ -336,8 +336,8 @@ static int compare_groups(const void *first, const void *second) {
         return strverscmp(a->name, b->name);
 }
 
-/* Give each group its rows, once those are selected and sorted. Drop the groups without any, and sort the
- * others. */
+/* Gives each group its rows, which must already be selected and sorted. Drops the groups without
+ * rows, and sorts the rest. */
 static void groups_select(Overview *overview) {
         OverviewGroup *groups = overview->groups;
         size_t n_kept = 0, n_given = 0;

@@ -39,7 +39,8 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route);
 /* As client_list(), with retries. `page` may have an earlier list. */
 int maintenance_list(Maintenance *maintenance, ListKind kind, ListScope scope, Page *page);
 
-/* Warn of the units on the chosen machines, or without any on all, that differ from a restored store. */
+/* Warn of units that differ from a restored store, on the chosen machines, or on all machines if
+ * none is chosen. */
 void maintenance_warn_of_newer(Maintenance *maintenance);
 
 /* What messages call the machine. */
@@ -55,9 +56,9 @@ int maintenance_unanswered(Maintenance *maintenance, const char *guess);
 /* Print "Error <doing> <machine>: <cause>"; `id` may be NULL. Returns EXIT_FAILED. */
 int maintenance_fail(const Maintenance *maintenance, const char *doing, const char *id, int error);
 
-/* --- healthy.c: checks a machine by the states that it reports. After a reboot it is healthy when the units
- * that were active before are active again, so one that was broken anyway does not block the reboot. The
- * functions return 0, or a negative errno with a message. */
+/* --- healthy.c: checks a machine by the states that it reports. After a reboot it is healthy when
+ * the units that were active before are active again, so a unit that was already broken does not
+ * block the reboot. The functions return 0, or a negative errno with a message. */
 
 /* Append the names of the units that are active on the machine. */
 int healthy_list_active(Maintenance *maintenance, const char *machine, StrList *names);
@@ -108,9 +109,9 @@ int moves_await_answer(Maintenance *maintenance, const OperationSpec *operation)
  * the same rule when it gets the request (lib/model/quorum.h); asking before spares a drain that would
  * be in vain. The functions return 0, or a negative errno with a message. */
 
-/* Wait until the action is safe: up to --timeout for members that are expected back, and briefly for one
- * that is down. Fails at once with -EDOM if there are too few members. Returns 1 instead of 0 if the
- * machine is a member. */
+/* Wait until the action is safe: up to --timeout for members that are expected back, and briefly
+ * for one that is down. Fails at once with -EDOM if there are too few members. Returns 1 instead of
+ * 0 if the machine is a member. */
 int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction action);
 
 /* Wait up to --timeout until the member on this machine, if there is one, has caught up. */

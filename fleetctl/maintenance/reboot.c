@@ -192,7 +192,8 @@ int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn) {
         if (turn->record.stage == REBOOT_BACK) {
                 char date[DATE_BYTES];
 
-                /* With the date: the request may be left over from a run that was abandoned long ago. */
+                /* Print the date, because the request may be left over from a run that was
+                 * abandoned long ago. */
                 text_print_line(stdout, "Machine %s has rebooted since the request of %s",
                                 turn->name.text, date_format_exact(turn->record.asked_s, date));
                 return undrain_when_healthy(maintenance, turn);

@@ -18,8 +18,8 @@ typedef struct Count {
 typedef struct Options {
         /* global */
         const char *endpoint; /* URL of the API; of a comma-separated list the first counts */
-        /* The value from fleetctl.conf or a login, or NULL. If `endpoint` is this pointer, the whole list is
-         * used. */
+        /* The endpoint from fleetctl.conf or a login, or NULL. If `endpoint` is this very pointer,
+         * the whole remembered list of endpoints is used. */
         const char *remembered_endpoint;
         const char *cluster; /* name of a login; NULL = the default one, if any; empty = none */
         struct Login *login; /* borrowed: the one in use (fleetctl/client/login.h), or NULL */

@@ -48,8 +48,8 @@ static bool read_word(const char **text, const char *word) {
         return true;
 }
 
-/* Changes `day` from today to the day that the text begins with, if any. Returns 1 if there is one, 0, or
- * -EINVAL. */
+/* `day` holds today. If the text begins with a day, this stores that day there and returns 1.
+ * Otherwise returns 0, or -EINVAL for a date that does not exist. */
 static int read_day(const char **text, struct tm *day) {
         const struct tm today = *day;
         struct tm normal;

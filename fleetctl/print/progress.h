@@ -25,8 +25,8 @@ Progress progress_begin(const char *done, size_t n_total);
  * one line is written after some seconds. */
 void progress_show(Progress *progress, size_t n_done);
 
-/* The same with a text, which need not be plain, in place of the count. Without a terminal, a line is written
- * every few seconds. */
+/* The same, but show a text instead of the count. The text may contain any characters. Without a
+ * terminal, a line is written every few seconds. */
 void progress_show_text(Progress *progress, const char *text);
 
 /* Erase the line from the screen. Call this before printing anything else, and at the end. */

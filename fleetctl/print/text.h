@@ -33,7 +33,8 @@ enum { DATE_BYTES = 32 /* with the NUL */ };
 uint64_t date_now_ms(void);
 uint64_t date_now_s(void);
 
-/* Write seconds since the epoch as local time, "2026-03-01 14:05". Returns `text`, which is empty for 0. */
+/* Write seconds since the epoch as local time, "2026-03-01 14:05". Returns `text`, which is empty
+ * for 0. */
 const char *date_format(uint64_t at_s, char text[static DATE_BYTES]);
 
 /* The same with the seconds, "2026-03-01 14:05:09". */

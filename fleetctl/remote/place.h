@@ -90,6 +90,7 @@ void place_append_label(const Place *place, Buf *out);
 int places_find(const Places *places, const char *word, Place *ret_place);
 
 /* Find the places of a unit; call places_read() first. There are none if the unit is on no machine,
- * and there may be several for a global unit. --machine restricts them. With --local, a unit that its machine has unloaded or holds back is still there, for its journal. Returns 0, or a negative
- * errno after printing the error. */
+ * and there may be several for a global unit. --machine restricts them. With --local, a unit still
+ * has a place if its machine has unloaded it or holds it back, so that its journal can be read.
+ * Returns 0, or a negative errno after printing the error. */
 int places_of_unit(Cli *cli, const Unit *unit, Places *places);

@@ -8,8 +8,8 @@
 enum { TAIL_TIMEOUT_S = 20 }; /* enough to try the API and then SSH */
 
 /* Append the last entries of a unit on the machine with this ID, as `fleetctl journal` prints them:
- * they may hold any byte. The unit may have left the machine. Blocks for up to TAIL_TIMEOUT_S. Returns 0, or a negative errno with a
- * message. */
+ * they may hold any byte. The unit may have left the machine. Blocks for up to TAIL_TIMEOUT_S.
+ * Returns 0, or a negative errno with a message. */
 int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
               Diag *diag);
 

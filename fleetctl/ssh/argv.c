@@ -122,8 +122,8 @@ int shell_quote_all(Buf *out, const StrList *words) {
         return r;
 }
 
-/* Appends a word for the shell that runs an option's value. Each '%' is doubled, because ssh expands tokens
- * first. */
+/* Appends a word for the shell that runs an option's value. Each '%' is doubled, because ssh
+ * expands tokens first. */
 static void append_shell_word(Buf *out, const char *word) {
         _cleanup_(buf_done) Buf quoted = xbuf_make();
 

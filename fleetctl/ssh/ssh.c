@@ -145,8 +145,8 @@ static int write_config(const char *home, const char *path, Diag *diag) {
         return r < 0 ? diag_set(diag, r, "unable to write %s: %s", path, strerror(-r)) : 0;
 }
 
-/* Sets the user to fleet's default, unless the call has one or ssh needs none: its configuration names a user,
- * or is broken, which the connection will report. */
+/* Sets the call's user to fleet's default user. It does not if the call has a user, if ssh's
+ * configuration names one, or if that configuration is broken, which the connection will report. */
 static int choose_user(SshCall *call, Diag *diag) {
         const char *config = scratch_path(SCRATCH_CONFIG);
         const char *const as_it_is[] = { "ssh", "-G", "--", call->host->name, NULL };

@@ -7,7 +7,7 @@
 #include "fleetctl/live/live.h"
 #include "fleetctl/top/view.h"
 
-/* Take `view->action` on the row that was selected when the tables were last drawn. A change is first put
- * as a question, and ACTION_CONFIRM makes the one that was named. The outcome, also a failure, goes into
- * the view. This may block for requests, during which events arrive. */
+/* Carry out `view->action` on the row that was selected when the tables were last drawn. An action that
+ * changes something first shows a question, and a later ACTION_CONFIRM carries it out. The outcome, or
+ * the error, is shown in the view. This may block for requests, during which events arrive. */
 void act(Cli *cli, const Live *live, View *view);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The screen of top: a summary, three tables or a page of text, a line about the selected row, and the
- * keys. It shows no running clock, so that an idle cluster causes no output once nothing is measured. */
+/* The screen of top: a summary, three tables or a page of text, a line about the selected row, and
+ * the keys. It shows no running clock, so that an idle cluster causes no output once nothing is
+ * measured. */
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -139,12 +139,12 @@ typedef struct Rows {
 void rows_of_machines(const Overview *overview, Rows *ret_rows);
 void rows_of_units(const Overview *overview, const View *view, Rows *ret_rows);
 
-/* Find the cursor's target among the rows, and make the moves that keys have asked for. If the target is
- * gone, nothing is selected until it returns or a key moves. */
+/* Find the cursor's target among the rows, and apply the pending cursor movements. If the target is
+ * gone, nothing is selected until it returns or a key moves the cursor. */
 void rows_seek(const Rows *rows, Cursor *cursor);
 
 /* --- frame.c: draws the screen of top as lines of text. No I/O. */
 
-/* Append the lines, which fit the view; its position is kept within the table, and its cursors find their
- * rows. */
+/* Append the lines of the screen, cut to the size of the view. This also keeps the view's position
+ * within the table, and moves its cursors to their rows. */
 void frame_draw(const Live *live, View *view, StrList *lines);

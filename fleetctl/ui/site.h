@@ -23,8 +23,8 @@ const char *site_url(const Site *site);
 /* Answer the requests that have arrived. Returns 0 or a negative errno. */
 int site_serve(Site *site);
 
-/* --- Who gets an answer. Any user of the workstation can reach the port, and any site can make a browser
- * send requests there. Pure. */
+/* --- Decides which requests get an answer. Any user of the workstation can reach the port, and any
+ * web site can make a browser send requests there. Pure. */
 
 /* Was the request addressed to the loopback interface, and not by a page of another origin? A site
  * that points its own name at 127.0.0.1 fails here. Any port will do, since it may be forwarded. The

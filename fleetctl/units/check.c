@@ -238,7 +238,8 @@ static void check_paths(const char *name, const UnitFile *file, const char *key,
         }
 }
 
-/* A container's secret without a pin is podman's. verify does not ask the cluster, so it has no pins. */
+/* A container's Secret= without a pinned version refers to a secret of podman's. `verify` does not
+ * ask the cluster, so there no secret has a pinned version. */
 static void check_secrets(const UnitFile *file, StrList *ret_warnings) {
         _cleanup_(strlist_done) StrList names = { 0 };
 

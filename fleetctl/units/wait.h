@@ -77,8 +77,8 @@ typedef struct WaitSpec {
         /* Called several times a second, or NULL. It may use the client, and must call `progress_clear`
          * before it prints. Returns whether to end the wait. */
         bool (*on_tick)(Progress *progress, void *userdata);
-        /* Called for a unit that has failed or timed out on a machine that answers, or NULL. It must not
-         * use the client. */
+        /* Called for a unit that has failed or timed out on a machine that still answers. It must
+         * not use the client. May be NULL. */
         void (*on_failed)(const char *unit, const char *machine_id, void *userdata);
         void *userdata;
 } WaitSpec;
@@ -133,8 +133,8 @@ void wait_print_failed(const WaitResult *result);
 int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
                        StrList *ret_machines, Diag *diag);
 
-/* For destroy and apply: stop the units and remove them. Unless --no-block is given, wait for them to end: as long as
- * --block-attempts says, or else for `timeout_ms` (0 = no limit). Names must be set; `machine_id` says
- * where to wait. `replaces` is set in all units or in none; a unit with other content is left alone.
- * Prints what happens. Returns the exit code. */
+/* Stop the units and remove them, for destroy and apply. Unless --no-block is given, wait for them
+ * to end: as long as --block-attempts says, or else for `timeout_ms` (0 = no limit). Each unit
+ * needs its name; its `machine_id` says where to wait. Set `replaces` in all units or in none; with
+ * it, a unit that has other content is left alone. Prints what happens. Returns the exit code. */
 int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms);

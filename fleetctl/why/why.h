@@ -17,7 +17,8 @@ typedef struct Why {
         /* Whose journal explains most, for tail_read(); both are NULL if there is none. */
         char *journal_unit;
         char *journal_machine; /* an ID; the unit may have left it */
-        bool is_unprepared; /* the last failure is a pull or the like, of which that journal says nothing */
+        bool is_unprepared; /* the last failure came before the start, as in a pull, so that journal
+                               does not show it */
 } Why;
 
 /* Free everything and zero the struct. */

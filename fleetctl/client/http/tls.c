@@ -26,8 +26,8 @@ static bool is_given(const char *file) {
         return file && file[0] != '\0';
 }
 
-/* Checks the file that a flag or its variable names, because libcurl only reports that something is wrong.
- * `marker` is the end of its PEM label (RFC 7468). */
+/* Checks a PEM file that a flag or its variable names, because libcurl would not say what is wrong
+ * with it. `marker` is the end of the expected PEM label (RFC 7468). */
 static int check_file(const char *path, const char *flags, const char *marker, const char *content,
                       Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(FILE_MAX_BYTES);

@@ -82,8 +82,9 @@ void listing_append_hash(Cell *cell, const char *hash);
 void listing_append_reserved(Cell *cell, const void *row);
 void listing_append_used(Cell *cell, const void *row);
 
-/* The columns with the facts of states (lib/model/facts.h), for lists of states and of units. A global unit
- * shows its latest change, its latest failure or else its latest end, and the sum of its restarts. */
+/* The columns that show the facts of states (lib/model/facts.h), in lists of states and of units.
+ * For a global unit they show the latest change, the latest failure (or, without one, the latest
+ * end), and the sum of the restarts. */
 void listing_append_ended(Cell *cell, const void *row);
 void listing_append_exit(Cell *cell, const void *row);
 void listing_append_restarts(Cell *cell, const void *row);
