@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Serves this machine's resolver (fleetd/answers/answers.h), if there is one. fleet-dns.service sends
- * SIGURG when it has started: a signal needs no descriptor on the machines that never run it, and this
- * one is ignored by a daemon that does not expect it. */
+/* Supplies this machine's DNS resolver, if it runs, with answers (fleetd/answers/answers.h).
+ *
+ * fleet-dns.service tells the daemon that it has started by sending SIGURG. Unlike a socket, a
+ * signal costs no descriptor on machines that never run the resolver. And SIGURG is ignored by
+ * default, so it does not harm a daemon that does not expect it. */
 
 #include "fleetd/answers/saved.h"
 #include "fleetd/daemon-private.h"
@@ -28,7 +30,8 @@ static int pack_saved(Buf *out, void *userdata) {
         return saved_pack(((const Daemon *)userdata)->runtime->names_directory, out);
 }
 
-/* Answers that exist already would not read their files again. */
+/* When the machine boots from the schedule on disk, restores the answers that were saved with it.
+ * Recreates the Answers object, so that it loads the restored files. */
 static void on_copy(AgentCopyEvent event, const char *saved, void *userdata) {
         Daemon *daemon = userdata;
         int r;

@@ -25,8 +25,9 @@ int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag);
 /* The latest judgement. */
 StateJudgement daemon_judge(const Daemon *daemon);
 
-/* Its cause and remedy, borrowed until the next call; both NULL if nothing is wrong. With `only_obstacles`,
- * likewise if it does not keep the machine out of the cluster. */
+/* Returns the cause and remedy of the latest judgement, borrowed until the next call. Both are NULL
+ * if nothing is wrong; with `only_obstacles`, also if the fault does not keep the machine out of
+ * the cluster. */
 ApiObstacle daemon_explain(const Daemon *daemon, bool only_obstacles);
 
 /* May the machine join the cluster? Not while it is, or may be, a clone of another machine. */
@@ -59,8 +60,8 @@ void daemon_delete_backups(const Daemon *daemon);
 
 /* ---- jobs/succession.c */
 
-/* Put the file that `fleetd restore` has left in place of the built-in store's, if there is one. Returns 0
- * or a negative errno; logs errors. */
+/* Replace the built-in store's file by the one that `fleetd restore` has prepared, if there is one.
+ * Returns 0 or a negative errno; logs errors. */
 int daemon_take_restored_store(void);
 
 /* On a machine that has joined by token, believe only stores of its epoch or a higher one. Returns 0 or

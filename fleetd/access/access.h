@@ -64,13 +64,13 @@ const char *daemon_key_refusal(const char *fingerprint, void *userdata);
 /* Has `fleetd init` left the keys of the authorities on this machine? */
 bool daemon_has_authority(const Daemon *daemon);
 
-/* Read what `fleetd init` or `fleetd join` has left about the authority (ApiAuthorityFn). `userdata` is the
- * daemon, or NULL if the order of the addresses does not matter. */
+/* Read the pin and the addresses of the authority, which `fleetd init` or `fleetd join` has saved
+ * (ApiAuthorityFn). `userdata` is the daemon, or NULL if the order of the addresses does not matter. */
 int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
                           void *userdata);
 
-/* Renew this machine's certificate from now on, if the configuration names the one from the authority; after a
- * failure, try again now. */
+/* Keep this machine's certificate renewed from now on, if the configuration uses the certificate
+ * from fleet's authority. If the last renewal has failed, try again now. */
 void daemon_start_renewal(Daemon *daemon);
 
 /* Is `path` the certificate that `fleetd init` or `fleetd join` has installed? Does the configuration

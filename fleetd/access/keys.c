@@ -346,7 +346,8 @@ bool daemon_has_authority(const Daemon *daemon) {
         return *daemon->config->api_listen && state_has(STATE_AUTHORITY);
 }
 
-/* Adds the authority of the store's member that we are connected to: only that one is known to be up. */
+/* Adds the authority on the store's member that we are connected to, since only that member is
+ * known to be up. */
 static int add_connected_member(const Daemon *daemon, const ClusterRecord *cluster,
                                 StrList *addresses) {
         for (size_t i = 0; daemon && i < cluster->n_members; i++)
@@ -369,7 +370,8 @@ int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addre
         if (r < 0 || cluster_record_load(&cluster, NULL) < 0 || cluster.n_members == 0)
                 return r == -ENOMEM ? r : 0;
 
-        /* The file begins with the authority that has signed last, which may have been removed since. */
+        /* The file begins with the authority that signed last, but that machine may have been
+         * removed since. So a machine that is no authority itself uses only the members. */
         if (!state_has(STATE_AUTHORITY)) {
                 strlist_done(addresses);
                 r = add_connected_member(userdata, &cluster, addresses);

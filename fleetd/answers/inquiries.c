@@ -207,9 +207,10 @@ static void inquiry_free(Inquiry *inquiry) {
 /* The conditions are in the order of their precedence. */
 uint64_t retention_until_us(const RetentionCase *c) {
         const uint64_t settled_us = c->back_us > 0 ? c->back_us + 2 * c->ttl_us : 0;
-        /* A lost machine's endpoints wait for the leader's record of an eviction pause. Leases are renewed
- * three times per TTL, so those of machines that fail together end within a third of it. The rest is
- * for a new leader, if the old one is among them. */
+        /* The endpoints of a lost machine stay until the leader has had time to record an eviction
+         * pause. Leases are renewed three times per TTL, so the leases of machines that fail
+         * together end within a third of it. The remaining time allows for an election, in case the
+         * leader has failed too. */
         const uint64_t grace_end_us = c->lost_us + c->ttl_us / 2 + 2 * (uint64_t)US_PER_S;
 
         if (c->presence == PRESENCE_SAME_LEASE)

@@ -39,11 +39,11 @@ typedef struct RetentionCase {
         bool is_replaced; /* it is unassigned, and another machine announces the unit */
 } RetentionCase;
 
-/* Until when an endpoint whose record is gone stays in DNS, unless the case changes: 0 = it goes at once,
- * UINT64_MAX = without a limit. Pure.
+/* Returns until when an endpoint stays in DNS after its record is gone, unless the facts in `c`
+ * change: 0 = it is removed at once, UINT64_MAX = it stays without a limit. Pure.
  *
- * A record goes when its machine withdraws it, or when the machine's lease ends. The second proves
- * little: the store or the network may have failed, while the unit still serves. */
+ * A record disappears when its machine withdraws it, or when the machine's lease ends. An ended
+ * lease proves little: the store or the network may have failed, while the unit still serves. */
 uint64_t retention_until_us(const RetentionCase *c);
 
 /* What is known of an endpoint's record. */

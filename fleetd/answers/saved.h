@@ -3,10 +3,11 @@
 
 /* The answers that outlive a boot, as part of the schedule on disk (docs/boot.md).
  *
- * Beside the answer KEY lies KEY.saved, the last one that had endpoints. Machines that lose power or
- * shut down one after the other empty the answers of the rest, and after a boot without the store their
- * units run where they did before. That schedule has these files as one text: for each a line "=KEY", and
- * then its lines. */
+ * Beside each answer KEY, the file KEY.saved holds the last answer that had endpoints. The current
+ * answer is not worth keeping: when machines lose power or shut down one after the other, the
+ * remaining ones see it become empty. But after a boot without the store, all units run where they
+ * ran before. The schedule on disk holds these files as one text, with a line "=KEY" before the
+ * lines of each. */
 
 #include "lib/base/buf.h"
 
@@ -24,6 +25,6 @@ void saved_each(const char *text,
                 void (*fn)(const char *key, const char *lines, size_t n_bytes, void *userdata),
                 void *userdata);
 
-/* Make those in the text the answers, and the saved ones. Returns how many names it has, or the error of
- * the last file that could not be written. */
+/* Write each entry of such a text both as an answer and as a saved answer. Returns the number of
+ * names, or the error of the last file that could not be written. */
 int saved_unpack(const char *directory, const char *text);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The daemon's part of the automatic backups. `fleet-admin backups` decides and does the work;
- * this runs it when it has asked to be run, when the record `cluster`, the keys or the clock change, and again after a
- * failure. In between it is one timer, and only on a machine with a part in the backups. */
+/* The daemon's part of the automatic backups. `fleet-admin backups` decides and does the work. The
+ * daemon runs it at the time that its last run has named; when the record `cluster`, the keys or
+ * the clock change; and again after a failure. Between runs this costs one timer, and only on a
+ * machine that makes or keeps backups. */
 
 #include <sys/wait.h>
 #include <unistd.h>

@@ -2,8 +2,9 @@
 
 /* The daemon's part in judging the state on disk (judge.h).
  *
- * It judges the store itself, by the witness, which a child writes after changes. The keys need OpenSSL, so
- * `fleet-admin check` judges those: at the start, and when a file has changed. */
+ * The daemon itself judges the store, by the witness (machine/witness.h), which a child process
+ * writes after changes. Judging the keys needs OpenSSL, so `fleet-admin check` does that, at the
+ * start and whenever a file has changed. */
 
 #include <glob.h>
 #include <stdio.h>
@@ -37,7 +38,8 @@ typedef struct DiskState {
 
 /* ---- the witness */
 
-/* The authority stays the same when the store moves. A cluster that was set up by hand has only its URLs. */
+/* Identifies the cluster by the pin of its authority, which stays the same when the store moves. A
+ * cluster that was set up by hand has no pin, so its URLs are used. */
 static uint64_t digest_cluster(const Daemon *daemon) {
         const char *prefix = daemon->config->etcd_key_prefix;
         const StrList *names = daemon_servers(daemon, daemon->config);
@@ -183,8 +185,8 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         /* New keys make a backup due. */
         if (has_answer && state_has(STATE_BACKUPS))
                 daemon_check_backups(state->daemon);
-        /* Restart in two cases. A clone that was detected only after it joined, because its network came
-         * up late, must stay out. A store whose keys have been repaired can now be served. */
+        /* Restart in two cases. A clone that was detected only after it joined, because its network
+         * came up late, must stay out. A store whose keys have been repaired can now be served. */
         if ((verdict == VERDICT_OTHER_MACHINE && state->daemon->membership &&
              state_has(STATE_CLONE)) ||
             (has_answer && verdict == VERDICT_SOUND && has_failed_to_serve(state->daemon)))

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* While another machine's store is away, `fleet-admin locate` asks the authority why.
+/* While the store is on another machine and does not answer, `fleet-admin locate` asks the
+ * authority why.
  *
- * A built-in store may have been moved to a replicated one (`fleetd init --replicated`), also while this
- * machine was off. The revisions of the new store have nothing to do with those that this daemon knows,
- * so it then exits, and systemd starts it again. That touches no unit.
+ * A built-in store may have been moved to a replicated one (`fleetd init --replicated`), also while
+ * this machine was off. The revisions of the new store have nothing to do with those that this
+ * daemon knows, so the daemon then exits, and systemd starts it again. No unit is affected.
  *
  * Or this machine was removed: etcd gives no reason when its CRL refuses a key. */
 
@@ -28,8 +29,9 @@ typedef struct StoreSearch {
         unsigned n_tries;
 } StoreSearch;
 
-/* In an outage of a replicated store all machines ask, so they spread over a part of the TTL, which grows
- * with the cluster. The first answer still comes before a boot from the schedule on disk. */
+/* When a replicated store is down, all machines ask at once. So their tries are spread over a part
+ * of the TTL, which grows with the cluster. The first answer still comes before the machine would
+ * boot from the schedule on disk. */
 static uint64_t pause_us(const Daemon *daemon, unsigned n_tries) {
         const bool is_closed = daemon_why_closed(daemon);
 

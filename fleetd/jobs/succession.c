@@ -2,9 +2,10 @@
 
 /* The daemon's part in a restore: it checks the epoch, and takes over a restored file.
  *
- * A machine that runs the store must also find out whether that was restored elsewhere, since no machine
- * that knows it will connect to tell it. So it runs `fleet-admin succession` when it has become a member,
- * and when the number of members changes. Until the first answer, no Exclusive unit comes here. */
+ * A machine that runs the store must also find out whether the store was restored on another
+ * machine. Nobody will tell it, because machines that know of the restore no longer connect to it.
+ * So the daemon runs `fleet-admin succession` when it has become a member, and when the number of
+ * members changes. Until the first answer, this machine takes no Exclusive unit. */
 
 #include <unistd.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* This machine in the cluster: its connection to the store and its membership (member.c), the address and
- * host name by which it is known (address.c), and how it leaves (leave.c). */
+/* This machine in the cluster: its connection to the store and its membership (member.c), the
+ * address and host name by which it is known (address.c), and how it leaves (leave.c). */
 
 #include "agent/moves/takeover.h"
 #include "fleetd/daemon.h"
@@ -47,7 +47,8 @@ bool daemon_is_available(const Daemon *daemon);
 /* After how long a silence this machine counts as lost: agent_ttl, or for auto what its lease has. */
 uint64_t daemon_ttl_us(const Daemon *daemon);
 
-/* The same for other machines with this one's agent_ttl. With auto, they may have a longer lease already. */
+/* The same for other machines that have the same agent_ttl setting. With auto, they may already
+ * have a longer lease than this machine. */
 uint64_t daemon_others_ttl_us(const Daemon *daemon);
 
 /* ---- the address */

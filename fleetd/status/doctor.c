@@ -110,8 +110,8 @@ static const char *open_store(const Daemon *daemon) {
                        : daemon->connection.endpoint;
 }
 
-/* The command with which root reaches the store from here; NULL for a built-in store that is not served.
- * Static, so that only a doctor run touches the memory. */
+/* Returns the etcdctl command with which root reaches the store from this machine; NULL for a built-in
+ * store that is not served. The buffer is static, so its pages take memory only after a doctor run. */
 static const char *etcdctl(const Daemon *daemon) {
         static char text[4 * PATH_MAX];
         const Config *config = daemon->config;

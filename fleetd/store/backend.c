@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Chooses the daemon's store and makes it. No other file of the daemon makes a concrete store. */
+/* Chooses between etcd and the built-in store, and creates the daemon's client for it. The other
+ * files of the daemon do not create a store themselves. */
 
 #include <sys/statvfs.h>
 
@@ -11,8 +12,8 @@
 
 /* ---- the choice */
 
-/* Does the built-in store have records that a user made? If it cannot be read, assume so: they must
- * not be left behind. */
+/* Does the built-in store have records that a user made? If it cannot be read, assume that it has,
+ * so that the daemon does not abandon them by switching to etcd. */
 static bool has_records(void) {
         const StatePath path = state_path(STATE_STORE);
         const BuiltinOptions options = { .path = path.text };
@@ -48,10 +49,12 @@ static void remember_store(const StoreChoice *choice) {
                         diag.message[0] ? diag.message : strerror(-r));
 }
 
-/* ---- the members of a replicated store, by the record `cluster`. access/keys.c watches and saves it.
+/* ---- the members of a replicated store, which the record `cluster` lists. access/keys.c watches
+ * that record, and saves it on disk.
  *
- * Until the store has been read, the configured servers are tried beside the members that were last
- * known. So an admin can point a machine to the store after all of those were replaced. */
+ * Until the record has been read from the store, the daemon tries both the saved members and the
+ * configured servers. So if all saved members have been replaced, an admin can still point the
+ * machine to the store in fleet.conf. */
 
 static void load_cluster(Daemon *daemon) {
         Diag diag = { 0 };
@@ -61,7 +64,9 @@ static void load_cluster(Daemon *daemon) {
                 log_line(LOG_WARNING, "Using only the configured servers: %s", diag.message);
 }
 
-/* `fleetd init` corrects the record through this daemon, which must not lose the store by reading it. */
+/* Does the record `cluster` give this machine's member an address that the machine no longer has?
+ * The daemon must then keep using the configured servers, because `fleetd init` corrects the record
+ * through it. */
 static bool has_lost_member_address(const Daemon *daemon) {
         const ClusterMember *own = cluster_record_member(&daemon->backend.cluster,
                                                          daemon->identity->machine);
@@ -71,12 +76,14 @@ static bool has_lost_member_address(const Daemon *daemon) {
         return own && cluster_url_parse(own->url, host, &port) && !address_is_here(host);
 }
 
-/* Fills the empty list with the URLs to use, if the store is replicated. */
+/* Fills the empty list with the URLs of the replicated store: its members and, if those may be out
+ * of date, the configured servers. The list stays empty for any other store. */
 static int list_members(const Daemon *daemon, const Config *config, StrList *urls) {
         const StrList *configured = &config->etcd_servers;
         int r = 0;
 
-        /* With another certificate, the machine was pointed to an etcd that is not fleet's. */
+        /* A machine that is configured with another certificate than fleet's uses the admin's own
+         * etcd, so the members do not apply. */
         if (daemon_is_own_certificate(config->etcd_certfile))
                 r = cluster_record_urls(&daemon->backend.cluster, urls);
         if (urls->n_items == 0 ||
@@ -119,8 +126,8 @@ bool daemon_note_cluster(Daemon *daemon, const Record *record) {
                 cluster_record_done(&daemon->backend.cluster);
                 daemon->backend.cluster = copy;
         }
-        /* Each restart and removal of a member begins with such a change. etcd can stall for 5 s when it
-         * lets go of a member that has lost its power. */
+        /* Renew the lease now. The record changes just before a member is restarted or removed, and
+         * etcd can stall for 5 s when it removes a member that has lost its power. */
         if (has_changed && daemon->membership)
                 membership_renew_early(daemon->membership);
         daemon->backend.is_cluster_current = true;
@@ -145,7 +152,8 @@ const StrList *daemon_servers(const Daemon *daemon, const Config *config) {
         return servers_of(daemon, config, &daemon->backend.member_servers);
 }
 
-/* Sets the URLs to use if none is configured: the one that was found, or the usual ones. */
+/* Sets the URLs to use if etcd_servers is empty: the local etcd that was found, or else etcd's
+ * usual local addresses. */
 static int find_servers(Daemon *daemon, const StoreChoice *choice) {
         if (choice->server && choice->is_remembered)
                 return strlist_add(&daemon->backend.found_servers, choice->server);
@@ -173,7 +181,8 @@ static int make_etcd(Daemon *daemon, const StoreChoice *choice) {
 
 /* ---- the built-in store */
 
-/* Warns only of addresses where listening exposes the cluster. */
+/* Warns if the store listens at this address without requiring a client certificate, unless it is a
+ * loopback address. */
 static void warn_of(const char *text, const Config *config) {
         ServeAddress address;
 
@@ -224,7 +233,9 @@ static int serve_builtin(Daemon *daemon) {
         if (r < 0) {
                 if (diag.message[0])
                         log_line(LOG_ERR, "Cannot serve the built-in store: %s", diag.message);
-                /* Damaged keys must not keep the units from starting from disk (jobs/check.c). */
+                /* If fleet's own keys are damaged, run on without serving the store, so that the
+                 * units can still start from the schedule on disk. jobs/check.c reports the
+                 * damage. */
                 return daemon_is_own_certificate(config->store_certfile) && r != -EADDRINUSE &&
                                        r != -EADDRNOTAVAIL
                                ? 0
@@ -316,7 +327,8 @@ static void on_store_closed(Store *store, void *userdata) {
         loop_exit(daemon->loop, daemon->exit_code);
 }
 
-/* Clients have had all the answers that they will get; they repeat unanswered requests later. */
+/* The server has closed its connections, so the store can be closed now. Clients repeat their
+ * unanswered requests later. */
 static void on_serve_closed(Serve *serve, void *userdata) {
         Daemon *daemon = userdata;
 
