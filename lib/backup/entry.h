@@ -48,7 +48,7 @@ bool backup_entry_is(const BackupEntry *entry, BackupType type, const char *name
 /* Append it. Returns 0, -EFBIG if a part is too long, or an error of buf_append(). */
 int backup_entry_encode(const BackupEntry *entry, Buf *out);
 
-/* Read the entry with which the bytes begin. `*ret_n_bytes` is its size. Returns 0; -EBADMSG; or -EAGAIN
- * if the bytes end before it does, and then that size is the least that it can have. */
+/* Decode the entry at the start of `bytes`, and set `*ret_n_bytes` to its size. Returns 0; -EBADMSG; or
+ * -EAGAIN if the entry is incomplete, in which case `*ret_n_bytes` is a lower bound of its size. */
 int backup_entry_decode(const char *bytes, size_t n_bytes, BackupEntry *ret_entry,
                         size_t *ret_n_bytes);

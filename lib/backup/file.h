@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The file of a backup (docs/backups.md): a line with the version of the format, entries, and a checksum.
- * Only one entry is in memory at a time. Functions block, and return 0 or a negative errno with a
- * message. */
+/* The file of a backup (docs/backups.md): a line with the version of the format, entries, and a
+ * checksum. Only one entry is in memory at a time. Functions block, and return 0 or a negative
+ * errno with a message. */
 
 #include <stdio.h>
 
@@ -29,9 +29,10 @@ bool backup_head_take(BackupHead *head, const BackupEntry *entry);
 /* Gets an entry, borrowed. Returns 0, or a negative errno that ends the reading. */
 typedef int (*BackupVisitFn)(const BackupEntry *entry, void *userdata, Diag *diag);
 
-/* Check the whole file, and fill the head unless that is NULL. Only then, and if there is `visit`, call it
- * for each record, member and encrypted file, in the file's order. -ENOEXEC if it is no such backup (it may
- * be a copy of a built-in store); -EPROTONOSUPPORT for a later format; -EBADMSG if it is damaged or cut short. */
+/* Check the whole file, and fill `ret_head` unless it is NULL. If the file is sound and `visit` is
+ * not NULL, then call `visit` for each record, member and encrypted file, in the file's order.
+ * Returns -ENOEXEC if the file is not in this format (it may be a copy of a built-in store);
+ * -EPROTONOSUPPORT for a later format; -EBADMSG if it is damaged or truncated. */
 int backup_read(const char *path, BackupHead *ret_head, BackupVisitFn visit, void *userdata,
                 Diag *diag);
 
@@ -62,8 +63,8 @@ int backup_write_end(BackupWriter *writer, Diag *diag);
 /* Instead of these three: write the next bytes of another backup's file. */
 int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes, Diag *diag);
 
-/* Wait for the disk, read the file back as backup_read() does, and give it its name in one step. -EEXIST
- * if that is taken, unless `replaces`. */
+/* Sync the file, verify it as backup_read() does, and rename it atomically. Returns -EEXIST if the
+ * name is taken, unless `replaces` is set. */
 int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Diag *diag);
 
 /* pages.c: makes a backup from the pages of GET backup (docs/api.md), for fleetctl and fleet-admin. It
@@ -71,14 +72,15 @@ int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Dia
 
 /* Where the pages come from. Functions return 0, or a negative errno with a message. */
 typedef struct BackupSource {
-        /* Replace the content of `page` by the answer to GET backup<query>. -ESTALE for the status 410. */
+        /* Replace the content of `page` by the answer to GET backup<query>. -ESTALE for the status
+         * 410. */
         int (*get)(const char *query, Buf *page, void *userdata, Diag *diag);
         /* Write further entries, after the records; or NULL. */
         int (*add)(BackupWriter *writer, void *userdata, Diag *diag);
         void *userdata;
 } BackupSource;
 
-/* Write the file, as backup_commit() does. If the store drops the revision meanwhile, it begins again, a
- * few times. Returns 0, or a negative errno with a message. */
+/* Fetch all pages, and write the file as backup_commit() does. If the store compacts the revision
+ * meanwhile, start again, up to a few times. Returns 0, or a negative errno with a message. */
 int backup_from_pages(const BackupSource *source, const char *path, bool replaces,
                       BackupHead *ret_head, Diag *diag);

@@ -14,15 +14,16 @@ typedef struct Option {
         const char *value; /* its value, for the help; NULL = takes none */
         const char *help;
         size_t offset; /* of its field: a bool if it takes no value, else a const char * */
-        /* Checks the value and sets a field of any type, instead; or NULL. Returns 0, or a negative errno
-         * with a message. */
+        /* Optional: checks the value and sets the field, which may then have any type. Returns 0,
+         * or a negative errno with a message. */
         int (*read)(const char *value, void *field, Diag *diag);
 } Option;
 
 /* Is `word` this option, with or without a value? */
 bool option_matches(const Option *option, const char *word);
 
-/* Set the option's field in `arguments` from `word`, which matches, and from the `next` word, which may be
- * NULL. Returns 1 if it has used `next`, else 0; or -EINVAL with a message, or the error of `read`. */
+/* Set the option's field in `arguments`. `word` is the argument that matches the option, and `next`
+ * is the argument after it, or NULL. Returns 1 if `next` was used as the value, else 0; or -EINVAL
+ * with a message, or the error of `read`. */
 int option_take(const Option *option, const char *word, const char *next, void *arguments,
                 Diag *diag);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* How a refusal begins if the client's key is revoked. etcd's protocol and the API have no code for that,
- * and neither have older authorities. Receivers of all versions depend on these words. */
+/* The words with which a refusal begins if the client's key is revoked. etcd's protocol, the API and
+ * older authorities have no error code for that, so clients of all versions match these words. */
 
 #include "lib/base/macro.h"
 

@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <time.h>
 
-/* timegm(3) for a normalized date from the year 1 on. It also works beyond 2038 where time_t has 32 bits:
- * an authority's certificate lasts a hundred years. */
+/* timegm(3) for a normalized date from the year 1 on. It also works beyond 2038 where time_t has 32
+ * bits: an authority's certificate lasts a hundred years. */
 static inline int64_t utc_seconds(const struct tm *date) {
         /* These years begin in March, so that a leap day is the last. */
         const int64_t year = (int64_t)date->tm_year + 1900 - (date->tm_mon < 2);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A client of the built-in store: translates the requests of store.h into calls. Ranges and transactions
- * become commands that use only some of the options. */
+/* A client of the built-in store: translates the requests of store.h into calls. Ranges and
+ * transactions become commands that use only some of the options. */
 
 #include <assert.h>
 #include <errno.h>

@@ -23,10 +23,10 @@ int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn,
 int builtin_file_backup(const char *module, const char *path, const char *to, bool replaces,
                         SqliteSummary *ret_summary, Diag *diag);
 
-/* Restore the copy `from`, which is left unchanged. -EBUSY: a daemon uses the file; with
- * `waits`, wait until it closes it. The replaced file is kept. Revisions never go back: the next
- * ones are above those of both files, and above `seen`, which the store is known to have had (or 0). History
- * starts there, so every watcher of the store has to list again. */
+/* Restore the copy `from`, which is left unchanged. -EBUSY: a daemon uses the file; with `waits`,
+ * wait until it closes it. The replaced file is kept. Revisions never go back: new ones are higher
+ * than those of both files, and higher than `seen`, a revision that the store is known to have
+ * reached (or 0). History starts there, so every watcher of the store has to list again. */
 int builtin_file_restore(const char *module, const char *path, const char *from, int64_t seen,
                          bool waits, SqliteRestored *ret_restored, Diag *diag);
 

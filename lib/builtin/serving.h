@@ -28,8 +28,9 @@ typedef enum SqliteCallKind {
         CALL_REVOKE,     /* end it and delete its keys, in one revision if it has any. Likewise */
         CALL_QUERY,      /* look it up, with its keys if `number` is 1. Likewise */
         CALL_LEASES,     /* list the leases */
-        /* Drop the history below the revision `number`, and end when that is done. STORE_E_COMPACTED: it
-         * was already compacted. STORE_E_FUTURE: the store has not reached that revision. */
+        /* Drop the history below the revision `number`, and end when that is done.
+         * STORE_E_COMPACTED: it was already compacted. STORE_E_FUTURE: the store has not reached
+         * that revision. */
         CALL_COMPACT,
         CALL_STATUS, /* only for the clients of store.h */
 } SqliteCallKind;

@@ -21,8 +21,8 @@ typedef struct StoreEtcdOptions {
         const char *cert_path;  /* or NULL */
         const char *key_path;   /* NULL if and only if `cert_path` is */
         const char *tls_module; /* NULL = the installed module */
-        /* This machine's address in front of NAT, which need not lead back to it: the loopback is tried first. Or
-         * NULL. */
+        /* This machine's public address if it is behind NAT, or NULL. That address may not be
+         * reachable from the machine itself, so the loopback is tried first. */
         const char *own_host;
 } StoreEtcdOptions;
 

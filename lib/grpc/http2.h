@@ -16,7 +16,8 @@ static inline bool grpc_bytes_are(const uint8_t *bytes, size_t n_bytes, const ch
         return n_bytes == strlen(wanted) && memcmp(bytes, wanted, n_bytes) == 0;
 }
 
-/* Is it the last frame of its side of a stream? In other types of frame, the flag means something else. */
+/* Is this the sender's last frame on its stream? In frames other than HEADERS and DATA, the same
+ * flag means something else. */
 static inline bool grpc_frame_ends_stream(const nghttp2_frame *frame) {
         return (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
                frame->hd.flags & NGHTTP2_FLAG_END_STREAM;

@@ -108,7 +108,8 @@ typedef struct HostVtable {
         /* See host_check_reason(). Only called for a unit whose check is failing. */
         const char *(*check_reason)(const Host *host, const char *name);
 
-        /* See host_check_last_failure(), host_renew_check() and host_find_listener(). NULL if the backend cannot. */
+        /* See host_check_last_failure(), host_renew_check() and host_find_listener(). Each is NULL
+         * if the backend does not support it. */
         char *(*last_failure)(const Host *host, const char *name);
         void (*renew_check)(Host *host, const char *name);
         HostListening (*find_listener)(int family, uint16_t port, bool is_udp);

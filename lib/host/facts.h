@@ -14,7 +14,8 @@ UnitFacts host_unit_facts(const HostUnit *unit);
  * there was neither, or the cause is not known. Borrowed until the next change is reported. */
 const char *host_unit_failure(const HostUnit *unit);
 
-/* How long host_prepare() has taken for the unit, in all, since host_reset_pull(); 0 if it was not used. */
+/* The total time that host_prepare() has taken for the unit since host_reset_pull(); 0 if it was
+ * not called. */
 uint32_t host_pull_ms(const Host *host, const char *name);
 void host_reset_pull(Host *host, const char *name);
 
@@ -47,8 +48,9 @@ void host_facts_follow(Host *host, HostEntry *entry, HostPhase former);
 /* Has a run ended, or failed to begin, since the unit was in that phase? */
 bool host_run_has_ended(const HostUnit *unit, HostPhase former);
 
-/* A run has ended as `result`, `exit_status`, `signal`, `ended_s` and `run_ms` say. Unless it has timed
- * out, one that was stopped on request does not count. Out of memory, this and the following are lost. */
+/* Record the end of a run, from the members `result`, `exit_status`, `signal`, `ended_s` and
+ * `run_ms` of `end`. A run that was stopped on request is ignored, unless it timed out. If memory
+ * runs out, this function and the following ones record nothing. */
 void host_facts_set_end(Host *host, HostEntry *entry, const UnitFacts *end);
 
 /* The unit is restarted because its health check fails; `n` times, if some were missed. */

@@ -164,7 +164,8 @@ const char *host_resolver_fault(const Host *host);
 /* How the unit's latest probe has failed, which the caller frees; NULL if it has not. */
 char *host_check_last_failure(const Host *host, const char *name);
 
-/* Have the unit's check probe it now. Until that or a later probe has passed, it is not HOST_CHECK_PASSING. */
+/* Probe the unit now. Its check is not HOST_CHECK_PASSING until this probe or a later one has
+ * passed. */
 void host_renew_check(Host *host, const char *name);
 
 /* Where a port of this machine is open. Of several sockets, the one that is latest here counts. */
@@ -226,9 +227,9 @@ int host_unit_start(Host *host, HostRequest *request, const char *name, HostDone
 int host_unit_restart(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Stop a unit. Ends when the job has ended, so every ExecStop line has run; at once if the unit
- * does not run. The exit status with which its program answers the stop does not leave it failed.
- * For a unit that is held, this is the first half of a restart: the units that need it stop with it, and
- * their starts wait for its own. Returns as host_load(). */
+ * does not run. The unit is not left failed just because its program answers the stop with a
+ * non-zero exit status. For a unit that is held, this is the first half of a restart: the units
+ * that need it stop with it, and their starts wait for its own. Returns as host_load(). */
 int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Hold a unit: from now on its start waits, whoever requests it, until host_unit_start(),
@@ -248,8 +249,9 @@ typedef enum HostRelease {
 /* End the unit's hold, if it has one. */
 void host_release(Host *host, const char *name, HostRelease how);
 
-/* Have the service manager skip each start of a oneshot service, as for a condition, or no longer do so.
- * A load ends that, and so does the next run of the daemon. It may fail unnoticed. */
+/* If `skips`, have the service manager skip every start of this oneshot service, as if a condition
+ * had failed; otherwise stop skipping. Loading the unit or restarting the daemon also stops it.
+ * Errors are not reported. */
 void host_skip_starts(Host *host, const char *name, bool skips);
 
 /* An earlier run of the daemon has reported HostUnit.was_stopped. */

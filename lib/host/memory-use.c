@@ -55,8 +55,8 @@ static uint64_t number_after(const char *text, const char *label) {
         return at ? strtoull(at + strlen(label), NULL, 10) : 0;
 }
 
-/* The first line of /proc/stat has ticks of user, nice, system, idle, iowait, irq and softirq, and a line
- * for each CPU follows (proc(5)). */
+/* The first line of /proc/stat has ticks of user, nice, system, idle, iowait, irq and softirq, and
+ * a line for each CPU follows (proc(5)). */
 static void measure_cpus(const char *root, Usage *usage) {
         _cleanup_(freep) char *text = read_text(root, "proc/stat");
         uint64_t n_ticks = 0;

@@ -10,7 +10,7 @@
  * new programs. */
 void memory_use_of_machine(const char *root, Usage *usage);
 
-/* Go through the system's units that have a control group (v2). `place` returns the entry of one to fill
- * in, or NULL to skip it. */
+/* Measure the system's units that have a control group (v2). For each unit, `place` returns the
+ * entry to fill in, or NULL to skip the unit. */
 void memory_use_of_units(const char *root, Usage *(*place)(const char *name, void *userdata),
                          void *userdata);

@@ -153,8 +153,8 @@ static int check_socket(int fd) {
         if (http_socket_option(fd, SO_ACCEPTCONN) != 1 ||
             http_socket_option(fd, SO_TYPE) != SOCK_STREAM)
                 return -EINVAL;
-        /* For other families evhttp cannot print the peer's address (getnameinfo(3)), and ends the process
-         * when a client connects. */
+        /* For other families evhttp cannot print the peer's address (getnameinfo(3)), and ends the
+         * process when a client connects. */
         return family == AF_UNIX || family == AF_INET || family == AF_INET6 ? 0 : -EAFNOSUPPORT;
 }
 

@@ -21,7 +21,8 @@ typedef struct PeriodicResult {
 typedef struct PeriodicKind {
         /* Appends the command line. Returns 0 or a negative errno. */
         int (*words)(Periodic *periodic, StrList *words);
-        /* Asks for the next run, if there is to be one. May call periodic_stop(), and free its owner. */
+        /* Called when a run has ended. It schedules the next run, if any. It may call
+         * periodic_stop(), and free the owner of `periodic`. */
         void (*on_end)(Periodic *periodic, const PeriodicResult *result);
         unsigned limit_s; /* a run is killed after this time */
 } PeriodicKind;

@@ -63,9 +63,9 @@ typedef struct TlsInput {
         size_t n_bytes;
 } TlsInput;
 
-/* The operations. A client gets -EKEYREVOKED in place of -EPROTO if the server says that its certificate
- * is revoked. A message in `diag` is a phrase for people, and is set whenever -EPROTO or a
- * file's error is returned. After any error only close() may be called. */
+/* The operations. A client gets -EKEYREVOKED in place of -EPROTO if the server says that its
+ * certificate is revoked. A message in `diag` is a phrase for people, and is set whenever -EPROTO
+ * or a file's error is returned. After any error only close() may be called. */
 typedef struct TlsEngine {
         ModuleHead head; /* first: see module_load() */
 

@@ -69,9 +69,9 @@ static inline bool unit_result_is_failure(UnitResult result) {
         return result > UNIT_RESULT_SUCCESS;
 }
 
-/* Put the last failure and the restarts into words that can follow "it" or the unit's name: "exited with
- * status 3, restarted 14 times in 2 min". Returns `text`, which is empty if there was neither. For the
- * cause alone, pass a copy without `n_restarts`. */
+/* Put the last failure and the restarts into words that can follow "it" or the unit's name: "exited
+ * with status 3, restarted 14 times in 2 min". Returns `text`, which is empty if there was neither.
+ * For the cause alone, pass a copy without `n_restarts`. */
 const char *unit_facts_describe(const UnitFacts *facts, char text[static UNIT_FACTS_TEXT_BYTES]);
 
 /* A span of time in its largest unit that gives at least 2, rounded down: "350 ms", "90 s", "2 min",

@@ -5,8 +5,8 @@
  *
  * The feature level in each machine's record says which stored data its fleetd understands. A level
  * includes all lower ones. A release gets a new level if older daemons would misread or remove
- * something that it stores, or would fail at something that it requests; members that they merely ignore
- * need none.
+ * something that it stores, or would fail at something that it requests; members that they merely
+ * ignore need none.
  *
  * "The preview" means the builds at level 0. They report the version 2.0.0, like the final release.
  *

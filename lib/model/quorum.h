@@ -62,8 +62,8 @@ typedef enum QuorumVerdict {
 /* The member on this machine, or NULL. */
 const QuorumMember *quorum_find(const Quorum *quorum, const char *machine);
 
-/* Does the record have this member, while etcd has dropped it without `fleetctl remove`? That is so after a
- * survivor of a lost quorum was forced to be a new cluster. */
+/* Is this member in the record `cluster`, although etcd has dropped it without `fleetctl remove`?
+ * That happens when the survivor of a lost quorum was forced to become a new cluster. */
 static inline bool quorum_has_dropped(const Quorum *quorum, const ClusterRecord *cluster,
                                       const char *machine) {
         return quorum->n_members > 0 && !quorum_find(quorum, machine) &&

@@ -116,8 +116,9 @@ static int compare_notes(const void *left, const void *right) {
         return (a->revision > b->revision) - (a->revision < b->revision);
 }
 
-/* Does the first note of this machine show a unit whose arrival the history lacks? A unit that is placed
- * later is not global, so it would have been placed before its first state, too. */
+/* Was the unit on this machine before the history begins? `first` is the machine's first note. If
+ * it is a state, and the unit is placed only later, the answer is yes: that placement shows that
+ * the unit is not global, so an earlier placement must be missing. */
 static bool was_here_before(const Stays *stays, const StayNote *first) {
         if (first->kind != NOTE_REPORTED)
                 return first->kind != NOTE_PLACED;

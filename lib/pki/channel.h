@@ -3,9 +3,10 @@
 
 /* A TLS 1.3 connection to or from the authority, on a socket that does not block.
  *
- * The server signs the handshake with the key of the machines' authority itself, and the client compares that key
- * with its pin. So no member, name or clock has a part in the proof. The client signs with the key that it wants
- * certified; the server's caller judges its certificate. The caller must ignore SIGPIPE. */
+ * The server signs the handshake with the key of the machines' authority itself, and the client
+ * compares that key with its pin. So the proof does not depend on any member, host name or clock.
+ * The client signs with the key that it wants certified; on the server, the caller decides whether
+ * to accept the client's certificate. The caller must ignore SIGPIPE. */
 
 #include "lib/base/macro.h"
 #include "lib/pki/message.h"
@@ -13,8 +14,8 @@
 typedef struct PkiSide PkiSide;
 typedef struct PkiChannel PkiChannel;
 
-/* Make one side for any number of channels: a client if it has a `pin`, else a server. All is copied. Returns 0,
- * -ENOMEM or -EBADMSG. */
+/* Create the settings of one side, for any number of channels: a client if `pin` is given, else a
+ * server. The arguments are copied. Returns 0, -ENOMEM or -EBADMSG. */
 int pki_side_new(PkiSide **ret_side, const char *key, const char *certificate, const char *pin);
 
 /* Free it; a server's channels stay usable. Takes NULL; returns NULL. */
@@ -28,9 +29,9 @@ int pki_channel_new(PkiChannel **ret_channel, const PkiSide *side, int fd);
 PkiChannel *pki_channel_free(PkiChannel *channel);
 DEFINE_CLEANUP(PkiChannel, pki_channel_free)
 
-/* Send or receive a message, after the handshake. They return 0 when done; POLLIN or POLLOUT to be called again
- * when the socket is ready; -ENOKEY if the server does not have the pinned key; -EPROTO if the peer does not
- * speak TLS 1.3; -ECONNRESET; or an error of pki_message_feed(). */
+/* Send or receive a message, after the handshake. They return 0 when done; POLLIN or POLLOUT to be
+ * called again when the socket is ready; -ENOKEY if the server does not have the pinned key;
+ * -EPROTO if the peer does not speak TLS 1.3; -ECONNRESET; or an error of pki_message_feed(). */
 int pki_channel_send(PkiChannel *channel, const PkiMessage *message);
 int pki_channel_receive(PkiChannel *channel, PkiMessage *message, size_t max_bytes);
 

@@ -143,8 +143,8 @@ static int add_authorities(PkiGrant *grant, const StrList *hosts, uint16_t port)
         return r;
 }
 
-/* `given` is the first address that was tried. It stays the first while it is one of that machine's: the others may be
- * on public networks. */
+/* `given` is the first address that was tried. It stays first in the list if it belongs to the
+ * machine that answered, because that machine's other addresses may be on public networks. */
 static int choose_hosts(PkiGrant *grant, const Server *server, const char *given) {
         _cleanup_(freep) char *given_host = NULL;
         _cleanup_(strlist_done) StrList hosts = { 0 }, members = { 0 };

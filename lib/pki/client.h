@@ -26,8 +26,8 @@ typedef struct PkiRequest {
         uint64_t attempt_us;        /* the limit for each address of an authority; 0 = 20 s */
         uint64_t retry_for_us;      /* how long to try again after -EAGAIN; 0 = one round */
         const char *etcd_version;   /* with a token, to become a member of the store; else NULL */
-        /* Instead of a renewal: the backup to read, from `offset` on. The grant then has only `reply` and
-         * `authorities`. */
+        /* If set, read this backup from `offset` on, instead of renewing a certificate. The grant
+         * then has only `reply` and `authorities`. */
         const char *backup;
         uint64_t offset;
 } PkiRequest;
@@ -41,8 +41,9 @@ typedef struct PkiGrant {
         const char *settings;    /* likewise: the authority's join.conf; or NULL */
         const char *role;        /* for a person with a token; or NULL */
         PkiCertificate issued;   /* what `certificate` says */
-        char *host; /* by which to reach the store and the API on the authority's machine: the one that was
-                       asked, if that machine's certificate names it. IPv6 is without brackets */
+        char *host; /* the host at which to reach the store and the API on the authority's machine.
+                       It is the host that was asked, if that machine's certificate names it. IPv6
+                       has no brackets */
         StrList authorities; /* where to renew, as HOST:PORT; first the machine that has answered */
         PkiMessage reply;    /* also has the fields about the replicated store */
 } PkiGrant;
@@ -50,15 +51,15 @@ typedef struct PkiGrant {
 /* Free the members. */
 void pki_grant_done(PkiGrant *grant);
 
-/* Ask for a certificate. Nothing is sent before the server has proved to have the pinned key. It is safe to
- * repeat with the same key. Returns 0, or with a message (lower case, no full stop): -EINVAL for a bad address,
- * key or certificate; -ENOKEY for a false server; -EKEYREVOKED if the key is revoked; -EKEYREJECTED if the
- * authority refuses for another reason; -ETIME if the clocks
+/* Ask for a certificate. Nothing is sent until the server has proved that it has the pinned key. It
+ * is safe to repeat with the same key. Returns 0, or with a message (lower case, no full stop):
+ * -EINVAL for a bad address, key or certificate; -ENOKEY for a false server; -EKEYREVOKED if the
+ * key is revoked; -EKEYREJECTED if the authority refuses for another reason; -ETIME if the clocks
  * differ too much; -EAGAIN if no authority could be reached or answer; -EBADMSG; -ENOMEM. */
 int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag);
 
-/* Split HOST, HOST:PORT, IPV6 or [IPV6]:PORT; the caller frees the host. The default is PKI_PORT; `ret_port` may
- * be NULL. Returns 0, or -ENOMEM or -EINVAL with a message. */
+/* Split HOST, HOST:PORT, IPV6 or [IPV6]:PORT; the caller frees the host. The default is PKI_PORT;
+ * `ret_port` may be NULL. Returns 0, or -ENOMEM or -EINVAL with a message. */
 int pki_address_parse(const char *text, char **ret_host, uint16_t *ret_port, Diag *diag);
 
 /* Append HOST:PORT, with brackets for IPv6, unless the list has it. Returns 0 or -ENOMEM. */

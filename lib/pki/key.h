@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Keys (P-256) and certificates. Both are passed as PEM text, so no caller needs OpenSSL's types. Returned
- * strings belong to the caller. */
+/* Keys (P-256) and certificates. Both are passed as PEM text, so no caller needs OpenSSL's types.
+ * Returned strings belong to the caller. */
 
 #include <stdint.h>
 #include <sys/types.h>
@@ -50,11 +50,12 @@ typedef struct PkiCertificate {
         uint64_t expires_s;
 } PkiCertificate;
 
-/* Read the first certificate in `text`, without verifying it. Returns 0, or -EBADMSG, also if its key is
- * not P-256. */
+/* Read the first certificate in `text`, without verifying it. Returns 0, or -EBADMSG, also if its
+ * key is not P-256. */
 int pki_certificate_read(const char *text, PkiCertificate *ret_certificate);
 
-/* Append the addresses and host names of the first certificate in `text`. Returns 0, -EBADMSG, -ENOMEM. */
+/* Append the addresses and host names of the first certificate in `text`. Returns 0, -EBADMSG,
+ * -ENOMEM. */
 int pki_certificate_hosts(const char *text, StrList *hosts);
 
 /* When it is due for renewal: after a third of its lifetime. */
@@ -69,11 +70,11 @@ int pki_certificate_verify(const char *text, const char *authorities, uint64_t n
 /* Read `directory`/`name`; the caller frees the text. Returns 0, or a negative errno with a message. */
 int pki_file_read(const char *directory, const char *name, char **ret_text, Diag *diag);
 
-/* Create or replace `directory`/`name`, unless it has this text already. Missing directories are made, with
- * mode 0700. Returns 0, or a negative errno with a message. */
+/* Create or replace `directory`/`name`, unless it has this text already. Missing directories are
+ * made, with mode 0700. Returns 0, or a negative errno with a message. */
 int pki_file_write(const char *directory, const char *name, const char *text, mode_t mode,
                    Diag *diag);
 
-/* Read the private key in that file; if there is no file, make a key and write it. A request that is repeated
- * thus has the same key. Returns as pki_file_write(). */
+/* Read the private key in that file; if there is no file, make a key and write it. A repeated
+ * request to the authority thus uses the same key. Returns as pki_file_write(). */
 int pki_file_key(const char *directory, const char *name, char **ret_key, Diag *diag);

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A request to the authority, or its reply: fields "NAME=VALUE", each ended by NUL, and then one more NUL. A name
- * may be repeated; unknown ones are ignored. docs/authority.md lists the fields. */
+/* A request to the authority, or its reply: fields "NAME=VALUE", each ended by NUL, and then one more
+ * NUL. A name may be repeated; unknown ones are ignored. docs/authority.md lists the fields. */
 
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
 
 enum { PKI_MESSAGE_MAX_BYTES = 64 * 1024 }; /* in all */
 
-/* A reply with a part of a backup is longer; its sender sets the limit of the bytes to this, less one. */
+/* The limit for a reply that carries a part of a backup. The sender limits its buffer to one byte
+ * less. */
 enum { PKI_BACKUP_REPLY_MAX_BYTES = 320 * 1024 };
 
 /* A message; zeroed is empty. */
@@ -28,8 +29,8 @@ void pki_message_add_number(PkiMessage *message, const char *name, uint64_t numb
 /* Add a field for each value. */
 void pki_message_add_all(PkiMessage *message, const char *name, const StrList *values);
 
-/* Take received bytes. Returns 1 once the message is complete, 0 if more must follow, -ENOMEM, or -EMSGSIZE
- * beyond `max_bytes`. */
+/* Add received bytes to the message. Returns 1 once the message is complete, 0 if more must follow,
+ * -ENOMEM, or -EMSGSIZE if it exceeds `max_bytes`. */
 int pki_message_feed(PkiMessage *message, const void *bytes, size_t n_bytes, size_t max_bytes);
 
 /* The first value of that name, borrowed; or NULL. */

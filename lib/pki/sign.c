@@ -36,7 +36,8 @@ bool pki_host_is_valid(const char *host) {
                                     !host[n] && strspn(host, "0123456789.") < n);
 }
 
-/* Makes a new time if `field` is NULL. Counts in days, since 100 years of seconds may not fit into a long. */
+/* Allocates a new time if `field` is NULL. Passes days and seconds separately, since 100 years in
+ * seconds may not fit into a long. */
 static ASN1_TIME *set_time(ASN1_TIME *field, uint64_t at_s) {
         return ASN1_TIME_adj(field, 0, (int)(at_s / DAY_S), (long)(at_s % DAY_S));
 }

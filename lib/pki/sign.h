@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The authorities. Each is one PEM text with its key and its certificate. A certificate gets nothing from
- * the requester but the public key. */
+/* The authorities. Each is one PEM text with its key and its certificate. A certificate gets
+ * nothing from the requester but the public key. */
 
 #include "lib/base/buf.h"
 #include "lib/pki/key.h"
 
-/* An authority is replaced when it is compromised; expiry would only take a cluster by surprise. It is valid
- * since 1970, so that the clock of the machine that makes it does not matter. */
+/* An authority practically never expires: it is replaced when it is compromised, and an expiry
+ * would only take a cluster by surprise. It is valid from 1970, so that the clock of the machine
+ * that makes it does not matter. */
 #define PKI_AUTHORITY_LIFETIME_S (UINT64_C(100) * PKI_YEAR_S)
 
 /* Make an authority for machines or for people. Returns 0 or -ENOMEM. */
@@ -36,8 +37,8 @@ typedef struct PkiSubject {
         bool has_no_start;       /* it is valid since 1970, as the authorities are */
 } PkiSubject;
 
-/* Sign a certificate. Returns 0, -ENOMEM, -EBADMSG for a bad authority or holder, or -EINVAL for a bad name
- * or host. */
+/* Sign a certificate. Returns 0, -ENOMEM, -EBADMSG for a bad authority or holder, or -EINVAL for a
+ * bad name or host. */
 int pki_sign(const char *authority, const PkiSubject *subject, uint64_t now_s,
              char **ret_certificate);
 
@@ -50,9 +51,10 @@ bool pki_name_is_valid(const char *name);
 /* Is it a numeric address or a host name? */
 bool pki_host_is_valid(const char *host);
 
-/* Append a CRL for etcd, in DER, for the machines' keys with these fingerprints. Returns 0, -EBADMSG for a
- * bad authority or fingerprint, -ENOBUFS or -ENOMEM.
+/* Append a CRL for etcd, in DER, for the machines' keys with these fingerprints. Returns 0,
+ * -EBADMSG for a bad authority or fingerprint, -ENOBUFS or -ENOMEM.
  *
- * fleet revokes keys, and a CRL names serial numbers. So the serial number of a machine's certificate is
- * the start of its key's fingerprint: one entry covers every certificate that the key ever got. */
+ * fleet revokes keys, and a CRL names serial numbers. So the serial number of a machine's
+ * certificate is the start of its key's fingerprint: one entry covers every certificate that the
+ * key ever got. */
 int pki_crl_sign(const char *authority, const StrList *fingerprints, uint64_t now_s, Buf *out);

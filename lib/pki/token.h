@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Tokens: "fleet1-ID-SECRET-PIN", all in lower-case hex. The cluster stores the ID and the hash of the secret.
- * The pin is the fingerprint of the machines' authority. */
+/* Tokens: "fleet1-ID-SECRET-PIN", all in lower-case hex. The cluster stores the ID and the hash of
+ * the secret. The pin is the fingerprint of the machines' authority. */
 
 #include "lib/base/diag.h"
 #include "lib/pki/key.h"
@@ -21,12 +21,12 @@ typedef struct PkiToken {
         char pin[PKI_DIGEST_BYTES];
 } PkiToken;
 
-/* Make a token with a random ID and secret. `pin` may be "", to be filled in before it is formatted. Returns
- * 0, or -EIO without random numbers. */
+/* Make a token with a random ID and secret. `pin` may be "", to be filled in before it is
+ * formatted. Returns 0, or -EIO without random numbers. */
 int pki_token_new(const char *pin, PkiToken *ret_token);
 
-/* Parse a token; white space around it is ignored. Returns 0, or -EINVAL with a message that does not quote
- * it. */
+/* Parse a token; white space around it is ignored. Returns 0, or -EINVAL with a message that does
+ * not quote the token. */
 int pki_token_parse(const char *text, PkiToken *ret_token, Diag *diag);
 
 /* Where a token begins in a text, or NULL. The token may be incomplete. */

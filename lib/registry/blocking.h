@@ -36,13 +36,13 @@ int blocking_init(BlockingStore *store, const char *prefix);
 /* Free the members. */
 void blocking_done(BlockingStore *store);
 
-/* Receive a key or a record, which is borrowed. They must make no request. Return 0, or a negative errno
- * to stop with. */
+/* Callbacks that receive a borrowed key or record. They must make no request. They return 0 to
+ * continue, or a negative errno to stop. */
 typedef int (*BlockingKeyFn)(const StoreKv *kv, void *userdata);
 typedef int (*BlockingRecordFn)(const Record *record, void *userdata);
 
-/* Call `take` for each key below the prefix, as of `revision` (0 = now), and after each page `then`, which
- * may be NULL, and may make requests. */
+/* Call `take` for each key below the prefix, as of `revision` (0 = now). After each page, call
+ * `then` unless it is NULL. Unlike `take`, it may make requests. */
 int blocking_list(BlockingStore *store, int64_t revision, bool keys_only, BlockingKeyFn take,
                   int (*then)(void *userdata, Diag *diag), void *userdata, Diag *diag);
 
@@ -77,8 +77,8 @@ int blocking_read_closed(BlockingStore *store, Diag *diag);
 int blocking_close_with(BlockingStore *store, StoreTxn *txn, StoreOp *ops, const char *why,
                         Diag *diag);
 
-/* Close the store, and remove its leader's record, which ends the leader's right to write. Returns -EBUSY
- * if it was opened or closed since blocking_read_closed(). */
+/* Close the store, and remove its leader's record, which ends the leader's right to write. Returns
+ * -EBUSY if it was opened or closed since blocking_read_closed(). */
 int blocking_close(BlockingStore *store, const char *why, Diag *diag);
 
 /* Open the store if it is still closed by the known commit. If it is not, that

@@ -14,11 +14,11 @@
  * Nothing is reported from a store whose history is not the one the registry knows (restore-detect.c).
  * While that is being checked, watchers wait before their next page, and their watches are off.
  *
- * Afterwards the watches resume where they were. But to serve a watch from an old revision, etcd reads
- * all changes of all keys since then, and writes nothing meanwhile. Thousands of such watches stop it for
- * minutes. So a watcher that is far behind lists instead, as far as the records are few. For the same reason,
- * registry_follow_refresh() leaves the watches on. What they report during the list is dropped, and only one
- * that has got ahead of the list begins again.
+ * Afterwards the watches resume where they were. But to serve a watch from an old revision, etcd
+ * reads all changes of all keys since then, and writes nothing meanwhile. Thousands of such watches
+ * stop it for minutes. So a watcher that is far behind lists its records again instead, if they are
+ * few. For the same reason, registry_follow_refresh() leaves the watches on. What they report
+ * during the list is dropped, and only a watch that has got ahead of the list is restarted.
  *
  * All reports come from the loop. A callback may stop and free its watcher: registry_follow_stop()
  * clears `*is_alive` to notify the code on the stack, and the pending read, which has its own memory,
@@ -344,8 +344,8 @@ static bool follow_is_long(const RegistryFollow *follow) {
         return follow->n_records > STORE_PAGE_KEYS || follow->was_mirror;
 }
 
-/* Has a short list been held up for so long that its watches would begin far in the past? In a store that
- * stays as slow, the second list must do. */
+/* Has a short list taken so long that its watches would begin far in the past? It is then repeated,
+ * but only once, because the store may stay this slow. */
 static bool follow_is_outdated(const RegistryFollow *follow, int64_t revision) {
         const uint64_t age_us = loop_now_us(follow->registry->loop) - follow->read_us;
 
@@ -456,7 +456,8 @@ static void follow_stop_listed_watches(RegistryFollow *follow) {
                         store_watch_stop(&follow->parts[i].watch);
 }
 
-/* How many revisions the watch has missed. Less than 0 if its position is in a history that the store has lost. */
+/* Returns how many revisions the watch has missed. The result is negative if the watch is at a
+ * revision that the store has lost. */
 static int64_t part_count_behind(const RegistryFollowPart *part) {
         return part->is_list_only
                        ? 0

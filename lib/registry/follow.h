@@ -118,12 +118,14 @@ void registry_follow_refresh(RegistryFollow *follow);
  * unless the registry polls; after a gap, the watcher must read them by other means. */
 void registry_follow_keep(RegistryFollow *follow, bool keeps);
 
-/* Say whether another machine writes the `is_noticed` keys. If so, their records are reported like any. */
+/* Say whether another machine writes the `is_noticed` keys. If so, their records are reported in
+ * full, like those of other keys. */
 void registry_follow_mirror(RegistryFollow *follow, bool is_mirror);
 
-/* A watch does not say how far it has come while nothing changes. These add a mark on this lease for each
- * `is_long` key, which only that watch gets; and tell whether all of them have reported everything up to the
- * revision of that commit, apart from gaps. */
+/* A watch does not report its progress while nothing changes. So the first function adds a mark to
+ * `write`, on this lease, for each `is_long` key; only that key's watch sees the mark. The second
+ * function tells whether all these watches have reported everything up to `revision`, the revision
+ * of that commit, apart from gaps. */
 void registry_follow_put_marks(const RegistryFollow *follow, RegistryWrite *write, int64_t lease);
 bool registry_follow_has_reached(const RegistryFollow *follow, int64_t revision);
 

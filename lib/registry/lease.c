@@ -81,7 +81,8 @@ static void lease_on_failed(Lease *lease, int status) {
                                             LEASE_BACKOFF_MIN_US + spread_us,
                                             LEASE_BACKOFF_MAX_US + 4 * spread_us);
 
-        /* An overloaded etcd renews only in short gaps between its writes, and a try costs it little. */
+        /* Try often just before the lease ends. An overloaded etcd renews leases only in short gaps
+         * between its writes, and a try costs it little. */
         if (spread_us > 0 && lease_is_ending(lease) && store_is_connected(lease->store))
                 delay_us = MIN(delay_us,
                                env_random_below(loop_env(lease->loop), LEASE_LAST_PAUSE_US));
@@ -90,8 +91,8 @@ static void lease_on_failed(Lease *lease, int status) {
         lease->fn(lease, LEASE_FAILED);
 }
 
-/* A store that has stalled answers thousands at once, and they must not all come back at once. So a long
- * lease is renewed at fixed times, which are random for each machine. */
+/* After a stall, a store answers thousands of machines at once, and their next renewals must not all
+ * arrive together. So a long lease is renewed at fixed times, with a random offset for each machine. */
 static uint64_t lease_next_turn_us(Lease *lease) {
         const uint64_t third_us = lease_third_us(lease);
 
@@ -162,7 +163,8 @@ static void on_renewed(StoreRequest *request, int status, const StoreReply *repl
                 return;
         }
 
-        /* A move of the store gives each machine a long lease, only for the time until it has followed. */
+        /* A move of the store gives each machine a long lease. That TTL is meant to last only until
+         * the machine has followed, so it is not adopted. */
         if (!was_proven && lease->adopts_any_ttl)
                 lease->wanted_ttl_s = reply->lease_ttl_s == REGISTRY_MIGRATE_LEASE_S
                                               ? CLUSTER_TTL_MIN_S

@@ -56,7 +56,8 @@ static bool key_is(const BlockingStore *store, RecordKind kind, const StoreKv *k
                 !record_key_is_complete(&(RecordKey){ .kind = kind }));
 }
 
-/* The history is copied, but lags behind the other records, so its changes are no reason to copy again. */
+/* The history is copied too. But it is written some time after the changes that it describes, so a
+ * change in it is no reason to copy again. */
 static bool is_history(const BlockingStore *store, const StoreKv *kv) {
         return key_is(store, RECORD_BATCH, kv) || key_is(store, RECORD_HEAD, kv) ||
                key_is(store, RECORD_INDEX, kv);

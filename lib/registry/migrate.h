@@ -34,11 +34,11 @@ typedef struct RegistryMigrateReport {
         size_t n_endpoints;
 } RegistryMigrateReport;
 
-/* Copy the records between stores with one loop and one prefix. The target is closed meanwhile, so that
- * no daemon mistakes a part for the whole. It is checked and opened at the end, and stays closed if the
- * copy fails. A source that was closed for the copy is opened again if the copy fails. Returns 0;
- * REGISTRY_MIGRATE_E_CHANGED with a message, if the source was not closed and has changed meanwhile; or a
- * negative errno with a message:
+/* Copy the records between two stores, which must have the same loop and the same prefix. The
+ * target is closed meanwhile, so that no daemon mistakes a part for the whole. It is checked and
+ * opened at the end, and stays closed if the copy fails. A source that was closed for the copy is
+ * opened again if the copy fails. Returns 0; REGISTRY_MIGRATE_E_CHANGED with a message, if the
+ * source was not closed and has changed meanwhile; or a negative errno with a message:
  *
  *   -EEXIST   the target is not empty
  *   -EBUSY    machines are members of the target, or one of the stores is closed */

@@ -26,8 +26,8 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
                 return;
         }
 
-        /* The random delay keeps clients from all listing at once when a store comes back. It is up to two
-         * minutes longer with the longest lease time. */
+        /* The random delay keeps clients from all listing at once when a store comes back. It is up
+         * to two minutes longer with the longest lease time. */
         spread_us = REGISTRY_REFRESH_SPREAD_US + 5 * store_allowance_us(registry->store);
         if (registry->was_connected)
                 timer_set_in(registry->loop, &registry->refresh,

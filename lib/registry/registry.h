@@ -90,8 +90,9 @@ void registry_set_base(Registry *registry, int64_t base);
  * from the base epoch * REGISTRY_EPOCH_REVISIONS. So each generation tells which epoch it is from. */
 enum { REGISTRY_EPOCH_REVISIONS = 100000 };
 
-/* From now on, believe a store only once its epoch has been read. A lower one than `known` counts as set
- * back. So does a higher one, unless it is the first store. Call it before the loop runs. */
+/* From now on, trust a store only after its epoch has been read. A store with a lower epoch than
+ * `known` counts as set back. So does a store with a higher epoch, unless it is the first that this
+ * registry connects to. Call this before the loop runs. */
 void registry_check_epoch(Registry *registry, uint64_t known);
 
 /* The epoch that the registry has accepted, or was given; and the base of that epoch. */
@@ -104,7 +105,7 @@ uint64_t registry_store_epoch(const Registry *registry);
 /* Is the epoch still the one that was given, because no store has been accepted yet? */
 bool registry_awaits_epoch(const Registry *registry);
 
-/* The newest change that the store has reported, by which a store that has lost changes is recognised. */
+/* The newest change that the store has reported. A store that lacks it has lost changes. */
 typedef struct RegistryWitness {
         int64_t base;     /* registry_base() at that time */
         int64_t revision; /* 0 = there is none */
@@ -115,8 +116,9 @@ typedef struct RegistryWitness {
 /* Get it; valid until control returns to the loop. */
 RegistryWitness registry_witness(const Registry *registry);
 
-/* Believe a store only if it has this change that an earlier run has seen, or if the records were moved or
- * restored into it since. Call it before the loop runs. Returns 0, -ENOMEM or -ENOBUFS. */
+/* Trust a store only if it has the change `witness`, which an earlier run has seen, or if the
+ * records were moved or restored into it since. Call this before the loop runs. Returns 0, -ENOMEM
+ * or -ENOBUFS. */
 int registry_expect(Registry *registry, const RegistryWitness *witness);
 
 /* The underlying store, for leases and its state. Borrowed. */
@@ -126,8 +128,8 @@ Store *registry_store(const Registry *registry);
  * Borrowed. */
 const char *registry_prefix(const Registry *registry);
 
-/* Write a complete key as text, without the prefix. Returns 0, -ENOMEM, or -ENOBUFS if it needs more than
- * `n_bytes` with its NUL. */
+/* Write a complete key as text, without the prefix. Returns 0, -ENOMEM, or -ENOBUFS if it needs
+ * more than `n_bytes` with its NUL. */
 int registry_key_name(const Registry *registry, const RecordKey *key, char *ret_name,
                       size_t n_bytes);
 

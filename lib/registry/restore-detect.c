@@ -24,12 +24,14 @@
  * at which it was found. So the right store is trusted again after clients were connected to a
  * wrong one.
  *
- * Before all that, a machine that has joined by token reads the epoch in the record `cluster`. A store with
- * a lower one has been replaced by a restore. It is asked again from time to time, since records may be on
- * their way into it. A higher one is accepted only by a registry that has believed no store yet.
+ * Before all that, a machine that has joined by token reads the epoch in the record `cluster`. A
+ * store with a lower epoch has been replaced by a restore. That store is asked again from time to
+ * time, since records may be on their way into it. A higher epoch is accepted only by a registry
+ * that has not yet trusted any store.
  *
- * The first witness may be that of an earlier run (registry_expect()). It counts only in a store with the same
- * `origin`. With a higher one the records have been moved since, and a lower one is asked again like an epoch.
+ * The first witness may be that of an earlier run (registry_expect()). It counts only in a store
+ * with the same `origin`. A higher `origin` means that the records have been moved since. A store
+ * with a lower `origin` is asked again, as for a lower epoch.
  *
  * Revisions in answers to reads are those of the whole store. No member of etcd answers from its
  * own state alone, because linearizable reads wait for the others.

@@ -122,7 +122,8 @@ static int commands_of_ops(Etcd__RequestOp *const *ops, size_t n_ops, Arena *are
                 return -ENOMEM;
 
         for (size_t i = 0; i < n_ops; i++) {
-                /* An empty operation is answered as etcd does. The others share one member of a union. */
+                /* An empty operation gets the same error as from etcd. All other kinds share one
+                 * union, so `range` serves for each of them. */
                 int r = ops[i]->request_case == ETCD__REQUEST_OP__REQUEST__NOT_SET
                                 ? STORE_E_ABSENT
                                 : serve_command_of(&ops[i]->range->base, arena, &commands[i]);

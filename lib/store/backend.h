@@ -20,8 +20,8 @@ typedef struct StoreVtable {
         int (*range)(Store *store, StoreRequest *request, const StoreRange *range,
                      uint64_t timeout_us);
         int (*txn)(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us);
-        /* Grant, keep alive, revoke or query, as request->kind says. Only a grant has a TTL, and may have
-         * `lease` 0: the store picks the number. */
+        /* Grant, keep alive, revoke or query, as request->kind says. Only a grant has a TTL. In a
+         * grant, `lease` may be 0, to let the store pick the number. */
         int (*lease)(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
                      uint64_t timeout_us);
         int (*status)(Store *store, StoreRequest *request, uint64_t timeout_us);
@@ -47,7 +47,8 @@ typedef struct StoreLoad {
         uint64_t failed_us; /* requests from this time on are a new round; see `n_failures` */
         /* Beginning and end of a series of writes and renewals that took a second or more. */
         uint64_t behind_from_us, behind_until_us;
-        uint64_t unrenewed_us;  /* 1 + since when renewals have failed; 0 = they succeed */
+        /* Time of the first failed renewal, plus 1 so that 0 means that renewals succeed. */
+        uint64_t unrenewed_us;
         uint64_t rest_until_us; /* see store_postpone() */
         uint64_t returned_us;   /* by then the others that have lost their leases are back, too */
         int64_t lease_ttl_s;    /* of the lease that was granted or renewed last */

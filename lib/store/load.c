@@ -18,8 +18,9 @@ enum {
 
         /* A writer rests for up to this many times as long as a slow write took. */
         REST_ANSWERS = 4,
-        /* In a large cluster it also does, by what a write takes beyond this and the round trip, once for each such part of the
-         * additional lease time: 30 times with 60 s. */
+        /* In a large cluster a writer rests longer. It takes the time by which its write exceeded
+         * the round trip plus QUICK_WRITE_US, and rests for that time once per REST_TTL_US of
+         * additional lease time: 30 times with a TTL of 60 s. */
         QUICK_WRITE_US = 50 * US_PER_MS,
         REST_TTL_US = 1500 * US_PER_MS,
         REST_FAILURES = 2, /* after failed renewals: up to this many times as long as they failed */
@@ -45,11 +46,13 @@ static bool load_is_behind(const StoreLoad *load, uint64_t now_us) {
                now_us - load->behind_until_us < load_ttl_us(load) * 3 / 4;
 }
 
-/* A store that has worked off its backlog answers all machines within seconds. If they then sent all that has
- * waited, it would be behind again before the last of them has renewed.
+/* A store that has worked off its backlog answers all machines within seconds. If they then sent
+ * all their pending requests at once, the store would fall behind again before the last machine has
+ * renewed its lease. So each machine rests for a random time.
  *
- * Machines that have lost their leases return first, and write their states afterwards: for each 512 new watches,
- * etcd reads all that was written since the oldest of them was to begin, and writes nothing meanwhile. */
+ * Machines that have lost their leases first all rejoin, and only then write their states. The
+ * reason is that for every 512 new watches, etcd reads all that was written since the oldest
+ * starting revision among them, and writes nothing meanwhile. */
 static void load_note_renewal(Store *store, const StoreRequest *request, int status) {
         const uint64_t now_us = loop_now_us(store->loop);
         StoreLoad *load = &store->load;
@@ -181,8 +184,9 @@ bool store_postpone(const Store *store, LoopTimer *timer) {
         return true;
 }
 
-/* Thousands of writers may begin at once, on a store that is already stalled. It renews no lease until it
- * has worked off all their first writes, so those who need several anyway begin with the least. */
+/* Thousands of writers may begin at once, on a store that is already stalled. The store renews no
+ * lease until it has worked off all their first writes. So a writer that needs several writes
+ * anyway begins with a single operation. */
 size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_waiting, size_t n_max) {
         if (store->load.lease_ttl_s <= SMALL_TTL_S)
                 return n_max;

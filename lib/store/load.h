@@ -52,26 +52,27 @@ uint64_t store_retry_us(const Store *store, uint64_t first_us);
  * a small cluster's store answers quickly. */
 uint64_t store_spread_us(const Store *store);
 
-/* If the store of a large cluster has been behind with writes and renewals for so long that leases of healthy
- * machines may have ended, the lease time; otherwise 0. */
+/* Returns the lease time if the store of a large cluster has been behind with writes and renewals
+ * for so long that healthy machines may have lost their leases. Otherwise returns 0. */
 uint64_t store_overload_us(const Store *store);
 
-/* In a large cluster, a machine rests while its renewals fail, and then for a random time that grows with how
- * long they have failed. If it does now, set the timer to the end of that, when the caller asks again, and
- * return true. This is for what thousands would otherwise send at once. */
+/* Call this before a request that thousands of machines would otherwise send at once. In a large
+ * cluster, a machine rests while its renewals fail, and then for a random time that grows with how
+ * long they have failed. If it is resting now, this sets the timer to the end of the rest and
+ * returns true; ask again when the timer fires. */
 bool store_postpone(const Store *store, LoopTimer *timer);
 
 /* The longest such rest after a renewal has been answered; 0 in a small cluster. */
 uint64_t store_rest_max_us(const Store *store);
 
-/* If this machine has lost its lease to failed renewals: how long until all others that did have ended their
- * rests. Otherwise 0. */
+/* If this machine has lost its lease because renewals failed, returns the time until all other
+ * machines that lost theirs have ended their rests. Otherwise returns 0. */
 uint64_t store_until_returned_us(const Store *store);
 
-/* The pace of a writer that every machine has. etcd refuses renewals while it is a second behind with its
- * writes, so together they must leave it time. Each rests in proportion to how long its last write took. In a
- * large cluster it also begins with few operations, and writes more at once only while that goes quickly.
- * Zeroed, it may write. */
+/* Paces a writer that runs on every machine. etcd refuses renewals while it is a second behind with
+ * its writes, so the writers together must leave it time. Each writer rests in proportion to how
+ * long its last write took. In a large cluster it also begins with few operations, and puts more
+ * into a write only while writes are quick. A zeroed StorePace allows a write. */
 typedef struct StorePace {
         uint64_t until_us; /* no write before this */
         uint8_t n_doublings;
@@ -83,5 +84,6 @@ uint64_t store_pace_until_us(const StorePace *pace, const Store *store);
 /* How many operations the next write may have, if that many records wait: 1 to `n_max`. */
 size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_waiting, size_t n_max);
 
-/* A write has ended, with or without an answer. `has_more` says that it had no room for all operations. */
+/* A write has ended, with or without an answer. `has_more` says that more operations were waiting
+ * than fitted into it. */
 void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more);

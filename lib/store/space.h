@@ -13,8 +13,9 @@ typedef struct StoreSpace {
         bool is_full;        /* until a status says otherwise, or a put succeeds */
 } StoreSpace;
 
-/* The size at which the store refuses writes. For an etcd that does not report it (before 3.6), this is
- * etcd's default, or 0 once it has outgrown that. 0 for the built-in store, which only its disk limits. */
+/* Returns the size at which the store refuses writes, or 0 if none is known. etcd before 3.6 does
+ * not report it, so etcd's default is assumed until the store has outgrown that. The built-in store
+ * is limited only by its disk, and gets 0. */
 int64_t store_status_quota(const StoreStatus *status);
 
 /* Read what is known. */

@@ -255,10 +255,10 @@ int store_lease_query(Store *store, StoreRequest *request, int64_t lease, uint64
  * etcd that answer only root. Returns as store_range(). */
 int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
 
-/* List etcd's members, and ask each of them, without credentials other than a certificate. Members that
- * have not answered by the deadline, or have a name for an address, are reported as silent. Ends with 0,
- * -ENOMEM, STORE_E_TOO_LARGE, or STORE_E_UNREACHABLE, at once if there is no connection. Returns as
- * store_status(), or -EOPNOTSUPP. */
+/* List etcd's members, and ask each of them, without credentials other than a certificate. Members
+ * that have not answered by the deadline, or whose URL has a host name instead of an address, are
+ * reported as silent. Ends with 0, -ENOMEM, STORE_E_TOO_LARGE, or STORE_E_UNREACHABLE, at once if
+ * there is no connection. Returns as store_status(), or -EOPNOTSUPP. */
 int store_members(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
 
 /* Send this turn's requests now if possible, so that the store works while we do. */

@@ -55,8 +55,8 @@ struct StoreWatch {
 int store_watch_start(Store *store, StoreWatch *watch, StoreBytes key, StoreBytes end,
                       int64_t start_revision, StoreWatchFn fn);
 
-/* Report nothing before `revision`. A watch that may have reported that revision already is stopped. Does
- * nothing if it is off. */
+/* Make the watch report nothing before `revision`. If it may already have reported that revision,
+ * it is stopped. Does nothing if the watch is off. */
 void store_watch_skip(StoreWatch *watch, int64_t revision);
 
 /* Stop the watch; no callback follows. Does nothing if it is off. */

@@ -8,8 +8,9 @@
  * That one is unloaded again, or its whole tables would be read as well. A fetched algorithm holds a
  * reference to its provider, so one is kept to prevent the teardown.
  *
- * OpenSSL does not promise that this works. So other versions than the tested ones get a context with the
- * default provider, which takes 0.2 MB more. So does a process whose authority needs another algorithm.
+ * OpenSSL does not promise that this works. So untested versions of OpenSSL get a context with the
+ * default provider, which takes 0.2 MB more. That context is also used if a certificate authority
+ * needs an algorithm that is not offered.
  */
 
 #include <openssl/core_dispatch.h>

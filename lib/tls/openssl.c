@@ -363,7 +363,8 @@ static ssize_t engine_read(TlsSession *session, TlsInput *input, void *buffer, s
         done = SSL_read_ex(session->ssl, buffer, n_bytes, &n_read);
         session->input = NULL;
         if (done == 1) {
-                /* A peer that sends data has accepted our certificate: no refusal is left to explain. */
+                /* A peer that sends data has accepted our certificate. So the copy that was kept to
+                 * explain a refusal is no longer needed. */
                 X509_free(TAKE(session->subject.certificate));
                 return (ssize_t)n_read;
         }

@@ -19,8 +19,8 @@ OSSL_LIB_CTX *tls_library_new(unsigned major, unsigned minor);
 /* The context; the first call initialises OpenSSL. Never freed. NULL if it cannot be made. */
 OSSL_LIB_CTX *tls_library(void);
 
-/* Have tls_library() return a context with all algorithms from now on. Returns false if it does so already,
- * or without memory. */
+/* Have tls_library() return a context with all algorithms from now on. Returns false if it does so
+ * already, or if memory runs out. */
 bool tls_library_complete(void);
 
 /* Make it the default, for the functions of OpenSSL that take none. Returns the former default, or NULL

@@ -11,7 +11,8 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        /* The values that systemd accepts besides Rule.values. It ignores an assignment of any other. */
+        /* The kinds of value that systemd accepts besides Rule.values. systemd ignores an
+         * assignment of any other value. */
         ANY = 1 << 0, /* except an empty one */
         BOOLEAN = 1 << 1,
         TIME = 1 << 2,

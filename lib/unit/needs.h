@@ -68,8 +68,8 @@ int unit_needs_templates(const UnitFile *file, const char *name, StrList *ret_na
 /* A zeroed one is empty. */
 typedef struct StartOrder {
         HashMap nodes;
-        /* The templates that those added follow, and the units that were not yet added then. It has each
-         * once, and only grows. */
+        /* The names that the added units refer to: templates that they follow, and units that had
+         * not been added at that time. Each name is listed once, and the list only grows. */
         StrList named;
         size_t n_named_bytes; /* about the memory that these take */
         size_t max_named_bytes; /* beyond this, names that the graph lacks are ignored; 0 = no limit */
@@ -79,8 +79,8 @@ typedef struct StartOrder {
 /* Free everything and zero the struct. */
 void start_order_done(StartOrder *order);
 
-/* Add a unit, unless it was added with a file before. `file` may be NULL. Circles are reported only if they have a
- * unit with `is_new`. Returns 0 or -ENOMEM. */
+/* Add a unit, unless it was added with a file before. `file` may be NULL. A circle is reported only
+ * if one of its units was added with `is_new`. Returns 0 or -ENOMEM. */
 int start_order_add(StartOrder *order, const char *name, const UnitFile *file, bool is_new);
 
 /* Was the unit added, by this name or another of its service? */

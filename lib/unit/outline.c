@@ -43,8 +43,8 @@ static int add_if_long(UnitFile *file, const UnitOption *option, bool is_first) 
         return add_option(file, option, is_first);
 }
 
-/* Appends the option, as a further line, to the value of the first one after the header. The result prints
- * like the separate options. */
+/* Appends the option as a further line to the value of the section's first option, which saves
+ * memory. When the file is printed, the lines look like separate options. */
 static int add_as_line(UnitFile *file, const UnitOption *option, bool is_first) {
         UnitOutline *outline = container_of(file, UnitOutline, file);
         const char *const parts[] = { "\n", option->name, "=", requirements_spelling(option) };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Reads the text of a unit file from a client, in a few times the memory of the text. A UnitFile can take
- * 50 times as much, because a line of two bytes is an option.
+/* Reads the text of a unit file from a client, using only a few times as much memory as the text. A
+ * UnitFile can take 50 times as much, because even a line of two bytes is an option.
  *
  * Both functions spell out booleans as requirements_spell_out() does, and return like
  * unit_file_parse(). */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the sandbox of a service (systemd.exec(5)) keeps from its commands, and from its clients, as far as
- * its file tells. In doubt, and without memory, nothing is found. Pure. */
+/* Finds what the sandbox of a service (systemd.exec(5)) denies to its commands and its clients, as
+ * far as its file shows. In doubt, or if memory runs out, these functions find nothing. Pure. */
 
 #include "lib/unit/unit-file.h"
 
@@ -12,7 +12,8 @@ typedef struct SandboxRule {
         const char *exception; /* the setting that lets a path through; NULL if there is none */
 } SandboxRule;
 
-/* The rule that keeps a command from reading this absolute path, or from executing it; static, or NULL. */
+/* The rule that keeps a command from reading this absolute path, or from executing it; static, or
+ * NULL. */
 const SandboxRule *sandbox_forbids(const UnitFile *file, const char *path, bool executes);
 
 /* The name of the setting that gives the service a network of its own, or NULL. */

@@ -5,9 +5,11 @@
 
 #include "lib/unit/unit-file.h"
 
-/* Adds what it needs of an option to `file`. The option's strings are valid until it returns. `is_first`
- * means that the option is the first one after the header of a section. Returns 0 or -ENOMEM. */
+/* A callback that adds an option, or the parts of it that the caller needs, to `file`. The option's
+ * strings are valid only during the call. `is_first` means that the option is the first after the
+ * header of a section. Returns 0 or -ENOMEM. */
 typedef int (*UnitOptionFn)(UnitFile *file, const UnitOption *option, bool is_first);
 
-/* Pass each option of the text to `take`, and set `file->ignored_line`. Returns like unit_file_parse(). */
+/* Pass each option of the text to `take`, and set `file->ignored_line`. Returns like
+ * unit_file_parse(). */
 int unit_file_scan(const char *text, size_t n_bytes, UnitFile *file, UnitOptionFn take, Diag *diag);

@@ -62,8 +62,8 @@ bool unit_glob_is_valid(const char *pattern);
 
 /* Specifiers in the values of a unit file stand for parts of the unit's name. */
 
-/* `ret_value` = a copy of `value` with the specifiers %n %N %p %i replaced for the unit of this
- * name (rule 5.3 of tests/compatibility.md); they all stay if that is NULL or cannot be split, and
- * the remaining ones stay once the value has grown by 128 KiB. A continued value becomes one line, as for
- * systemd. The caller frees it. Returns 0 or -ENOMEM. */
+/* Set `ret_value` to a copy of `value` in which the specifiers %n %N %p %i are replaced for the
+ * unit `unit_name` (rule 5.3 of tests/compatibility.md). Nothing is replaced if `unit_name` is NULL
+ * or cannot be split, and replacing stops once the value has grown by 128 KiB. A continued value
+ * becomes one line, as for systemd. The caller frees the copy. Returns 0 or -ENOMEM. */
 int specifier_expand(const char *value, const char *unit_name, char **ret_value);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Loops over the objects in an array, an intrusive list or a hash map. Each declares `item` as a pointer
- * to `Type`, whose node is `member`. The container is evaluated at every step. */
+/* Loops over the objects in an array, an intrusive list or a hash map. Each declares `item` as a
+ * pointer to `Type`, whose node is `member`. The container is evaluated at every step. */
 
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/collections/list.h"

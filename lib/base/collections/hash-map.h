@@ -42,8 +42,8 @@ void hash_map_done(HashMap *map);
  * buckets cannot be allocated. If the map cannot grow later, it gets slower but stays correct. */
 int hash_map_put(HashMap *map, HashNode *node, const char *key);
 
-/* Allocate and link a zeroed object that begins with its node, and is followed by a copy of `key`,
- * to which the node points. The caller frees it. Returns NULL if out of memory, or if the key is taken. */
+/* Allocate and link a zeroed object that begins with its node, and is followed by a copy of `key`, to
+ * which the node points. The caller frees it. Returns NULL if out of memory, or if the key is taken. */
 void *hash_map_put_new(HashMap *map, const char *key, size_t object_bytes);
 
 /* The node of `key`, or NULL. */

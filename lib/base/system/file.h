@@ -33,7 +33,8 @@ int file_write_all(int fd, const void *bytes, size_t n_bytes);
 int path_format(char ret_path[PATH_MAX], const char *format, ...)
         __attribute__((format(printf, 2, 3)));
 
-/* Read the target of a symbolic link, as readlinkat(2) does. Returns false, with errno, if that fails. */
+/* Read the target of a symbolic link, as readlinkat(2) does. Returns false, with errno, if that
+ * fails. */
 bool file_read_link(int folder, const char *path, char ret_target[PATH_MAX]);
 
 /* For _cleanup_(), on a descriptor that may be negative, and on a stream that may be NULL. */
@@ -51,8 +52,8 @@ char *text_trim(char *text);
  * PATH.partial-PID; those that killed processes have left are removed. */
 int durable_write(const char *path, const void *bytes, size_t n_bytes, mode_t mode);
 
-/* Give a file or directory another name; a file's content is synced first. Without `replaces`, -EEXIST if
- * the name is taken. */
+/* Rename a file or directory; a file's content is synced first. Returns -EEXIST if the name is
+ * taken, unless `replaces` is set. */
 int durable_rename(const char *from, const char *to, bool replaces);
 
 /* Remove a file, if it exists. */

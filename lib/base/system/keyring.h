@@ -37,8 +37,9 @@ typedef struct Keyring {
         size_t n_keys;
 } Keyring;
 
-/* The path of the file, in `room`. `directory` is a list like $STATE_DIRECTORY, of which the first entry
- * counts; NULL = that variable, or else /var/lib/fleet. */
+/* Write the path of the keyring's file to `room`, and return it. `directory` is a list like
+ * $STATE_DIRECTORY, whose first entry is used. If it is NULL, that variable is used, or else
+ * /var/lib/fleet. */
 const char *keyring_path(const char *directory, char room[PATH_MAX]);
 
 /* Overwrite the keys with zeros. */

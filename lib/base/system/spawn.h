@@ -24,7 +24,7 @@ pid_t spawn_fork(const Spawn *spawn, sigset_t *ret_mask);
  * with NULL. Waits until it runs. Returns its ID or a negative errno, such as -ENOENT. */
 pid_t spawn_program(const Spawn *spawn, char *const *argv, char *const *environment);
 
-/* Run a program as above, and wait for its end. With `out`, its standard output is appended there. Returns
- * its exit status, or a negative errno: -ETIMEDOUT if it was killed after `timeout_us`, -EINTR if a signal
- * has ended it. */
+/* Run a program as above, and wait for its end. With `out`, its standard output is appended there.
+ * Returns its exit status, or a negative errno: -ETIMEDOUT if it was killed after `timeout_us`,
+ * -EINTR if a signal has ended it. */
 int spawn_run(char *const *argv, char *const *environment, Buf *out, uint64_t timeout_us);

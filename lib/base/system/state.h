@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The state directory: all that a machine keeps over a boot. It is the first entry of $STATE_DIRECTORY, or
- * /var/lib/fleet. No other code knows the names of its files; docs/recovery.md says what they hold.
+/* The state directory: all that a machine keeps over a boot. It is the first entry of
+ * $STATE_DIRECTORY, or /var/lib/fleet. No other code knows the names of its files; docs/recovery.md
+ * says what they hold.
  *
  * Changes are durable (durable.c). Functions that take a Diag return 0, or a negative errno with a
  * message. */

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Where the distribution keeps its certificate authorities. OpenSSL and libcurl look where they were built to look, and
- * the archive has Debian's builds of both. */
+/* Finds the distribution's bundle of certificate authorities. OpenSSL and libcurl look only at the
+ * path that they were built with, and fleet's archive has Debian's builds of both, also on other
+ * distributions. */
 
 #include <unistd.h>
 
 #include "lib/base/macro.h"
 
-/* The file to use in place of a library's default, `usual`; or NULL if that exists, is NULL, or no other is found. */
+/* Returns the bundle to use instead of `usual`, a library's default. Returns NULL if `usual` is
+ * NULL or exists, or if no other bundle is found. */
 static inline const char *trust_find_bundle(const char *usual) {
         static const char bundles[][56] = {
                 "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch */

@@ -27,7 +27,8 @@ int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted
  * PropertiesChanged. Returns 1, 0 if it is missing, or a negative errno. */
 int systemd_find_property(sd_bus_message *reply, const char *name, const char *type);
 
-/* The same as systemd_read_properties(), from the beginning of such an answer or of PropertiesChanged. */
+/* Like systemd_read_properties(), but start at the beginning of the message, which may also be a
+ * PropertiesChanged signal. */
 int systemd_reread_properties(sd_bus_message *message, const SystemdProperty *wanted,
                               size_t n_wanted);
 
@@ -37,7 +38,8 @@ uint32_t systemd_read_job(sd_bus_message *message);
 /* Read the answer to Get. Returns false, and keeps the value, if it is an error or of another type. */
 bool systemd_read_value(sd_bus_message *reply, const char *type, void *ret_value);
 
-/* Go to the first string in the answer to Get. Returns false if it is an error, or no array of strings. */
+/* Move to the first string in the reply to Get. Returns false if the reply is an error, or is not
+ * an array of strings. */
 bool systemd_enter_strings(sd_bus_message *reply);
 
 /* The type of a property such as ExecStop. */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The files attached to units (File=, lib/unit/options/attached.h), on this machine: a folder for each unit,
- * within one that only root can enter. File operations are synchronous, as those of unit-directory.h.
+/* The files attached to units (File=, lib/unit/options/attached.h), on this machine: a folder for
+ * each unit, within one that only root can enter. File operations are synchronous, as those of
+ * unit-directory.h.
  *
- * A content is put there first, under its hash. The names appear when the unit's own file is
- * written, and go back with it if systemd refuses that. */
+ * An attached file is first stored in that folder under its hash. It gets its real name when the unit's
+ * own file is written. If systemd refuses the unit's file, the names are restored together with it. */
 
 #include <stddef.h>
 

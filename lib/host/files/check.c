@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The drop-in leaves starting a unit again to systemd (Restart=), which alone knows for certain whether
- * a unit that is down was stopped: by fleet, by an admin or by the guard. fleet-health only restarts
- * units that are active, and sets the pause before systemd's next start.
+/* The drop-in leaves it to systemd (Restart=) to start a unit again, because only systemd knows for
+ * certain whether a unit is down because fleet, an admin or the guard has stopped it. fleet-health
+ * only restarts units that are active, and sets the pause before systemd's next start.
  *
- * fleet-await runs with the unit's own rights: it gets the unit's environment, LD_PRELOAD included. It is
- * left out where it would have more rights, cannot run, or would change the unit's files. */
+ * fleet-await runs with the unit's own rights: it gets the unit's environment, LD_PRELOAD included.
+ * It is left out where it would have more rights, cannot run, or would change the unit's files. */
 
 #include "lib/host/files/check.h"
 

@@ -4,18 +4,19 @@
 /* The files of health checks, which fleetd, fleet-health and fleet-await share. NAME is that of the
  * service.
  *
- *   <link_directory>/NAME.d/90-fleet-health.conf   fleetd: the drop-in, which also describes the check
- *   <link_directory>/fleet-check-NAME              fleet-health: the service that runs a command
- *   <runtime>/checks/address       fleetd: the machine's address
- *   <runtime>/checks/running       fleet-health: exists while it runs; results count only then
- *   <runtime>/checks/NAME          fleet-health: the result; fleetd removes it before a start, and
- *                                  resets it to CHECK_STARTING to ask for a new probe
- *   <runtime>/checks/passed/NAME   fleet-health: the invocation that has passed; with fleet-await,
- *                                  only until it is active. Followed by check_ended_suffix if the main
- *                                  process has ended instead
- *   <runtime>/checks/pause/NAME    fleet-health: the time (env_now_us()) before which it must not start,
- *                                  and how long one command may wait for that
- *   <runtime>/checks/output/NAME   fleet-health: a FIFO for the output of its command
+ *   <link_directory>/NAME.d/90-fleet-health.conf
+ *                                       fleetd: the drop-in, which also describes the check
+ *   <link_directory>/fleet-check-NAME   fleet-health: the service that runs a command
+ *   <runtime>/checks/address            fleetd: the machine's address
+ *   <runtime>/checks/running            fleet-health: exists while it runs; results count only then
+ *   <runtime>/checks/NAME               fleet-health: the result; fleetd removes it before a start,
+ *                                       and resets it to CHECK_STARTING to ask for a new probe
+ *   <runtime>/checks/passed/NAME        fleet-health: the invocation that has passed; with
+ *                                       fleet-await, only until the unit is active. Followed by
+ *                                       check_ended_suffix if the main process has ended instead
+ *   <runtime>/checks/pause/NAME         fleet-health: the time (env_now_us()) before which the unit
+ *                                       must not start, and how long one command may wait for that
+ *   <runtime>/checks/output/NAME        fleet-health: a FIFO for the output of the check's command
  */
 
 #include <limits.h>
@@ -61,8 +62,8 @@ typedef struct CheckSpec {
  * Returns 0, -ENOMEM, or -EINVAL with the reason. */
 int check_print_drop_in(const char *name, const char *text, Buf *out, Diag *diag);
 
-/* Read the check from that drop-in. Returns 0, -ENOENT if the service has none, -EBADMSG, or an error of
- * file_read(). Call check_spec_done() in any case. */
+/* Read the check from the service's drop-in. Returns 0, -ENOENT if the service has none, -EBADMSG,
+ * or an error of file_read(). Call check_spec_done() in any case. */
 int check_spec_read(const char *link_directory, const char *name, CheckSpec *ret_spec);
 
 /* Free and zero. */

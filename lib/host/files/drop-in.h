@@ -27,9 +27,9 @@ int drop_in_link(const char *link_directory, const char *name, const char *file,
  * errno. */
 int drop_in_remove(const char *link_directory, const char *name, const char *file);
 
-/* Write the file, or remove it if `text` is NULL. The text must follow from the unit's own file. Units
- * that get the same text one after the other share a file, which saves each a page of /run. Returns 0 or
- * a negative errno. */
+/* Write the file, or remove it if `text` is NULL. The text must depend only on the unit's own file.
+ * Units that get the same text one after the other share a file, which saves each a page of /run.
+ * Returns 0 or a negative errno. */
 int drop_in_set(const char *link_directory, const char *name, const char *file, const char *text);
 
 /* The files by which a service gets fleet's names; fleetd and fleet-names share them. */

@@ -23,8 +23,9 @@
 
 static const char drop_in_name[] = "50-fleet-exclusive.conf";
 
-/* systemd applies drop-ins in the order of their names, so this link to the drop-in comes after those of
- * the machine. The drop-in itself keeps its name, under which an older fleetd changes and removes it. */
+/* systemd applies drop-ins in the order of their names, so a link with this name makes fleet's
+ * drop-in override the machine's own. The drop-in itself keeps its old name, because an older
+ * fleetd changes and removes it by that name. */
 static const char last_name[] = "~fleet-exclusive.conf";
 
 /* Overwrites the spare file, and swaps the two. What is left of a longer line does not

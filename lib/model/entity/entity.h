@@ -131,8 +131,8 @@ typedef struct Page {
 } Page;
 DECLARE_ENTITY(Page, page)
 
-/* Units of one wait or batch: as many operations as a transaction can hold. One more is decoded, so that
- * the API can refuse the request. */
+/* The most units in one wait or batch, which is the number of operations that a transaction can
+ * hold. The decoder accepts one more, so that the API can see the excess and refuse the request. */
 enum { REQUEST_UNITS_MAX = 4096 };
 
 /* The body of POST units: a Page of which only the units are read. */
@@ -165,7 +165,8 @@ typedef struct MetadataChange {
 
 /* Decode the body of PATCH machines. The whole list is checked first. A value may be a string,
  * {"value":"..."} or {"Value":"..."}. On -EBADMSG, `diag` contains one of the messages of fleet
- * 1.0. -E2BIG is as for schema_decode_body(). The caller frees the changes with metadata_changes_free(). */
+ * 1.0. -E2BIG is as for schema_decode_body(). The caller frees the changes with
+ * metadata_changes_free(). */
 int metadata_changes_decode(const char *json, size_t n_bytes, MetadataChange **ret_changes,
                             size_t *ret_n, Diag *diag);
 void metadata_changes_free(MetadataChange *changes, size_t n_changes);

@@ -20,8 +20,8 @@ enum {
 typedef struct HistoryQuery {
         uint64_t since_ms, until_ms; /* since the epoch, inclusive; the event must overlap them */
         const StrList *units;        /* whole names, or globs for unit_glob_matches() */
-        /* IDs or at least their first 8 digits, or host names with or without the domain. A move matches
-         * both of its machines. */
+        /* IDs or at least their first 8 digits, or host names with or without the domain. A move
+         * matches both of its machines. */
         const StrList *machines;
         const StrList *authors; /* "anna" also matches "anna@laptop" and "cert:anna" */
         uint32_t kinds;         /* HISTORY_KIND() of each */

@@ -33,8 +33,9 @@ typedef struct LogsRequest {
         const char *output; /* a format of journalctl */
         const char *fields; /* for formats that show fields: only these, however long */
         bool follows;
-        /* Unless `to_ms` is 0: only this time of a stay (lib/model/stays.h), without `since`, `after` and
-         * `follows`. Inclusive, since the epoch. */
+        /* Unless `to_ms` is 0, show only this part of a stay (lib/model/stays.h). It is not
+         * combined with `since`, `after` or `follows`. Both times are inclusive, and count from the
+         * epoch. */
         uint64_t from_ms, to_ms;
         /* The machine's ID, to follow its journal whatever the boot. In a container, a sandboxed
          * service may see the boot ID of the host, which no entry has. */

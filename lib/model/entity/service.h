@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A service: a template with its instances, or a single or global unit. What belongs to one, and how its
- * copies are counted, is decided here for GET services (docs/api.md), top and ui. */
+/* A service is a template with its instances, or a single or global unit. This file decides which units
+ * belong to a service and how its copies are counted, for GET services (docs/api.md), top and ui. */
 
 #include "lib/model/health.h"
 #include "lib/unit/unit-name.h"

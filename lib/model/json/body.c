@@ -2,9 +2,10 @@
 
 /* The parser for bodies of requests: see json_in_parse_body().
  *
- * jansson's tree of "[{},{},...]" takes 75 times the size of the text. So this parser checks the elements
- * of an array, frees them, and keeps only their place in the text. json_in_get_item() parses them again,
- * one at a time. The arena of in.c cannot free single elements, so these trees use malloc().
+ * jansson's tree of "[{},{},...]" takes 75 times the size of the text. So this parser checks the
+ * elements of an array, frees them, and keeps only their place in the text. json_in_get_item()
+ * parses them again, one at a time. The arena of in.c cannot free single elements, so these trees
+ * use malloc().
  */
 
 #include <assert.h>

@@ -14,8 +14,9 @@ typedef struct NamedSchema {
         const Schema *schema;
 } NamedSchema;
 
-/* Return the description; members whose schema is in `named` are references. NULL with a message if a
- * member has code of its own and no row in describe.c, or memory has run out. The caller owns the result. */
+/* Return the schema's description, which the caller owns. Members whose schema is in `named` become
+ * references. Returns NULL with a message if memory runs out, or if a member has its own encoder
+ * but no row in describe.c. */
 json_t *schema_describe(const Schema *schema, const NamedSchema *named, Diag *diag);
 
 /* The same, but return a reference if `schema` itself is in `named`. */

@@ -55,8 +55,8 @@ enum {
 /* The word for a value of an enum. */
 typedef char FieldWord[12];
 
-/* The words of a FIELD_WORD. An absent one is read as 0, but with FIELD_ALWAYS it is an error. Without a
- * `fault` nothing is an error. */
+/* The words that a FIELD_WORD may have. An absent field is read as 0, or is an error with
+ * FIELD_ALWAYS. If `fault` is NULL, neither an absent field nor an unknown word is an error. */
 typedef struct FieldWords {
         const FieldWord *words; /* by value */
         unsigned n_words;

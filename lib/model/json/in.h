@@ -24,9 +24,10 @@
  * tree keeps the memory of all later ones. */
 int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret_root, Diag *diag);
 
-/* The same for the body of a request, in little memory whatever its shape. The tree borrows the text, and
- * no other tree may exist meanwhile. In a large body, the arrays are stubs that only the next functions
- * can read. Also returns -E2BIG, with a message, beyond the budget in docs/limits.md. */
+/* The same for the body of a request, in little memory whatever its shape. The tree borrows the
+ * text, and no other tree may exist meanwhile. In a large body, the arrays are placeholders that
+ * only the functions below can read. Also returns -E2BIG, with a message, beyond the budget in
+ * docs/limits.md. */
 int json_in_parse_body(const char *json, size_t n_bytes, json_type type, json_t **ret_root,
                        Diag *diag);
 

@@ -74,9 +74,9 @@ bool history_index_may_have(const HistoryIndexRecord *index, const char *name);
 /* Gets an event, and may take it by zeroing it. A result other than 0 ends the batch. */
 typedef int (*HistoryEventFn)(struct Event *event, void *userdata);
 
-/* Decode a batch. With `needle`, only gaps and the lines that contain this text are decoded, which is
- * far cheaper; a needle that JSON would escape is ignored. Lines that do not parse and unknown kinds are
- * skipped. Returns 0, -ENOMEM, or the result of `fn`. */
+/* Decode a batch. With `needle`, only gaps and the lines that contain this text are decoded, which
+ * is far cheaper; a needle that JSON would escape is ignored. Lines that do not parse and unknown
+ * kinds are skipped. Returns 0, -ENOMEM, or the result of `fn`. */
 int history_batch_read(const char *text, size_t n_bytes, const char *needle, HistoryEventFn fn,
                        void *userdata);
 

@@ -14,8 +14,8 @@
 
 enum { REFUSALS_MAX = 64 }; /* most units in a list */
 
-/* A unit that a machine refuses because it has a local unit of that name, or because its systemd gave up
- * on it. */
+/* A unit that a machine refuses because it has a local unit of that name, or because its systemd
+ * gave up on it. */
 typedef struct Refusal {
         const char *unit;    /* owned: its name */
         const char *why;     /* owned: text for people */
@@ -53,9 +53,10 @@ typedef struct MachineRecord {
         Refusals refused;      /* units that it cannot run */
         const char *unhealthy; /* why it cannot start units, or NULL */
         Refusals unstarted; /* while unhealthy: its units that systemd was never asked to start */
-        /* After a restore: units that it has without an assignment. Each is to be placed here if its record
-         * has this generation, or if it has no machine. An entry with the generation 0 also confirms an
-         * assignment here (ScheduleRecord.is_unconfirmed). */
+        /* After a restore: the units that this machine has without an assignment. The leader is to
+         * place each here if the unit's record has the entry's generation, or if the unit has no
+         * machine. An entry with generation 0 also confirms an assignment to this machine
+         * (ScheduleRecord.is_unconfirmed). */
         Refusals found;
         bool is_leaving;       /* it is leaving the cluster and handing over its units */
         bool has_store;        /* it has the built-in store */

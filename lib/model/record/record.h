@@ -58,8 +58,8 @@ typedef struct ScheduleRecord {
         bool is_outgoing;  /* a global unit's new content excludes this machine: it keeps the former
                                  one until all others have the new one */
         bool shares_hostname; /* another machine has this one's host name */
-        /* It is from a backup, and the unit has local data: the machine has yet to confirm that it still
-         * had the unit when the store was restored (agent/restore/local-data.c). */
+        /* The assignment is from a backup, and the unit has local data. The machine has yet to
+         * confirm that it had the unit at the restore (agent/restore/local-data.c). */
         bool is_unconfirmed;
         uint32_t healthy_ms; /* the state is provisional until the unit has been up this long */
         uint64_t keeps;      /* as in UnitRecord */
@@ -81,8 +81,8 @@ typedef struct PlacementRecord {
         /* ID of the machine that has its data (engine/view/data-affinity.h), or NULL. */
         const char *home;
         const char *from; /* while an operation moves it: its old machine; else NULL */
-        /* While the unit stays where it was found after a restore, although the backup's content does not
-         * fit there: the first seven digits of that content's hash, as a number. Else 0. */
+        /* If the unit stays where it was found after a restore, although the backup's content does
+         * not fit there: the first seven digits of that content's hash. Otherwise 0. */
         uint32_t found;
         uint64_t moved_s; /* time of its last move, since the epoch; 0 = never */
         bool is_return;   /* it is moving back, because it failed on `from` */
@@ -356,8 +356,8 @@ typedef struct OriginRecord {
 } OriginRecord;
 DECLARE_RECORD(OriginRecord, origin_record)
 
-/* awaited/<machine>: a machine that has yet to follow a restore. Written by `fleetd restore`; deleted by
- * that machine's agent, or by the API when the machine is removed. */
+/* awaited/<machine>: a machine that has yet to follow a restore. Written by `fleetd restore`;
+ * deleted by that machine's agent, or by the API when the machine is removed. */
 typedef struct AwaitedRecord {
         const char *hostname; /* or NULL */
 } AwaitedRecord;
@@ -439,8 +439,8 @@ typedef struct RecordKey {
         RecordKind kind;
         /* With RECORD_HAS_MACHINE, its ID; SECRET, IN_SET, RELEASE: their name; or NULL. */
         const char *machine;
-        /* Unit name; FILE, BLOB: the hash; REMOVED: the slot; REPORT: the lease in hexadecimal;
-         * OPERATION, PROGRESS: the verb; SET, RELEASES: the set's name; RELEASE: the number; or NULL. */
+        /* Unit name, or NULL. FILE, BLOB: the hash; REMOVED: the slot; REPORT: the lease in hex;
+         * OPERATION, PROGRESS: the verb; SET, RELEASES: the set's name; RELEASE: the number. */
         const char *unit;
         /* ENDPOINT: alone, it stands for all records of this name; in a complete key it may be NULL,
          * since it follows from the unit. */

@@ -42,7 +42,8 @@ typedef struct Release {
         ReleaseOutcome outcome;
 } Release;
 
-/* Append its commit as people write it: "3f2a1c9", "3f2a1c9-dirty", or nothing. Errors as buf_append(). */
+/* Append its commit as people write it: "3f2a1c9", "3f2a1c9-dirty", or nothing. Errors as
+ * buf_append(). */
 int release_append_commit(const Release *release, Buf *out);
 
 /* The units of a release that have one content. That pins no secrets. */
@@ -86,7 +87,8 @@ void releases_settle(ReleasesRecord *record, uint64_t now_s);
 /* The release with this number, or NULL. */
 Release *releases_find(const ReleasesRecord *record, uint64_t number);
 
-/* The newest complete release from position `first` on, or NULL. With 1, that is where a rollback goes. */
+/* Returns the newest complete release at index `first` or later, or NULL. With `first` = 1, that is
+ * the destination of a rollback. */
 const Release *releases_complete(const ReleasesRecord *record, size_t first);
 
 /* Put a copy in front, with the next number. Returns 0 or -ENOMEM. */

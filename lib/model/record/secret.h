@@ -9,9 +9,9 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 
-/* secret/<name>/<version>: one value of a secret, encrypted (lib/loop/cipher.h). Written by the API.
- * In its RecordKey, `machine` is the name and `unit` the version (lib/unit/options/secret.h). A name never has
- * the same version with two values. */
+/* secret/<name>/<version>: one value of a secret, encrypted (lib/loop/cipher.h). Written by the
+ * API. In its RecordKey, `machine` is the name and `unit` the version (lib/unit/options/secret.h).
+ * The value of a version never changes. */
 typedef struct SecretRecord {
         const char *key;  /* ID of the key that has encrypted it; never NULL */
         const char *data; /* nonce, ciphertext and tag, in hexadecimal; never NULL */

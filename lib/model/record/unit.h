@@ -111,8 +111,8 @@ uint64_t unit_record_restart_on(const UnitRecord *record, const char *machine);
 /* Returns the largest generation of any request for this unit. */
 uint64_t unit_record_last_generation(const UnitRecord *record);
 
-/* Are the two records equal, apart from who wrote them, when and why (`by`, `is_claimed`, `at_s`, `edit`,
- * `is_judged`)? */
+/* Are the two records equal, apart from who wrote them, when and why (`by`, `is_claimed`, `at_s`,
+ * `edit`, `is_judged`)? */
 bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b);
 
 /* Copy all but `by`, which is for people: a leader keeps a copy of every record. Returns 0 or

@@ -12,7 +12,8 @@
 #define ENDPOINT_DOMAIN   "fleet.internal"
 #define ENDPOINT_MACHINES "machine" /* HOST.machine.fleet.internal; no unit has this name */
 
-/* How the reason of a unit begins that cannot be reached. A daemon recognises that of its predecessor by it. */
+/* The beginning of the reason of a unit that cannot be reached. After a restart, the daemon
+ * recognises such a reason by these words. */
 #define ENDPOINT_REASON "it is not announced"
 
 enum {
@@ -26,7 +27,7 @@ enum {
  * has a hyphen at an end. */
 bool endpoint_label(const char *text, size_t n_bytes, char ret_label[ENDPOINT_LABEL_BYTES]);
 
-/* The labels of a unit. Units with the same name share it: web.service, web.container, web@1.service. */
+/* The DNS labels of a unit. web.service, web.container and web@1.service all have the name "web". */
 typedef struct EndpointLabels {
         char name[ENDPOINT_LABEL_BYTES];     /* "web" for web@1.service */
         char instance[ENDPOINT_LABEL_BYTES]; /* "1"; empty if there is none, or it makes no label */

@@ -51,15 +51,16 @@ bool health_check_is_set(const UnitFile *file);
 /* Does it ask for a failing unit to be restarted? */
 bool health_check_restarts(const UnitFile *file);
 
-/* Read and validate the check of the unit `name`; its kind is HEALTH_CHECK_NONE if there is none. For a
- * template, or if `name` is NULL, what depends on specifiers is left out. Returns 0, -ENOMEM, or -EINVAL
- * with the reason in `diag` (may be NULL). Call health_check_done() in any case. */
+/* Read and validate the check of the unit `name`; its kind is HEALTH_CHECK_NONE if there is none.
+ * For a template, or if `name` is NULL, what depends on specifiers is left out. Returns 0, -ENOMEM,
+ * or -EINVAL with the reason in `diag` (may be NULL). Call health_check_done() in any case. */
 int health_check_read(const UnitFile *file, const char *name, HealthCheck *ret_check, Diag *diag);
 
 /* The same, only to validate. */
 int health_check_validate(const UnitFile *file, const char *name, Diag *diag);
 
-/* Does the unit's sandbox seem to forbid its probes? Then `ret_hint` names the setting, and what to do. */
+/* Does the unit's sandbox seem to forbid its probes? Then `ret_hint` names the setting, and what to
+ * do. */
 bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, Diag *ret_hint);
 
 /* Free and zero. */

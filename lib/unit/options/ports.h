@@ -35,7 +35,8 @@ int ports_read(Ports *ports, const UnitFile *file, const char *name);
 int ports_find_published(const UnitFile *file, const char *name, EndpointPort *port,
                          char ret_address[INET6_ADDRSTRLEN]);
 
-/* Does the file show that other machines cannot reach a Port=? Then `ret_hint` names the line to change. */
+/* Does the file show that other machines cannot reach a Port=? Then `ret_hint` names the line to
+ * change. */
 bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hint);
 
 /* Free and zero. */
