@@ -67,9 +67,10 @@ OwnAddress address_choose(const AddressFacts *facts) {
 
 /* ---- queries to the kernel */
 
-/* Finds the address from which this machine would send to the peer: through the given interface,
- * or, with NULL, through the one that the kernel chooses. For IPv4 that is never the second address of a
- * network, so `tries_peer` asks for the peer's own. */
+/* Finds the address from which this machine would send to the peer, through the given interface or,
+ * with NULL, through the one that the kernel chooses. For IPv4 the kernel never picks a secondary
+ * address of a network. So `tries_peer` first tries to bind to the peer's address, in case it is
+ * one of this machine's. */
 static bool find_source(const char *peer, const char *interface, bool tries_peer,
                         char ret_address[static ADDRESS_BYTES]) {
         const AddressList list = address_list_parse(peer, ANY_PORT);

@@ -39,8 +39,8 @@ bool address_is_here(const char *text);
  * Returns false, and writes "", if there is no route or only the loopback. */
 bool address_towards(const char *peer, char ret_address[static ADDRESS_BYTES]);
 
-/* Open a non-blocking socket that is readable when this machine's addresses change (rtnetlink(7)). Returns it, or a
- * negative errno. */
+/* Open a non-blocking socket that is readable when this machine's addresses change (rtnetlink(7)).
+ * Returns it, or a negative errno. */
 int address_watch(void);
 
 /* Find the interface of the default route with the lowest metric in the text of /proc/net/route or

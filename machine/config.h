@@ -81,9 +81,10 @@ static inline const char *or_null(const char *text) {
 }
 
 /* Read the configuration. `path` is the file, or NULL for CONFIG_DEFAULT_PATH if that exists.
- * `environment` holds "NAME=VALUE" strings up to a NULL (environ(7)). Things that are not errors but
- * worth knowing are added to `notices` as sentences, unless that is NULL. Returns 0; -ENOMEM; or a
- * negative errno with a message in `diag` that names the file, line and key, or the environment variable. */
+ * `environment` holds "NAME=VALUE" strings up to a NULL (environ(7)). Things that are not errors
+ * but worth knowing are added to `notices` as sentences, unless that is NULL. Returns 0; -ENOMEM;
+ * or a negative errno with a message in `diag` that names the file, line and key, or the
+ * environment variable. */
 int config_load(Config *ret_config, const char *path, char *const *environment, StrList *notices,
                 Diag *diag);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Judges the state on disk: is it whole, and is it this cluster's, this epoch's and this machine's, at this
- * address? The daemon, the commands and doctor all take cause and remedy from here. Pure. */
+/* Judges the state on disk: is it complete, and does it belong to this cluster, epoch, machine and
+ * address? The daemon, the commands and doctor all take the cause and the remedy from here. Pure. */
 
 #include "lib/base/system/state.h"
 #include "machine/witness.h"
@@ -39,7 +39,8 @@ typedef uint64_t StateFiles;
         (STATE_FILES(STATE_AUTHORITY_MACHINES) | STATE_FILES(STATE_AUTHORITY_PEOPLE) | \
          STATE_FILES(STATE_AUTHORITY_PEERS))
 
-/* What was found. What the caller has not looked at stays zero, and counts as sound. All is borrowed. */
+/* The facts to judge. Members that the caller has not looked at stay zero, which counts as sound.
+ * All pointers are borrowed. */
 typedef struct StateFacts {
         const char *machine; /* this one's ID */
         Witness witness;
@@ -59,7 +60,8 @@ typedef struct StateFacts {
         /* The built-in store on this machine. */
         bool has_builtin;
         bool has_backups;
-        bool has_joined_other; /* it has joined a store elsewhere, which its configuration does not name */
+        bool has_joined_other; /* the machine has joined another store, which its configuration does
+                                  not name */
         int64_t file, revision; /* as in Witness; 0 if it is missing or empty */
 
         /* The member of the replicated store on this machine. */
@@ -93,6 +95,6 @@ StateJudgement state_judge(const StateFacts *facts);
 /* Is the witness this machine's, of this epoch? */
 bool state_has_witness(const StateFacts *facts);
 
-/* Write the cause, and return the remedy, which is static; NULL, and "", if nothing is wrong. Both are in
- * lower case, without a full stop. */
+/* Write the cause to `ret_why`, and return the remedy, which is static. Both are in lower case,
+ * without a full stop. If nothing is wrong, the cause is "" and the remedy is NULL. */
 const char *state_explain(StateJudgement judgement, char ret_why[static STATE_WHY_BYTES]);

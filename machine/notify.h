@@ -37,8 +37,8 @@ void notify_start(Notify *notify, Loop *loop);
 /* Stop feeding the watchdog, and drop waiting messages. */
 void notify_stop(Notify *notify);
 
-/* Report that the daemon is reloading its configuration (until notify_ready()); that it is ready;
- * that it is stopping, and whether its units have left; or a status text, with a positive errno or 0. */
+/* Report that the daemon is reloading its configuration (until notify_ready()); that it is ready; that
+ * it is stopping, and whether its units have left; or a status text, with a positive errno or 0. */
 void notify_reloading(Notify *notify);
 void notify_ready(Notify *notify);
 void notify_stopping(Notify *notify, bool has_left);

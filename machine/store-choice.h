@@ -37,7 +37,8 @@ typedef struct StoreChoice {
         const char *warning; /* a sentence about what this choice leaves behind, or NULL */
 } StoreChoice;
 
-/* The facts that follow from the configuration; `answering` and `has_records` are left to the caller. */
+/* The facts that follow from the configuration; `answering` and `has_records` are left to the
+ * caller. */
 StoreFacts store_facts(const Config *config, const char *remembered);
 
 /* Does the configuration alone decide? */
@@ -50,8 +51,8 @@ StoreChoice store_choose(const StoreFacts *facts);
  * than the loopback needs. */
 const char *store_find_local_etcd(void);
 
-/* What store=auto has chosen before, for StoreFacts.remembered; NULL if that is not known. The caller frees
- * it. */
+/* What store=auto has chosen before, for StoreFacts.remembered; NULL if that is not known. The
+ * caller frees it. */
 char *store_recall(void);
 
 /* The settings of a configuration for etcd's client; borrowed from the arguments. */

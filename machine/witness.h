@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The last change that this machine has seen in the store, as it is kept over a boot. A store that lacks it
- * has lost records. The file is one line with the members below, separated by blanks. */
+/* The last change that this machine has seen in the store, as it is kept over a boot. A store that
+ * lacks it has lost records. The file is one line with the members below, separated by blanks. */
 
 #include <stdbool.h>
 #include <stdint.h>
