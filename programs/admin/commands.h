@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The subcommands of fleet-admin, listed in main.c, and what fleetd has to know of their results. Each gets
- * its name as argv[0], and returns an exit status, or a negative errno with a message. */
+/* The subcommands of fleet-admin, listed in main.c, and what fleetd has to know of their results.
+ * Each gets its name as argv[0], and returns an exit status, or a negative errno with a message. */
 
 #include "lib/base/diag.h"
 
@@ -20,15 +20,18 @@ int command_secure(int argc, char **argv, Diag *diag);
 /* members [--crl]: fleet-members.service (members/private.h), or only its first CRL. */
 int command_members(int argc, char **argv, Diag *diag);
 
-/* check ADDRESS, which fleetd runs. It repairs what a renewal of the certificate can repair, and prints the
- * three numbers of a StateJudgement; or nothing while a command is changing the machine. */
+/* check ADDRESS, which fleetd runs: judges the state on disk, and repairs what a renewal of the
+ * certificate can repair. It prints the three numbers of a StateJudgement, or nothing while another
+ * command is changing the machine. */
 int command_check(int argc, char **argv, Diag *diag);
 
-/* ports MACHINE, which `fleetctl doctor` runs. If that is this machine's ID, it prints a line for each machine with ports
- * that this one cannot reach: the message, a tab, and the remedy. */
+/* ports MACHINE, which `fleetctl doctor` runs. If MACHINE is this machine's ID, it prints a line
+ * for each other machine that has ports which cannot be reached from here. A line has the message,
+ * a tab, and the remedy. */
 int command_ports(int argc, char **argv, Diag *diag);
 
-/* renew [--force] [ADDRESS]: renews this machine's certificate if it is due, or does not name ADDRESS. */
+/* renew [--force] [ADDRESS]: renews this machine's certificate if it is due, or does not name
+ * ADDRESS. */
 int command_renew(int argc, char **argv, Diag *diag);
 
 /* serve: the authority, on the socket that systemd passes. */
@@ -39,23 +42,25 @@ int command_replace(int argc, char **argv, Diag *diag);
 
 enum { LOCATE_EXIT_REVOKED = 10 }; /* this machine was removed */
 
-/* locate [--replicated]: finds out why the store is away; see pki/locate.c. May return that exit status. */
+/* locate [--replicated]: finds out why the store does not answer; see pki/locate.c. May return
+ * LOCATE_EXIT_REVOKED. */
 int command_locate(int argc, char **argv, Diag *diag);
 
 /* What a machine does for the backups. */
 typedef enum BackupRole {
         BACKUP_ROLE_NONE,
         BACKUP_ROLE_COPIES, /* it keeps copies */
-        BACKUP_ROLE_MAKES, /* it makes them, and has no authority through which others could fetch them */
+        BACKUP_ROLE_MAKES,  /* it makes backups, but has no authority from which others could fetch
+                               them */
         BACKUP_ROLE_SHARES, /* it makes them, and others keep copies */
 } BackupRole;
 
 /* backup, which fleetd passes on: makes a generation now. */
 int command_backup(int argc, char **argv, Diag *diag);
 
-/* backups SOCKET MACHINE GENERATIONS store|client, which fleetd runs (fleetd/jobs/backups.c): does what is
- * due. Whatever the outcome, it prints three numbers: the seconds until it is to run again, or 0 for
- * never; the BackupRole; and the time of the newest backup here, or 0.
+/* backups SOCKET MACHINE GENERATIONS store|client, which fleetd runs (fleetd/jobs/backups.c): does
+ * what is due. Whatever the outcome, it prints three numbers: the seconds until it is to run again,
+ * or 0 for never; the BackupRole; and the time of the newest backup here, or 0.
  *
  * backups delete: deletes the generations on this machine. */
 int command_backups(int argc, char **argv, Diag *diag);

@@ -3,10 +3,10 @@
 
 /* How containers reach the resolver, and how other machines are kept from it.
  *
- * Port 53 of a bridge's own address belongs to podman's aardvark-dns. So the resolver has one address
- * for all containers, which a local route makes this machine's. A container sends to it by its default
- * route. But so could a neighbour on the machine's network: only the interface on which a packet arrives
- * tells them apart. */
+ * Port 53 of a bridge's own address belongs to podman's aardvark-dns. So the resolver has one
+ * separate address for all containers, and a local route assigns that address to this machine. A
+ * container reaches it by its default route. But a neighbour on the machine's network could send to
+ * it too, so the resolver tells the two apart by the interface on which a packet arrives. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -29,9 +29,10 @@ typedef struct Upstream {
         bool is_read;
 } Upstream;
 
-/* The servers in the text, which is changed, except those in `own`. A text that names no server means
- * 127.0.0.1, as it does for the C library, and then systemd-resolved, which needs no such file. The search
- * domains point into the text, or are NULL. Pure. */
+/* Return the servers that the text of a resolv.conf names, except those in `own`. The text is
+ * modified. If it names no server, the result is 127.0.0.1, as for the C library, followed by
+ * systemd-resolved, which needs no such file. `*ret_search` points to the search domains in the
+ * text, or is NULL. Pure. */
 UpstreamServers upstream_parse(char *text, const AddressList *own, const char **ret_search);
 
 /* The servers; the file is read again if it has changed. */

@@ -22,8 +22,8 @@ typedef struct Start {
         uint64_t timeout_us;
 } Start;
 
-/* Connects each time: systemd sends all its signals to the private socket, and drops it when it executes
- * itself again. */
+/* Makes a new connection for each read, because systemd sends all its signals to clients of its
+ * private socket, and drops them when it re-executes itself. */
 static int read_start(const char *runtime, const char *name, Start *ret_start) {
         _cleanup_(sd_bus_close_unrefp) sd_bus *bus = NULL;
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;

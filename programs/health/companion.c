@@ -116,8 +116,9 @@ static bool is_private(const UnitFile *file, const SandboxDirectory *kind) {
                (kind->specifier != 't' || boolean_parse(preserves ?: "no") != 0);
 }
 
-/* A word is "DIRECTORY[:LINK[:FLAGS]]". With a root of its own, the unit has the link `DIRECTORY` to the
- * private one only in its own namespace. */
+/* A word is "DIRECTORY[:LINK[:FLAGS]]". If the unit has its own root directory, the link from
+ * DIRECTORY to the private directory exists only in the unit's namespace, so the private directory
+ * is mounted in its place. */
 static int print_mount(const UnitFile *file, const SandboxDirectory *kind, const char *word,
                        Buf *out) {
         const int n = (int)strcspn(word, ":");
@@ -135,9 +136,10 @@ static int print_mount(const UnitFile *file, const SandboxDirectory *kind, const
                           key, c, n, word);
 }
 
-/* Given the setting itself, systemd would reset owner and mode for each run, and remove a runtime directory
- * after it. So the command gets only what follows from it: the variable, and the mounts. But only systemd can
- * mount a directory whose owner is mapped. */
+/* If the check's service had a setting such as RuntimeDirectory= itself, systemd would reset owner
+ * and mode for each run, and remove a runtime directory afterwards. So the service gets only the
+ * setting's effects: the variable and the mounts. The exception is a directory whose owner is
+ * mapped, which only systemd can mount. */
 static int print_directories(const Companion *companion, const SandboxDirectory *kind, Buf *out,
                              bool *has_modes) {
         const UnitFile *file = companion->settings;

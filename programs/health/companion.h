@@ -21,6 +21,6 @@ typedef struct Companion {
         int (*mapped_mode)(const char *path);
 } Companion;
 
-/* Append its unit file. `ret_has_modes`: it has the present mode of a directory, so it is good for one run
- * only. Errors as buf_append(). */
+/* Append the companion's unit file. Sets `ret_has_modes` if the file contains the present mode of a
+ * directory, and so is valid for only one run. Errors as buf_append(). */
 int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes);

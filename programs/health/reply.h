@@ -12,6 +12,6 @@ typedef struct ReplyStatus {
         size_t n_bytes;   /* of `text` */
 } ReplyStatus;
 
-/* Parse the beginning of a reply, skipping interim ones. Returns 0, -EAGAIN if more bytes are needed, or
- * -EBADMSG if it is not HTTP. */
+/* Parse the beginning of a reply, skipping interim ones. Returns 0, -EAGAIN if more bytes are
+ * needed, or -EBADMSG if it is not HTTP. */
 int reply_parse(const char *bytes, size_t n_bytes, ReplyStatus *ret_status);

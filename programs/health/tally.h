@@ -34,8 +34,8 @@ void tally_pass(Tally *tally, uint64_t now_us);
 /* What has passed or failed so far is about an earlier version of the started unit. */
 void tally_renew(Tally *tally, uint64_t now_us);
 
-/* A probe of a started unit has failed. Until the first pass, probes come more often than the interval, so
- * then their time counts, and not their number. */
+/* Count a failed probe of a started unit. Until the first pass, probes come more often than the
+ * interval, so the time for which they have failed counts instead of their number. */
 void tally_fail(Tally *tally, const HealthCheck *check, bool has_timed_out, uint64_t now_us);
 
 /* Say whether the unit is reloading. TimeoutStartSec= limits that, so failures do not count meanwhile.

@@ -188,7 +188,8 @@ static bool has_passed(const Checked *unit) {
                                 unit->name);
 }
 
-/* systemd does not end the start of a unit that is active early. After its time limit, failures count. */
+/* For a unit that is active early, systemd does not enforce the time limit of the start. So failed
+ * probes are ignored until that limit, and count afterwards. */
 static void follow_early_start(Checked *unit, ProbeOutcome outcome) {
         if (outcome == PROBE_PASSED && !has_passed(unit))
                 put_file(unit, check_passed_folder, unit->invocation);
@@ -236,8 +237,8 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         publish(unit);
         if (outcome == PROBE_PASSED && unit->phase == UNIT_STARTING)
                 put_file(unit, check_passed_folder, unit->invocation);
-        /* A version that has never passed gets one more interval, in which fleetd can reload the former. So
-         * does one that was just reloaded. */
+        /* A version that has never passed, or was just reloaded, gets one more interval before a
+         * restart. In that time fleetd can reload the former version. */
         if (outcome != PROBE_VOID && unit->phase == UNIT_UP && former != CHECK_STARTING &&
             now_us - unit->start_us >= STARTING_MAX_US &&
             tally_wants_restart(&unit->tally, &unit->spec.check, now_us))

@@ -72,8 +72,9 @@ static int find_flag(const char *command, const char *flag, const char **ret_val
         return 0;
 }
 
-/* Commands of the file run before those of drop-ins, so a health check finds the address. Where one more
- * command would reset the service's files, a service of its own records it just after the start. */
+/* Adds the commands that record the container's address. They run before the commands of drop-ins,
+ * so a health check finds the address. If one more command would make systemd reset the service's
+ * files, a separate service records the address just after the start. */
 static int add_address_commands(const Task *task, UnitFile *file, bool is_pod) {
         const bool is_apart = sandbox_resets_files(file);
         _cleanup_(buf_done) Buf command = buf_make(UNIT_FILE_MAX_BYTES);

@@ -48,7 +48,8 @@ static void print_failure(const char *subcommand, const char *why) {
         (void)fprintf(stderr, "fleetd store %s: %s\n", subcommand, why);
 }
 
-/* Notes that the admin has replaced the records of this machine's file: fleetd accepts it, and makes a backup. */
+/* Notes that the admin has replaced the records in this machine's store file, so that fleetd
+ * accepts the file and makes a backup. */
 static int adopt_file(Diag *diag) {
         return state_write(STATE_BACKUP_DUE, "", diag) ?: state_remove(STATE_WITNESS, diag);
 }
@@ -123,8 +124,8 @@ static void print_restored(const char *path, const char *from, const SqliteResto
                 "Units that have been changed since keep running, and `fleetctl doctor` names them.\n");
 }
 
-/* The machines would refuse a copy from before `fleetd restore` or a move, so it gets the epoch and the origin
- * that they know. A missing file is created. */
+/* Writes the epoch and the origin that the machines know into the copy. Otherwise they would refuse
+ * a copy from before a `fleetd restore` or a move. A missing file is created. */
 static int prepare_copy(const char *path, const ClusterRecord *cluster, int64_t base, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };
@@ -198,7 +199,8 @@ static int run_restore(const StoreArguments *arguments, Diag *diag) {
         return EXIT_SUCCESS;
 }
 
-/* ---- copy and open: copy the records to another store, and reopen a closed one (lib/registry/migrate.h) */
+/* ---- copy and open: copy the records to another store; reopen a closed one
+ * (lib/registry/migrate.h) */
 
 static void describe_copier(char *text, size_t n_bytes) {
         char host[256] = "?", now[64] = "";

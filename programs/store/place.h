@@ -12,8 +12,9 @@ typedef struct StorePlaceOptions {
         const char *where;    /* "builtin", a path, or URLs of etcd */
         const char *prefix;   /* of the keys */
         const Config *config; /* for URLs: its settings for etcd apply */
-        /* In place of these: a directory with STATE_MACHINES_CA, STATE_MACHINE_CERTIFICATE and
-         * STATE_MACHINE_KEY, for a store that fleet runs. NULL without `config` = the state directory. */
+        /* For a store that fleet runs, instead of `config`: a directory with STATE_MACHINES_CA,
+         * STATE_MACHINE_CERTIFICATE and STATE_MACHINE_KEY. If both are NULL, the state directory is
+         * used. */
         const char *directory;
         Loop *loop;    /* that of another place, which is closed later; NULL = one of its own */
         bool creates;  /* a missing file */

@@ -2,10 +2,11 @@
 
 /* One run on one machine. It looks at the folder and at the record `cluster`, and then:
  *
- *   has the built-in store, or is the chosen member   makes a backup if one is due, chooses the machines
- *                                                     for the copies, and writes both into the record
- *   is named for a copy                               fetches what it lacks
- *   is no longer named                                deletes what it has
+ *   has the built-in store, or is the chosen member   makes a backup if one is due, chooses the
+ *                                                     machines for the copies, and writes both
+ *                                                     into the record
+ *   is named for a copy                               fetches the backups that it lacks
+ *   is no longer named                                deletes its backups
  *
  * A cluster without units gets no automatic backup, so a store that has lost its records does not push
  * out the generations that have them. */
@@ -105,9 +106,9 @@ static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
         return r == -ENOKEY ? 0 : r;
 }
 
-/* Makes a new generation, with the authorities' files if this machine has them and a secrets key. The
- * caller has the folder's lock. Its name is later than another machine's last backup, and than all names
- * here, even if a clock is wrong. */
+/* Makes a new generation. It includes the authorities' files if this machine has both them and a
+ * secrets key. The caller holds the folder's lock. Even if a clock is wrong, the generation's name
+ * sorts after all names here, and after the last backup of any other machine. */
 static int write_generation(Run *run, Diag *diag) {
         const uint64_t after_s = run->cluster.backup.at_s;
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -144,7 +145,8 @@ static bool have_keys_changed(const Run *run) {
         return false;
 }
 
-/* A backup after a replacement displaces none: the admin may have chosen wrongly, and more than once. */
+/* A backup that is made because the store or its keys were replaced pushes out no older backup,
+ * since the admin may have restored the wrong state, even several times. */
 static int make_if_due(Run *run, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
         const uint64_t due_s = backup_due_in_s(run->head.at_s, machine_now_s());

@@ -29,8 +29,8 @@ int backup_folder_list(StrList *names, Diag *diag);
 /* Find the newest generation that is not damaged. -ENOENT if there is none. `ret_head` may be NULL. */
 int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head, Diag *diag);
 
-/* Make the folder, wait until no other process writes there, and remove what an interrupted one has left.
- * Closing the descriptor ends the lock. */
+/* Create the folder, wait for its lock, and remove what an interrupted process has left there.
+ * Closing the descriptor releases the lock. */
 int backup_folder_lock(int *ret_fd, Diag *diag);
 
 /* -ENOSPC unless the disk, which may be the store's, keeps a reserve after so many more bytes. */
@@ -45,8 +45,9 @@ int backup_folder_prune(size_t n_kept, Diag *diag);
 /* Write an entry for each file. -ENOKEY without a usable secrets key; then nothing was written. */
 int backup_authority_write(BackupWriter *writer, Diag *diag);
 
-/* Decrypt an entry of the type BACKUP_ENCRYPTED, with the keys in that file; NULL = this machine's. The
- * name is checked to be "authority/FILE". The caller frees both strings, the text with pki_secret_freep().
- * -ENOKEY if the secrets key is missing; -EKEYREJECTED if it is wrong or the entry was changed. */
+/* Decrypt an entry of the type BACKUP_ENCRYPTED, with the keys in the file `keyring`, or with this
+ * machine's if that is NULL. The name is checked to be "authority/FILE". The caller frees both
+ * strings, the text with pki_secret_freep(). -ENOKEY if the secrets key is missing; -EKEYREJECTED
+ * if it is wrong or the entry was changed. */
 int backup_authority_decrypt(const BackupEntry *entry, const char *keyring, char **ret_name,
                              char **ret_text, Diag *diag);

@@ -25,14 +25,15 @@ void backup_machines_done(BackupMachines *machines);
  * preferably one with copies. NULL if none is present. Borrowed. */
 const char *backup_choose_maker(const ClusterRecord *cluster, const BackupMachines *machines);
 
-/* Fill an empty list with the machines that are to keep copies of the backups of `maker`. Those that have
- * them stay; then come members, which have the authorities' keys anyway. A missing machine stays only if
- * no other can replace it. Returns 0 or -ENOMEM. */
+/* Fill an empty list with the machines that are to keep copies of the backups of `maker`. Machines that
+ * already keep copies come first. Then come the store's members, which have the authorities' keys
+ * anyway. A missing machine stays in the list only if no other can replace it. Returns 0 or -ENOMEM. */
 int backup_choose_copies(const ClusterRecord *cluster, const char *maker,
                          const BackupMachines *machines, StrList *copies);
 
-/* May this machine, whose newest backup is of `at_s`, delete its backups? Only if enough others are chosen,
- * by a record that is not older than they are, as that of a restored store is. */
+/* May this machine delete its backups, the newest of which was made at `at_s`? Only if the record
+ * names enough other machines for copies, and is not older than that backup. The record in a
+ * restored store may be older. */
 bool backup_is_relieved(const ClusterBackup *backup, const char *machine, uint64_t at_s);
 
 /* Seconds until the next backup is due, if the newest is of `at_s`, or 0 for none. */

@@ -157,7 +157,8 @@ int configure_check(const Setup *setup, Diag *diag) {
         _cleanup_(config_done) Config next = { 0 };
         int r = parse_edit(setup, &next, diag);
 
-        /* Once this machine has a certificate, the listener is likely its own fleetd, with a former fleet.conf. */
+        /* Once this machine has a certificate, a port in use probably belongs to its own fleetd,
+         * which still runs with the former fleet.conf. So the ports are not checked. */
         if (r < 0 || state_has(STATE_MACHINE_CERTIFICATE))
                 return r;
         if (!*setup->config.api_listen)

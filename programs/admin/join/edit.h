@@ -5,10 +5,12 @@
 
 #include "lib/base/diag.h"
 
-/* A text that is being changed. After a failure further changes do nothing, so check only at the end. */
+/* A text that is being changed. After a failure further changes do nothing, so check only at the
+ * end. */
 typedef struct Edit {
         char *text; /* owned; NULL counts as empty */
-        int error; /* the first: -ENOMEM, or -EINVAL for a syntax error or a value that no line can hold */
+        int error;  /* the first error: -ENOMEM, or -EINVAL for bad syntax or a value that no line
+                       can hold */
 } Edit;
 
 /* Free the text. */
@@ -17,8 +19,8 @@ void edit_done(Edit *edit);
 /* The value that counts for this key, which the caller frees; NULL if there is none, or on an error. */
 char *edit_get(const char *text, const char *key);
 
-/* Give the key this value, unless it has it. Its former lines become comments, and the new one follows the last
- * of them. With NULL, they only become comments. */
+/* Set the key to this value, unless it has it already. The key's former lines become comments, and
+ * the new line follows the last of them. If `value` is NULL, no new line is added. */
 void edit_set(Edit *edit, const char *key, const char *value);
 
 /* Delete the lines of the key. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The replicated store in `fleetd init` and `fleetd join` (docs/replicated.md). Errors as in setup.h. */
+/* The replicated store in `fleetd init` and `fleetd join` (docs/replicated.md). Errors as in
+ * setup.h. */
 
 #include "lib/model/record/cluster.h"
 #include "programs/admin/join/setup.h"
@@ -54,8 +55,9 @@ bool replicate_is_done(const Setup *setup);
 /* Refuse if the store that this machine uses cannot be moved. */
 int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag);
 
-/* The other machines will follow to a new store at `address`. Unless that `is_given`, or one of them uses it, replace it by
- * one that they use. Warn if some use another. */
+/* Choose an `address` for the new store that the other machines can reach. It is left alone if
+ * `is_given`, or if another machine already uses it; otherwise it is replaced by an address that
+ * they use. Warns if some machines use another address. */
 void replicate_suit_others(const Setup *setup, bool is_given, char address[static ADDRESS_BYTES]);
 
 /* Begin a new store at this address, before the machine's certificate is signed. */
@@ -73,22 +75,25 @@ int replicate_resume(Setup *setup, const char *address, Diag *diag);
  * another address. -EAGAIN if `address` is a lost one from fleet.conf. */
 int renumber_prepare(Setup *setup, const char *address, Diag *diag);
 
-/* replicate_resume(), which first moves the member to this address, if that was given by --address or the
- * machine has lost the member's. -EAGAIN without a quorum. */
+/* Like replicate_resume(), but first move the member to `address` if that was given by --address,
+ * or if the machine no longer has the member's address. Returns -EAGAIN without a quorum. */
 int renumber_member(Setup *setup, const char *address, Diag *diag);
 
 /* ---- further members (learner.c) */
 
-/* Refuse if the record shows a member with this machine's ID or addresses that must be removed first. */
+/* Refuse if the record shows a member with this machine's ID or addresses that must be removed
+ * first. */
 int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrList *addresses,
                   Diag *diag);
 
-/* Refuse if this former member stays out of the cluster, and has units that the member at `host` does not
- * have on it. Joining restarts fleetd, which would accept that store and stop them. */
+/* Refuse if this machine is a former member that stays out of the cluster, and runs units that the
+ * store at `host` does not assign to it. Joining restarts fleetd, which would accept that store and
+ * stop those units. */
 int learner_check_units(const Setup *setup, const char *host, Diag *diag);
 
 /* Make this member of the cluster a voting member of its store. */
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag);
 
-/* The URL at which this machine reaches the store that it serves: the built-in one, or else its member. */
+/* The URL at which this machine reaches the store that it serves: the built-in one, or else its
+ * member. */
 int etcd_own_url(const Config *config, EtcdUrl *ret_url, Diag *diag);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd init: this machine gets the authorities, and serves its built-in store by TLS, unless it uses etcd.
- * With --replicated it runs the first member of a replicated store instead (replicate.c). */
+/* fleetd init: this machine gets the authorities, and serves its built-in store by TLS, unless it
+ * uses etcd. With --replicated it runs the first member of a replicated store instead
+ * (replicate.c). */
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -485,9 +486,9 @@ static int start_replicated(Setup *setup, Init *init, Diag *diag) {
         return r ?: write_settings(setup, init, diag);
 }
 
-/* A machine that leaves its cluster for a new one sets its store file and backups aside: they are from
- * before it joined, or belong to that cluster. So does the secrets key, with which every machine of the new
- * cluster could read the former cluster's backups. */
+/* A machine that leaves its cluster for a new one sets its store file and backups aside, because
+ * they are from before it joined, or belong to the former cluster. It also sets the secrets key
+ * aside; otherwise every machine of the new cluster could read the former cluster's backups. */
 static int leave_cluster(Setup *setup, Diag *diag) {
         if (authority_is_here() || configure_uses_builtin(setup) ||
             !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))

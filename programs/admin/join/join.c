@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd join: exchanges a token for a certificate, and makes this machine a member. A machine whose certificate is
- * valid does not use the token, so the command can be repeated after that has expired. */
+/* fleetd join: exchanges a token for a certificate, and makes this machine a member. A machine
+ * whose certificate is valid does not use the token, so the command can be repeated after the token
+ * has expired. */
 
 #include <inttypes.h>
 #include <limits.h>
@@ -157,7 +158,8 @@ static int check_store(const Setup *setup, const Join *join, Diag *diag) {
                 r = configure_check_certificate(
                         setup, "etcd_certfile", config->etcd_certfile,
                         "this machine uses the certificate that it gets for the token", diag);
-        /* A store that is silent may be closed to this machine by now, or be an etcd that it has never used. */
+        /* A configured store that does not answer may have locked this machine out by now, or may
+         * be an etcd that the machine has never used. So go by its address. */
         if (!is_same && join->listed == LISTED_UNKNOWN)
                 is_same = !port || names_server(config, "http", join->host, port) ||
                           names_server(config, "http", join->grant.host, port) ||
@@ -290,7 +292,8 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
         return r;
 }
 
-/* The certificate is valid, but the machine is out. The authority knows whether it was removed, and may have moved. */
+/* The certificate is valid, but the machine is not in the cluster. Asks the authority whether the
+ * machine was removed, and notices if the authority has another address now. */
 static int inquire(const Setup *setup, Join *join, Diag *diag) {
         _cleanup_(freep) char *host = edit_get(join->settings.text, "host");
         int r = ask(setup, join, (PkiRequest){ 0 }, diag);
@@ -343,7 +346,9 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
                         diag, -EBADMSG,
                         "the settings of the cluster are damaged: give --force, with a valid token");
 
-        /* Later the admin may have moved the cluster to another store, or have put back a former fleet.conf. */
+        /* The store's settings are not always rewritten, because the admin may have moved the
+         * cluster to another store since the join. But a plain URL of the same store means that a
+         * former fleet.conf was put back. */
         if (join->has_new_settings || join->uses_builtin ||
             (port && names_server(&setup->config, "http", host, port))) {
                 edit_store(setup, join, host, port);
@@ -559,8 +564,8 @@ static int prepare_store(const Setup *setup, Join *join, Diag *diag) {
         return r;
 }
 
-/* Is the given address that of this machine's own authority? If not, its store may have been restored at
- * that address; or it is a clone, whose certificate names the original. */
+/* Is the given address that of this machine's own authority? If not, the store may have been
+ * restored at that address, or this machine is a clone whose certificate names the original. */
 static bool is_own_authority(const Join *join) {
         const bool is_elsewhere = address_is_reachable(join->host) && !address_is_here(join->host);
 

@@ -366,6 +366,7 @@ int learner_join(Setup *setup, const char *address, const char *version, Diag *d
         r = r ?: service_enable(setup, "fleet-authority.socket", diag);
         r = r ?: etcd_record(setup, false, diag);
 
-        /* Only a fleetd that starts with the authorities asks whether the store was restored elsewhere. */
+        /* Restart fleetd: it asks whether the store was restored elsewhere only if the authorities
+         * are there when it starts. */
         return r < 0 ? r : service_start_fleet(setup, diag);
 }

@@ -36,9 +36,9 @@ typedef struct SetupOptions {
         char typed[PKI_TOKEN_LINE_BYTES];
 } SetupOptions;
 
-/* Parse them; argv[0] is one of these words. Hides tokens from the process list, and asks for one if join
- * lacks it. Call setup_options_done() in any case. Returns 0, -ENOMEM, or -EINVAL with a message
- * that quotes no token. */
+/* Parse the command line; argv[0] is the subcommand, such as "init" or "join". Hides tokens from
+ * the process list, and asks for a token if join has none. Call setup_options_done() in any case.
+ * Returns 0, -ENOMEM, or -EINVAL with a message that quotes no token. */
 int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *diag);
 
 /* Free the members. */

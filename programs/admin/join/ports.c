@@ -46,7 +46,8 @@ static void try_address(Target *target, const struct addrinfo *found) {
 
                         if (fds[i] < 0)
                                 continue;
-                        /* Repeating connect(2) yields its outcome. Both families have the port there. */
+                        /* A second connect(2) returns the outcome of the first. The port has the
+                         * same offset in IPv4 and IPv6 addresses. */
                         to.v4.sin_port = htons(target->ports[i]);
                         error = connect(fds[i], &to.any, found->ai_addrlen) < 0 ? errno : 0;
                         if (error == EINPROGRESS || error == EALREADY) {
@@ -111,8 +112,8 @@ int ports_check(const Setup *setup, const char *url, Diag *diag) {
                        : 0;
 }
 
-/* Does a table of the kernel's (proc(5)) have an established connection between members that `matches`? It gets the
- * local address as the table spells it. */
+/* Does the kernel's table of connections at `path` (proc(5)) have an established connection between
+ * members that `matches` accepts? `matches` gets the local address as the table spells it. */
 static bool has_connection(const char *path, bool (*matches)(const char *local, bool is_inbound)) {
         FILE *table = fopen(path, "re");
         unsigned port, remote_port, state;

@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Finds the ports of the store and of the authority that this machine cannot reach, by connecting to them. Nothing is
- * sent. Functions block for up to two seconds a machine. Each message names the ports and both machines. */
+/* Finds the ports of the store and of the authority that this machine cannot reach, by connecting
+ * to them. Nothing is sent. Functions block for up to two seconds a machine. Each message names the
+ * ports and both machines. */
 
 #include "programs/admin/join/setup.h"
 
-/* Can this machine reach the port of this URL, https://HOST:PORT? Returns 0, or -EAGAIN with a message. */
+/* Can this machine reach the port of this URL, https://HOST:PORT? Returns 0, or -EAGAIN with a
+ * message. */
 int ports_check(const Setup *setup, const char *url, Diag *diag);
 
-/* Does another member of the replicated store connect to the one here, within two seconds? Returns 0, or -EAGAIN with a
- * message that names `other`, which ought to. */
+/* Wait up to two seconds for another member of the replicated store to connect to this machine's
+ * member. Returns 0, or -EAGAIN with a message that names `other` as the member that should connect. */
 int ports_check_inbound(const Setup *setup, const char *other, Diag *diag);
 
-/* Has the member here a connection to another from an IPv6 address that this machine no longer has? Does not block. */
+/* Is this machine's member connected to another member from an IPv6 address that the machine no
+ * longer has? Does not block. */
 bool ports_has_dead_connection(void);
 
-/* Append a message for each machine with ports that this one needs and cannot reach. Returns 0 or -ENOMEM. */
+/* Append a message for each machine with ports that this one needs and cannot reach. Returns 0 or
+ * -ENOMEM. */
 int ports_list_closed(const Setup *setup, StrList *messages);
 
 /* Print these messages to standard error, each after `prefix`. */

@@ -2,10 +2,12 @@
 
 /* fleetd init on a machine whose address has changed. A member of the replicated store keeps its data:
  *
- *   sign for both addresses --> etcd's peer URL --> etcd.env --> restart etcd --> fleet.conf --> `cluster`
+ *   sign for both addresses --> etcd's peer URL --> etcd.env --> restart etcd --> fleet.conf
+ *   --> the record `cluster`
  *
- * The peer URL changes through etcd's log, so no write is lost, and it takes a quorum. Two members talk as
- * long as one of them can connect to the other. The record comes last: until then a run does it all again. */
+ * The peer URL is changed through etcd's log, so no write is lost, but a quorum is needed. Two
+ * members can talk as long as either can connect to the other. The record is changed last, so after
+ * an interruption the next run repeats all steps. */
 
 #include <stdio.h>
 

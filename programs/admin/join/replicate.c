@@ -2,7 +2,8 @@
 
 /* fleetd init --replicated: the first member of the store.
  *
- *   start etcd --> serve the present store --> close and copy it --> write fleet.conf --> restart fleetd
+ *   start etcd --> serve the present store --> close and copy it --> write fleet.conf
+ *   --> restart fleetd
  *
  * Until fleet.conf names the new store nobody uses it, so an interrupted run begins again. The other
  * machines follow when the present store goes away (fleetd/jobs/locate.c). */

@@ -4,8 +4,9 @@
  *
  *   open --init--> plain and TLS --all members have joined, or --close--> TLS --discard--> secured
  *
- * Until the last step anybody may have written tokens and roles. So from before the authority exists until then, it
- * accepts only the tokens that init has listed on this machine's disk, and no invitation. */
+ * Until the last step, anybody may have written tokens and roles into the store. So until then the
+ * authority accepts no invitation, and only the tokens that init has listed on this machine's disk.
+ * That list is created before the authority. */
 
 #include <stdio.h>
 
@@ -126,7 +127,8 @@ void awaited_format(const StrList *awaited, char *ret_text, size_t n_bytes) {
                                awaited->n_items - SHOWN_MAX);
 }
 
-/* Updates the list as awaited_note() does, for all machines or only for those that are too old to join. */
+/* Updates the list as awaited_note() does, for all machines or only for those that are too old to
+ * join. */
 static int survey(StrList *awaited, const KeyList *keys, bool only_old, Diag *diag) {
         _cleanup_(machine_walk_done) MachineWalk walk = service_walk_machines(diag);
         int r = 0;
@@ -258,7 +260,8 @@ static void look(Diag *news) {
         char missing[NAMES_BYTES] = "";
         int r = setup_open(&setup, news);
 
-        /* An init may have finished meanwhile; and a fleet that was stopped is not to be started from here. */
+        /* Check again: `fleetd init` may have finished the job meanwhile. And if fleet was stopped,
+         * this must not start it. */
         if (r == 0 && secure_is_pending() && service_is_active("fleet.service")) {
                 r = find_missing(&setup, missing, news);
                 if (r == 0 && !*missing)

@@ -3,11 +3,12 @@
 
 /* What `fleetd init` and `fleetd join` share. They run in fleet-admin, and block.
  *
- * Each first looks at the machine, and refuses before it has changed anything. Then every step compares what is
- * there with what should be, and replaces whole files; so an interrupted run is finished by the next.
+ * Each command first examines the machine, and refuses, if it must, before it changes anything.
+ * Then every step compares what exists with what should exist, and replaces whole files. So the
+ * next run finishes an interrupted one.
  *
- * Functions return 0, or a negative errno with a message. setup_main() says which have an exit status of their
- * own. */
+ * Functions return 0, or a negative errno with a message. setup_main() gives some errors their own
+ * exit status. */
 
 #include "lib/base/retry.h"
 #include "lib/base/system/state.h"
@@ -36,10 +37,11 @@ typedef struct Setup {
         char joined_by
                 [ADDRESS_BYTES]; /* its address towards the store that it had joined at first; or "" */
         bool has_changed;
-        bool must_certify; /* its certificate may be that of a member, which lacks the names of a store */
+        bool must_certify; /* sign its certificate again: it may lack the names that a store needs */
 } Setup;
 
-/* Parse the command line, call `run` with the lock held, and report its error. Returns the exit status. */
+/* Parse the command line, call `run` with the lock held, and report its error. Returns the exit
+ * status. */
 int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag));
 
 /* Wait for other runs to end; read the identity and the configuration. `lock_fd` must be -1. */
@@ -68,14 +70,15 @@ Credentials setup_credentials(const Setup *setup, const char *pin, PkiCertificat
 int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
                   Diag *diag);
 
-/* For `fleetd replace-authorities`: record this machine's key; and create a token for machines, with which the
- * authority admits them also while it accepts no others. */
+/* For `fleetd replace-authorities`. The first function records this machine's key. The second creates a
+ * token for machines, which the authority accepts even while it accepts no other tokens. */
 int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag *diag);
 int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
                       char ret_text[static PKI_TOKEN_BYTES], Diag *diag);
 
-/* The address for others: `given` unless it is "", or public_ip, or the one towards the store that the machine has
- * joined, or that of the default route, or any; or "". */
+/* Choose the address at which other machines reach this one. It is the first that exists of:
+ * `given`; public_ip; the address towards the store that the machine has joined; that of the
+ * default route; any address. Without any, it is "". */
 int setup_own_address(const Setup *setup, const char *given, char ret_address[static ADDRESS_BYTES],
                       Diag *diag);
 
@@ -97,8 +100,8 @@ int join_retire_authorities(Setup *setup, Diag *diag);
 int configure_check_certificate(const Setup *setup, const char *key, const char *value,
                                 const char *effect, Diag *diag);
 
-/* Edit: PREFIX_certfile, _keyfile and _cafile become this machine's files, and the file `authority`. With
- * _STATE_FILE_MAX they are unset. */
+/* In the edited configuration, set PREFIX_certfile and PREFIX_keyfile to this machine's files, and
+ * PREFIX_cafile to the file `authority`. If `authority` is _STATE_FILE_MAX, unset all three. */
 void configure_files(Setup *setup, const char *prefix, StateFile authority);
 
 /* Edit: the key becomes this port on all addresses, of IPv4 and IPv6. */
@@ -114,8 +117,8 @@ void configure_no_etcd(Setup *setup);
 /* Edit: the machine serves no store, and uses the one at this URL with its own certificate. */
 void configure_use_store(Setup *setup, const char *url);
 
-/* Copy the settings that a cluster's machines share from the text `from`, except those that the text `own`
- * has. Both may be NULL. */
+/* Copy the settings that a cluster's machines share from the text `from`, except those that the
+ * text `own` has. Both may be NULL. */
 void configure_copy_shared(Edit *to, const char *from, const char *own);
 
 /* Does the configuration on disk select the built-in store? */
@@ -163,8 +166,8 @@ int service_restart_fleet(Setup *setup, Diag *diag);
 /* The same; then wait as service_await_member(). */
 int service_start_fleet(Setup *setup, Diag *diag);
 
-/* Wait until the API answers, which it does on a member. -ENOTUNIQ if another machine has our ID; -ENODATA
- * if the built-in store has lost its records. */
+/* Wait until the API answers, which shows that this machine has become a member. Returns -ENOTUNIQ
+ * if another machine has our ID; -ENODATA if the built-in store has lost its records. */
 int service_await_member(const Setup *setup, Diag *diag);
 
 /* Does fleetd say that its built-in store has lost its records? */
@@ -185,11 +188,13 @@ bool secure_is_replacing(void);
 /* Refuse if a member's fleetd is too old to join. */
 int secure_check_members(const Setup *setup, Diag *diag);
 
-/* Create STATE_AUTHORITY_ONLY_TOKENS if it is missing. While it exists, the authority accepts no other tokens. */
+/* Create the file STATE_AUTHORITY_ONLY_TOKENS if it is missing. While it exists, the authority
+ * accepts only the tokens that it lists. */
 int secure_begin(Diag *diag);
 
-/* If that exists: discard what others have written, and either close the plain port, or say who is missing and
- * have fleet-secure.service close it later. */
+/* If STATE_AUTHORITY_ONLY_TOKENS exists, discard the tokens and roles that others have written.
+ * Then either close the plain port, or say which machines are missing and have fleet-secure.service
+ * close it later. */
 int secure_continue(Setup *setup, Diag *diag);
 
 /* Would the authority accept this token, as far as that file says? */
@@ -201,13 +206,13 @@ int secure_admit(const char *id, const char *hash, Diag *diag);
 /* Give up the lock, and wait until the plain port is closed. */
 int secure_await(Setup *setup, Diag *diag);
 
-/* Which members of an open cluster have yet to switch to TLS. One that goes away meanwhile is still awaited: it
- * may be rebooting. Anybody can forge the records that this reads, but only to close the plain port early or to
- * delay that. Both functions are pure. */
+/* The list of the members of an open cluster that have yet to switch to TLS. A member that disappears
+ * stays in the list, since it may be rebooting. Anybody can forge the records that the list is based
+ * on, but that can only close the plain port early or late. Both functions are pure. */
 enum { AWAITED_MAX = 400 }; /* more than the built-in store accepts */
 
-/* Add the member to the list, as "ID NAME (ADDRESS)", or remove it if it has switched: it has a key, and serves
- * the API over TLS. Returns 0 or -ENOMEM. */
+/* Add the member to the list, as "ID NAME (ADDRESS)", or remove it if it has switched, which means
+ * that it has a key and serves the API over TLS. Returns 0 or -ENOMEM. */
 int awaited_note(StrList *awaited, const Machine *machine, const KeyList *keys);
 
 /* Write the first of them for people: "m2 (10.0.0.2), m3 (10.0.0.3) and 7 more". */

@@ -4,9 +4,9 @@
 /* A client of etcd's Cluster and Maintenance services, with this machine's certificate. It blocks, so
  * fleetd never links it.
  *
- * Each function makes one connection to the member at `url` (https://HOST:PORT). It returns 0, or with a
- * message: -EAGAIN if the member gives no answer, or cannot serve now, and then a change may still have
- * been made; -EREMOTEIO if it refuses; -EINVAL for a bad URL; -EBADMSG; -ENOMEM. */
+ * Each function makes one connection to the member at `url` (https://HOST:PORT). It returns 0, or
+ * with a message: -EAGAIN if the member gives no answer, or cannot serve now, and then a change may
+ * still have been made; -EREMOTEIO if it refuses; -EINVAL for a bad URL; -EBADMSG; -ENOMEM. */
 
 #include "lib/grpc/frame.h"
 #include "lib/model/record/cluster.h"
@@ -63,7 +63,8 @@ int admin_move_leader(const char *url, uint64_t id, Diag *diag);
 /* Get the member's status; also that of a learner, or without a quorum. */
 int admin_status(const char *url, AdminStatus *ret_status, Diag *diag);
 
-/* Append the value of a key to `value`, which may be NULL. -ENOENT, without a message, if there is none. */
+/* Append the value of a key to `value`, which may be NULL. -ENOENT, without a message, if there is
+ * none. */
 int admin_get(const char *url, const char *key, Buf *value, Diag *diag);
 
 /* Defragment the member's file. It serves nobody meanwhile. */

@@ -52,8 +52,8 @@ static bool has_news(int fd) {
         return has;
 }
 
-/* etcd connects from temporary addresses of IPv6, and takes minutes to notice that one has expired. It has lost its peers
- * already, so this waits for no lock. */
+/* Restarts etcd if it is connected from a temporary IPv6 address that has expired, which etcd itself
+ * takes minutes to notice. The member has already lost its peers, so the restart needs no lock. */
 static void check_addresses(int netlink) {
         char news[256];
         Diag diag;

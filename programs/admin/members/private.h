@@ -3,15 +3,15 @@
 
 /* fleet-members.service, which runs beside each member of the replicated store (docs/replicated.md).
  *
- * It keeps no plan. Whenever fleetd has saved the record `cluster` or the revoked keys, and from time to
- * time, it looks at what is left to do:
+ * It keeps no plan. Whenever fleetd has saved the record `cluster` or the revoked keys, and from
+ * time to time, it looks at what is left to do:
  *
  *   has this member been removed?   stop etcd and fleet, and drop the authorities' keys (retire.c)
  *   were keys revoked?              write the CRL (revoked.c)
  *   has an address expired?         restart etcd, if it is connected from there (command.c)
- *   is another member to go?        take it out of etcd, then out of the record        \
- *   is etcd older than the CRL?     restart it                                          | tasks.c
- *   is its file mostly free pages?  defragment it                                      /
+ *   is another member to go?        take it out of etcd, then out of the record (tasks.c)
+ *   is etcd older than the CRL?     restart it (tasks.c)
+ *   is its file mostly free pages?  defragment it (tasks.c)
  *
  * The last three happen under the lock ClusterRecord.busy, and only if the quorum allows it.
  *
@@ -38,12 +38,12 @@ int tasks_run(Keeper *keeper, Diag *diag);
 /* Does this machine's member report the alarm NOSPACE? */
 bool tasks_has_alarm(const Keeper *keeper, AdminStatus *ret_status);
 
-/* Defragment a full store, and disarm its alarm if there is room. This needs no fleetd, which cannot join
- * a full store. */
+/* Defragment a full store, and disarm its alarm if there is room. This works without fleetd,
+ * because fleetd cannot join a full store. */
 void tasks_make_room(Keeper *keeper);
 
-/* If this member has been taken out and drained, or revoked, retire it. `has_store` says whether keeper->cluster is from the
- * store, or from the disk. */
+/* Retire this member if it has been taken out and drained, or if its key is revoked. `has_store` is
+ * true if keeper->cluster was read from the store, and false if from the disk. */
 int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag);
 
 /* The CRL of this member's etcd is made from fleetd's copy of the revoked keys. etcd reads it at every
@@ -79,7 +79,8 @@ bool rules_is_taken_out(const ClusterRecord *cluster, const char *machine);
 /* Has the machine keys, all of them revoked? */
 bool rules_is_revoked(const KeyList *keys, const char *machine);
 
-/* Is a file of this size far enough below the quota? As for etcd, 0 is its default, and less is no limit. */
+/* Is a file of this size far enough below the quota? As in etcd, a quota of 0 means etcd's default,
+ * and a negative one means no limit. */
 bool rules_has_room(uint64_t size_bytes, int64_t quota_bytes);
 
 /* Would defragmenting this member free enough? */

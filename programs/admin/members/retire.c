@@ -80,7 +80,8 @@ static bool is_time_to_ask(Keeper *keeper, bool has_store) {
         return service_is_active("fleet.service");
 }
 
-/* `fleetd follow` sets aside the keys that a restored cluster still uses. Those of other clusters stay. */
+/* Deletes the copies of this key that `fleetd follow` has set aside, since a restored cluster still
+ * uses the key. Set-aside keys of other clusters stay. */
 static void remove_copies(StateFile file) {
         _cleanup_(freep) char *pattern = text_format("%s.*/%s", state_path(STATE_AUTHORITY).text,
                                                      strchr(state_name(file), '/') + 1);
@@ -98,9 +99,9 @@ static void remove_copies(StateFile file) {
         globfree(&found);
 }
 
-/* Until etcd_retire() has ended, an interrupted run is repeated. The backups have the authorities' keys,
- * under a key that this machine knows. Stopping fleet closes its connections to the store, which spares
- * two remaining members a restart. */
+/* If this is interrupted before etcd_retire() has ended, the next run repeats it. The backups are
+ * deleted because they contain the authorities' keys, encrypted with a key that this machine knows.
+ * Stopping fleet closes its connections to the store, so that two remaining members need no restart. */
 static int retire(Setup *setup, Diag *diag) {
         int r = service_stop_authority(diag);
 

@@ -126,7 +126,8 @@ static int take_out(Keeper *keeper, const char *machine, Diag *diag) {
         AdminMembers members;
         int r = admin_list(own_url(keeper), &members, diag);
 
-        /* In this order: the machine may have been taken out by another member, and have joined again. */
+        /* Read the record after the list of members: another member may have taken the machine out
+         * meanwhile, and the machine may have joined again. */
         r = r ?: cluster_get(&now, diag);
         if (r < 0 || !strlist_has(&now.removed, machine) || !cluster_record_member(&now, machine))
                 return r;

@@ -51,8 +51,9 @@ static int read_identity(Applicant *applicant, const PkiMessage *request, Diag *
         return 0;
 }
 
-/* A member gets no host name, and no address at which clients expect the store. Such an address is left out and
- * not refused: the bridge for containers has the same one on every machine. */
+/* A member's certificate gets no host name, and no address at which clients expect the store. Such
+ * an address is skipped instead of refused, because the bridge for containers has the same address
+ * on every machine. */
 static int read_addresses(Applicant *applicant, const PkiMessage *request, const Issuer *issuer) {
         _cleanup_(strlist_done) StrList claimed = { 0 };
         int r = pki_message_get_all(request, "address", &claimed);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The files of the authorities, on the machine that holds them. Functions return 0 or a negative errno with a
- * message. */
+/* The files of the authorities, on the machine that holds them. Functions return 0 or a negative
+ * errno with a message. */
 
 #include "lib/base/diag.h"
 #include "lib/model/quorum.h"
@@ -27,7 +27,8 @@ typedef struct Authority {
 /* Does this machine hold the authorities? */
 bool authority_is_here(void);
 
-/* Make the authorities unless they exist, and change their settings. -EINVAL for a bad host or lifetime. */
+/* Make the authorities unless they exist, and change their settings. -EINVAL for a bad host or
+ * lifetime. */
 int authority_create(const AuthoritySettings *changes, Diag *diag);
 
 /* Change only the settings. */
@@ -39,10 +40,10 @@ int authority_load(Authority *ret_authority, Diag *diag);
 /* Free the members; zeroed afterwards. */
 void authority_done(Authority *authority);
 
-/* Sign and install this machine's own certificate, as machine_install() does; makes a key if there is none. It
- * names the hosts of the settings, `address` (may be NULL), those of the interfaces, and the loopback. A
- * member of the replicated store also gets its certificate for the peer port.
- * It expires no earlier than the present one, since the clock may be behind. `ret_certificate` may be NULL. */
+/* Sign and install this machine's own certificate, as machine_install() does; makes a key if there is
+ * none. It names the hosts of the settings, `address` (may be NULL), those of the interfaces, and the
+ * loopback. A member of the replicated store also gets its certificate for the peer port. It expires no
+ * earlier than the present one, since the clock may be behind. `ret_certificate` may be NULL. */
 int authority_certify_self(const char *machine_id, const char *address,
                            PkiCertificate *ret_certificate, Diag *diag);
 

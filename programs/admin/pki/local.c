@@ -75,8 +75,9 @@ static void find_socket(struct sockaddr_un *address) {
                        given ?: "/run/fleet.sock");
 }
 
-/* A connection would start fleetd again after `systemctl stop fleet`. That is for people, not for fleet's own
- * services, whose units set the variable. systemd has the link from the beginning of a start to the end of a stop. */
+/* A connection to its socket would start fleetd again after `systemctl stop fleet`. That is right for
+ * commands that people run, but not for fleet's own services, whose units set the variable. systemd
+ * keeps the link "invocation:" from the beginning of a unit's start to the end of its stop. */
 static bool must_stay_stopped(void) {
         struct stat status;
 

@@ -1,26 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Requests to the fleetd of this machine, on /run/fleet.sock or $FLEET_PKI_SOCKET. They block. A `path` is
- * below /fleet/v1/. */
+/* Requests to the fleetd of this machine, on /run/fleet.sock or $FLEET_PKI_SOCKET. They block. A
+ * `path` is below /fleet/v1/. */
 
 #include "lib/model/entity/entity.h"
 #include "lib/model/record/cluster.h"
 
 enum { LOCAL_BODY_MAX_BYTES = 16 * 1024 * 1024 }; /* of a reply */
 
-/* Send a request once; `json` may be NULL. The reply's body replaces the content of `body`, which may be
- * NULL. Returns the status, from 300 on with the daemon's message in `diag`; or a negative errno with a
- * message. */
+/* Send a request once; `json` may be NULL. The reply's body replaces the content of `body`, which
+ * may be NULL. Returns the HTTP status, or a negative errno with a message. With a status of 300 or
+ * more, `diag` has the daemon's message. */
 int local_call(const char *method, const char *path, const char *json, uint64_t timeout_us,
                Buf *body, Diag *diag);
 
-/* The same, again for `retry_us` while fleetd or its store is away. Returns 0, or with a message -EAGAIN if
- * they still are, -EBUSY for a conflict (409), -ESTALE for 410, or -EREMOTEIO for another refusal. */
+/* Like local_call(), but retry for `retry_us` while fleetd or its store is unavailable. Returns 0,
+ * or an error with a message: -EAGAIN if they stay unavailable, -EBUSY for a conflict (409),
+ * -ESTALE for 410, or -EREMOTEIO for another refusal. */
 int local_send(const char *method, const char *path, const char *json, uint64_t retry_us, Buf *body,
                Diag *diag);
 
-/* GET the path likewise, and decode the answer into a zeroed value, which the caller frees in any case. */
+/* GET the path as local_send() does, and decode the answer into a zeroed value, which the caller
+ * frees in any case. */
 int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
               Diag *diag);
 
@@ -33,7 +35,8 @@ typedef struct MachineWalk {
         bool has_begun;
 } MachineWalk;
 
-/* The next machine, borrowed until the next call; NULL at the end or after an error. Free the members. */
+/* Returns the next machine, borrowed until the next call; NULL at the end or after an error. Call
+ * machine_walk_done() afterwards. */
 const Machine *machine_walk_next(MachineWalk *walk, Diag *diag);
 void machine_walk_done(MachineWalk *walk);
 

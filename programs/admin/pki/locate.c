@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-admin locate, which fleetd runs while it cannot reach the store (fleetd/jobs/locate.c).
- * It succeeds if the authority says that the store is replicated now, and then has written the
- * members to this machine's copy of the record `cluster`. With --replicated fleetd knows that already, and
- * only asks whether its key is revoked. */
+/* fleet-admin locate, which fleetd runs while it cannot reach the store (fleetd/jobs/locate.c). If
+ * the authority says that the store is now replicated, the command writes the members to this
+ * machine's copy of the record `cluster`, and succeeds. With --replicated, fleetd already knows the
+ * members, and the command only asks whether this machine's key is revoked. */
 
 #include "lib/base/env.h"
 #include "lib/model/record/cluster.h"

@@ -19,7 +19,8 @@ uint64_t machine_now_s(void) {
         return env_wall_us(env_system()) / US_PER_S;
 }
 
-/* Is it one of IPv6 that is replaced every day, for privacy? getifaddrs(3) does not say; proc(5) does. */
+/* Is this a temporary IPv6 address, which is replaced every day for privacy? getifaddrs(3) does not
+ * say, so look in /proc (proc(5)). */
 static bool is_temporary(const struct sockaddr *address) {
         FILE *table = address->sa_family == AF_INET6 ? fopen("/proc/net/if_inet6", "re") : NULL;
         char wanted[33], listed[33];

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* This machine's key and certificates, in the state directory. Functions return 0 or a negative errno with a
- * message. */
+/* This machine's key and certificates, in the state directory. Functions return 0 or a negative
+ * errno with a message. */
 
 #include "lib/base/system/state.h"
 #include "lib/pki/client.h"
@@ -12,15 +12,15 @@ enum { MACHINE_ADDRESSES_MAX = 16 }; /* in a certificate */
 /* The wall clock, in seconds since 1970. */
 uint64_t machine_now_s(void);
 
-/* Append `first` (may be NULL or ""), then the addresses of this machine's interfaces that others can reach,
- * except temporary ones, until the list has `n_max` items. */
+/* Append `first` (may be NULL or ""), then the addresses of this machine's interfaces that others
+ * can reach, except temporary ones, until the list has `n_max` items. */
 int machine_addresses(const char *first, size_t n_max, StrList *addresses, Diag *diag);
 
 /* Write the files of a grant, and the key that it is for. What is NULL in it stays as it is. */
 int machine_install(const PkiGrant *grant, const char *key, Diag *diag);
 
-/* Read the certificate in a file, which may be that of an authority; and append its names and addresses to
- * `hosts`, unless that is NULL. -EBADMSG if it is damaged. */
+/* Read the certificate in a file, which may be that of an authority; and append its names and
+ * addresses to `hosts`, unless that is NULL. -EBADMSG if it is damaged. */
 int machine_read_certificate(StateFile file, PkiCertificate *ret_certificate, StrList *hosts,
                              Diag *diag);
 
@@ -33,6 +33,6 @@ int machine_request(PkiRequest request, PkiGrant *ret_grant, Diag *diag);
 /* Ask for a renewed certificate, and install nothing. `attempt_us` as in PkiRequest. */
 int machine_ask(const char *address, uint64_t attempt_us, PkiGrant *ret_grant, Diag *diag);
 
-/* Renew the installed certificate at the authority of another machine. `address` is the one by which others
- * know it, or "". */
+/* Renew the installed certificate at the authority of another machine. `address` is the address by
+ * which others know this machine, or "". */
 int machine_renew(const char *address, Diag *diag);

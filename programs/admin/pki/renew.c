@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-admin renew, which fleetd runs (fleetd/jobs/renewal.c). Whatever the outcome, it prints the lifetime of
- * the certificate and the time until its renewal is due, in seconds, and 1 if it was renewed, else 0. */
+/* fleet-admin renew, which fleetd runs (fleetd/jobs/renewal.c). Whatever the outcome, it prints the
+ * lifetime of the certificate and the time until its renewal is due, in seconds, and 1 if it was
+ * renewed, else 0. */
 
 #include <inttypes.h>
 #include <stdio.h>

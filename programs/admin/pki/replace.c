@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd replace-authorities (docs/authority.md). Between its two steps the store admits machines of either
- * authority, and its own certificate is valid under both. A machine that joins trusts only the new ones, so the
- * second step concerns no other machine. Either step may be repeated. */
+/* fleetd replace-authorities (docs/authority.md). Between its two steps the store admits machines
+ * of either authority, and its own certificate is valid under both. A machine that joins trusts
+ * only the new authorities, so the second step changes nothing on other machines. Either step may
+ * be repeated. */
 
 #include <stdio.h>
 
@@ -211,7 +212,8 @@ static int finish(const Setup *setup, const PkiCertificate *present, bool is_for
                 r = state_remove(STATE_AUTHORITY_FORMER, diag);
         r = r ?: state_remove(STATE_AUTHORITY_CROSS, diag);
         r = r ?: change_own_key(setup, diag);
-        /* It closes the connections of former certificates, over which tokens could still be written. */
+        /* The restart closes the connections that use former certificates, over which tokens could
+         * still be written. */
         r = r ?: service_do("restart", "fleet.service", diag);
         r = r ?: local_send("POST", "discard", "{}", STORE_US, NULL, diag);
         r = r ?: state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-admin serve: the authority, on the socket that fleet-authority.socket passes. One process serves all
- * clients, and ends when it is idle. No client and no damaged file makes it fail, since systemd would start it
- * again at once. */
+/* fleet-admin serve: the authority, on the socket that fleet-authority.socket passes. One process
+ * serves all clients, and ends when it is idle. It must not exit with an error because of a client
+ * or a damaged file, since systemd would start it again at once. */
 
 #include <fcntl.h>
 #include <poll.h>

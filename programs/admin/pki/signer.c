@@ -63,8 +63,8 @@ static int own_read(Own *own, Diag *diag) {
         return r ?: own_read_members(own, diag);
 }
 
-/* Returns as local_call(). All clients wait during a call, so a failed one is not repeated for as long as it has
- * taken. */
+/* Returns as local_call(). All clients wait while a call runs. So after a failed call, further
+ * calls fail at once, for as long as the failed call took. */
 static int call_daemon(Signer *signer, const char *path, const char *json, Buf *body, Diag *diag) {
         uint64_t began_us = env_now_us(env_system());
         int status;

@@ -33,8 +33,8 @@ typedef struct Issuer {
         uint64_t now_s;
 } Issuer;
 
-/* Read a request from a client that has the key of the certificate `peer`. Returns 0, -ENOMEM, or -EKEYREJECTED
- * with a message for the client. Call applicant_done() in any case. */
+/* Read a request from a client that has the key of the certificate `peer`. Returns 0, -ENOMEM, or
+ * -EKEYREJECTED with a message for the client. Call applicant_done() in any case. */
 int applicant_read(Applicant *ret_applicant, const PkiMessage *request, const char *peer,
                    const Issuer *issuer, Diag *diag);
 
@@ -49,7 +49,8 @@ enum {
         GUESSES_SOURCES_MAX = 1024, /* beyond these, the one that began first is forgotten */
 };
 
-/* Where a client is: an IPv4 address, or an IPv6 network of 64 bits, since one host may use all of it. */
+/* Where a client connects from: an IPv4 address, or an IPv6 /64 network, since one host may use all
+ * addresses of that network. */
 typedef struct Source {
         uint8_t bytes[16];
 } Source;
@@ -57,8 +58,8 @@ typedef struct Source {
 /* The source of a peer's address. */
 Source source_of(const Address *address);
 
-/* Which of `n` connections, the oldest first, makes room for a new one: the oldest from the source that has the
- * most. */
+/* Choose which of `n` connections to close for a new one. `sources` has their sources, oldest
+ * connection first. Returns the index of the oldest connection from the source that has the most. */
 size_t source_choose_victim(const Source *sources, size_t n);
 
 /* Recent wrong tokens; zeroed is none. */
@@ -87,6 +88,7 @@ typedef struct Signer {
         uint64_t outage_until_us; /* ...and until when it is not asked again */
 } Signer;
 
-/* Fill the empty `reply` for a client at `from` that has the key of the certificate `peer`. Logs the outcome. */
+/* Fill the empty `reply` for a client at `from` that has the key of the certificate `peer`. Logs
+ * the outcome. */
 void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, const Address *from,
                    PkiMessage *reply);

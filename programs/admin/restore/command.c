@@ -2,10 +2,12 @@
 
 /* fleetd restore: makes a built-in store of a backup, and then does what `fleetd init` does.
  *
- *   look, and refuse --> write the store --> install the authorities --> note the plan --> carry it out
+ *   look, and refuse --> write the store --> install the authorities --> save the plan
+ *   --> carry it out
  *
- * Up to the plan, nothing that fleetd uses has changed, and an interrupted run begins again. From then on
- * it needs no backup, and a further run only finishes the work. The plan has the syntax of fleet.conf. */
+ * Until the plan is saved, nothing that fleetd uses has changed, and an interrupted run begins
+ * again. After that the backup is no longer needed, and a further run only finishes the work. The
+ * plan has the syntax of fleet.conf. */
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -106,7 +106,8 @@ static int take_key(Contents *contents, const char *fingerprint, const KeyRecord
         machine = machine_of(contents, key->name, key->hostname);
         if (!machine)
                 return -ENOMEM;
-        /* One that was removed after the backup may have joined again, with a key that nobody here knows. */
+        /* A machine that was removed after the backup may have joined again, with a key that is
+         * unknown here. */
         machine->has_key |= key->revoked_s == 0;
         machine->has_revoked_key |= key->revoked_s > 0;
         return 0;

@@ -62,7 +62,8 @@ int contents_read_files(Contents *contents, const char *path, Diag *diag);
 /* Note a record machine/. Returns 0 or -ENOMEM. */
 int contents_add_member(Contents *contents, const char *id, const MachineRecord *record);
 
-/* Note a machine that is known to have belonged to the cluster after the backup. Returns 0 or -ENOMEM. */
+/* Note a machine that is known to have belonged to the cluster after the backup. Returns 0 or
+ * -ENOMEM. */
 int contents_add_later(Contents *contents, const char *id, const char *hostname);
 
 /* Must the machine follow a restore on `self`, or be removed? */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-admin succession (fleetd/jobs/succession.c runs it): has a machine that this one knows restored the
- * store? The members are forgotten within agent_ttl of a boot, so their addresses are kept in a file. */
+/* fleet-admin succession, which fleetd/jobs/succession.c runs: asks the known machines whether one
+ * of them has restored the store. The store forgets the cluster's machines within agent_ttl of a
+ * boot, so their addresses are kept in a file. */
 
 #include <stdio.h>
 #include <unistd.h>
@@ -107,8 +108,9 @@ static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         return 1;
 }
 
-/* If another member has restored the store, fleetd may have found that by itself. The former member here
- * must still not serve others. Returns false if it cannot be asked. */
+/* If the store was restored on another member, fleetd may have found the new store by itself. This
+ * machine's former member must then still be closed, so that it serves no other machine. Returns
+ * false if that member cannot be asked. */
 static bool close_former_member(const Search *search, const ClusterRecord *cluster, Diag *diag) {
         char host[CLUSTER_HOST_BYTES], first[CLUSTER_HOST_BYTES] = "";
         uint16_t port;

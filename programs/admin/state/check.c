@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* `fleet-admin check`: adds to the files what only the network and the store know, and repairs by a renewal. */
+/* `fleet-admin check`: judges the files of the state directory, together with what only the network
+ * and the store can tell. It repairs what a renewal of the certificate can repair. */
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -55,8 +56,9 @@ static bool is_repairable(const StateSurvey *survey) {
                state_was_changed_after(STATE_PEOPLE_CA, STATE_MACHINE_CERTIFICATE);
 }
 
-/* Only the store knows which keys are the cluster's. It is asked only about a file that has changed since the machine has joined, so
- * that thousands of machines that boot do not all list the secrets. */
+/* Only the store knows which secrets keys belong to the cluster. It is asked only if the key's file
+ * has changed since the machine joined, so that thousands of booting machines do not all list the
+ * secrets. */
 static bool is_secrets_key_foreign(void) {
         _cleanup_(secret_list_done) SecretList list = { 0 };
         _cleanup_(keyring_done) Keyring keyring = { 0 };

@@ -59,7 +59,8 @@ static int verify(const Texts *texts, StateFile certificate, StateFile authority
                                       machine_now_s());
 }
 
-/* fleet writes the list just after the certificate. A later one must at least name the authority that the machine has joined. */
+/* Is the list of authorities from another cluster? fleet writes the list just after the certificate. A
+ * list that was changed later must at least name the authority that the machine has joined. */
 static bool is_list_foreign(const Texts *texts) {
         _cleanup_(freep) char *joined = edit_get(texts->of[STATE_JOIN_SETTINGS], "host");
         _cleanup_(strlist_done) StrList list = { 0 };
@@ -109,7 +110,8 @@ static void survey_machine(StateSurvey *survey, const Texts *texts, const char *
                is_whole(texts->of[STATE_AUTHORITIES]) && !is_list_foreign(texts));
 }
 
-/* Of an authority and the copy of its certificate that differ, the one that was written last is wrong. */
+/* Checks an authority against the separate copy of its certificate. If they differ, the file that
+ * was written last counts as damaged. */
 static void survey_pair(StateSurvey *survey, const Texts *texts, StateFile key, StateFile copy) {
         const PkiCertificate own = certificate_in(texts->of[key]),
                              other = certificate_in(texts->of[copy]);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Reads the state directory for state_judge(). It needs OpenSSL and blocks, so it runs in fleet-admin. */
+/* Reads the state directory for state_judge(). It needs OpenSSL and blocks, so it runs in
+ * fleet-admin. */
 
 #include "lib/pki/key.h"
 #include "machine/config.h"
@@ -14,7 +15,8 @@ typedef struct StateSurvey {
         char pin[PKI_DIGEST_BYTES]; /* of the cluster that the files belong to; or "" */
 } StateSurvey;
 
-/* Read all but the store, which only fleetd can judge. `pin` is that of the expected cluster; it and `config` may be NULL. */
+/* Collect all facts except those about the store, which only fleetd can judge. `pin` is the pin of
+ * the expected cluster. `pin` and `config` may be NULL. */
 void state_survey(StateSurvey *ret_survey, const char *machine, const Config *config,
                   const char *pin);
 
@@ -24,12 +26,13 @@ bool state_was_changed_after(StateFile a, StateFile b);
 /* Has state_look_for_original() found another machine with this certificate's key? */
 bool state_is_known_clone(const PkiCertificate *own);
 
-/* On a machine with the authorities: ask at the addresses that it has had whether it is the clone of a machine that runs there,
- * which may take some seconds. If so, that holds for state_survey() until it has another key. */
+/* On a machine with the authorities, find out whether it is a clone: ask whether the original runs
+ * at one of the addresses that this machine has had. That may take some seconds. If so,
+ * state_survey() reports a clone until the machine has another key. */
 void state_look_for_original(const char *machine);
 
-/* Returns 0, or -EBADMSG with cause and remedy if a key of the authorities is damaged. Nothing may then be signed, or
- * put into a backup. */
+/* Returns 0, or -EBADMSG with cause and remedy if a key of the authorities is damaged. The caller
+ * must then sign nothing, and make no backup. */
 int state_check_authority(const char *machine, Diag *diag);
 
 /* Renew this machine's certificate: here if it has the authorities, or else as machine_renew() does. */

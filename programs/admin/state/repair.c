@@ -46,8 +46,9 @@ static bool is_clone(StateJudgement judgement) {
                judgement.verdict == VERDICT_SHARED_KEY;
 }
 
-/* Only the newest backup counts: an older one may have authorities that were replaced since. Settings are written again
- * by init, and without a backup the keys stay damaged. */
+/* Restores damaged files of the authorities from the newest backup; an older backup may have
+ * authorities that were replaced since. Damaged settings are removed, because init writes them
+ * again. Without a backup, the keys stay damaged. */
 static int repair_authority(Setup *setup, StateFiles damaged, Diag *diag) {
         char path[PATH_MAX];
         int r = 0;
