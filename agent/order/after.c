@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: After= a unit of this machine whose start fleet has yet to send, because it pulls an image, or
- * waits for a lock, another machine or WaitFor=. systemd orders only the starts that it knows of, so the
- * later one is deferred until the earlier one is under way, or its request has ended.
+/* The agent: honours After= if fleet has not yet sent the start of the earlier unit to systemd,
+ * because that unit pulls an image, or waits for a lock, another machine or WaitFor=. systemd
+ * orders only the starts that it knows of. So the agent defers the later unit until the earlier
+ * unit's start is under way, or its request has ended.
  *
  * After= is no requirement, so the wait must not cause an outage. It has the time limit of WaitFor=. A
  * unit that is updated, reverted or restarted does not wait at all: its process has been stopped by

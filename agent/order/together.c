@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: requests that arrive together reach systemd together. systemd orders only the jobs that it
- * has, and knows only the files that are loaded. So a start, a restart and the stop for an update wait a
- * moment for the units whose content is still being fetched or loaded. Then all go to the host in one
- * turn, which hands them to systemd as one batch. */
+/* The agent: requests that arrive together reach systemd together. systemd orders only the jobs
+ * that it has, and knows only the files that are loaded. So a start, a restart and the stop for an
+ * update wait a moment for the units whose content is still being fetched or loaded. Then the host
+ * gets all these requests in one turn, and hands them to systemd as one batch. */
 
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
