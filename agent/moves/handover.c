@@ -21,9 +21,9 @@
  * (ScheduleRecord.healthy_ms), the successor of a service must also keep running. A leader of 2.0.0
  * would never take such a move back.
  *
- * In such a move, a unit also waits for the successors of those that systemd would stop with
- * it (agent/units/dependencies.c), and for the stops of those that start after it (stop-order.c), unless
- * its own successor waits for it.
+ * In such a move, a unit also waits for the successors of the units that systemd would stop with it
+ * (agent/units/dependencies.c), and until the units that start after it have stopped
+ * (stop-order.c). It does not wait if its own successor is waiting for it.
  *
  * A persistent timer is let go as soon as N has loaded it. The service of any timer may first finish a
  * run (agent/units/timer.c).

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: units that leave this machine together stop in the reverse of their start order. Each may
- * go when its successor runs, and successors come up in the start order. systemd cannot order stops that
- * are requested one after the other, so the earlier unit runs on until the later ones are down. */
+/* The agent: units that leave this machine together stop in the reverse of their start order. A
+ * unit may stop once its successor runs, but successors come up in the start order, and systemd
+ * cannot order stops that are requested one after the other. So a unit keeps running until the
+ * units that start after it are down. */
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"

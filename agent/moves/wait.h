@@ -52,8 +52,8 @@ void agent_wait_say(AgentWait *wait, const char *format, ...) __attribute__((for
 /* Stop waiting, if it waits, and free the wait. */
 void agent_wait_end(AgentUnit *unit);
 
-/* stop-order.c: returns a unit that is leaving this machine too and has to stop first, or NULL. `unit` is
- * marked when that one is down. */
+/* stop-order.c: returns another unit that is leaving this machine and must stop before `unit`, or
+ * NULL. When that other unit is down, `unit` is marked to be looked at again. */
 const AgentUnit *agent_await_later_stop(const AgentUnit *unit);
 
 /* The other machines have done their part: end the wait, and decide on the unit again. */
