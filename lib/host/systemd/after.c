@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* After= a unit that is active early (CheckSpec.is_active_early). systemd ends the start of such a unit
- * before its check has passed. So a drop-in orders the later unit after fleet-after@NAME.service as
- * well, which waits for the check (programs/health/after.c). That holds whoever starts the two.
+/* Makes After= wait for the health check of a unit that is active early
+ * (CheckSpec.is_active_early). systemd ends the start of such a unit before its check has passed.
+ * So a drop-in also orders the later unit after fleet-after@NAME.service, which waits for the check
+ * (programs/health/after.c). This works no matter who starts the two units.
  *
  * If such a unit has Before= itself, it pulls in that service, which gets the same Before=.
  *
- * Only systemd knows the order that comes from a target, or from a drop-in of the machine. So it is asked
- * before each start, and a second drop-in adds what is missing.
+ * Only systemd knows the order that comes from a target, or from a drop-in of the machine. So it is
+ * asked before each start, and a second drop-in adds what is missing.
  *
  * That service ends at once if NAME has no such check, so a drop-in that is left over does no harm. */
 

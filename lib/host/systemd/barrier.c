@@ -2,17 +2,18 @@
 
 /* Barriers, by which fleet delays a start that systemd already has a job for.
  *
- * A barrier is a transient oneshot service that only sleeps, and that is Before= a unit. While its start
- * job exists, that of the unit waits, whoever has requested it. systemd can then merge and order all the
- * jobs that depend on the unit, as in one transaction.
+ * A barrier is a transient oneshot service that only sleeps, and that is Before= a unit. While its
+ * start job exists, that of the unit waits, whoever has requested it. systemd can then merge and
+ * order all the jobs that depend on the unit, as in one transaction.
  *
  * A hold (host_hold()) is a barrier for one unit. It never ends by itself, since a barrier that has
  * failed satisfies After= too. systemd is the only record of it: each connection lists the barriers.
  * Nobody waits for the answers to these calls. systemd handles them in order, and if it has refused a
  * barrier, the unit merely starts early; the agent notices that (agent/order/hold.c).
  *
- * A barrier costs systemd about as much as the update of a unit. So beyond a few, the hold of a running
- * unit gets one only if systemd's answer before the stop shows that it depends on others, or they on it.
+ * A barrier costs systemd about as much as the update of a unit. So once a few barriers exist, the
+ * hold of a running unit gets one only if systemd says, before the stop, that the unit depends on
+ * other units, or they on it.
  *
  * A batch is the starts and stops that begin in the same turn of the loop. None of their jobs runs
  * until systemd has them all, so their order does not depend on the order of the calls. One barrier

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* systemd keeps a unit in memory while another one refers to it, and can start it even without its file.
- * Upholds= does so as soon as it has stopped. Only a reload ends that, so an unload has one for a unit that
- * is running again, and for an Exclusive one, which nothing may start once its lock is released.
+/* systemd keeps a unit in memory while another unit refers to it, and can start it even without its
+ * file. With Upholds=, it does so as soon as the unit has stopped. Only a daemon-reload prevents
+ * that. So an unload includes a reload if the unit is running again, or if it is Exclusive, since
+ * nothing may start an Exclusive unit once its lock is released.
  *
  *   read its state ─> GetUnit ─> remove the link ─> reload ─> stop ─> reset the failed state
  *

@@ -2,9 +2,10 @@
 
 /* fleet's names, for single services and for the whole machine.
  *
- * systemd starts the resolver with the first unit that wants it, and restarts its process. It does not
- * try again if the socket cannot be bound, or after a stop by hand. So whenever the resolver may be down,
- * it is started from here, provided that something needs it. The result of its last job is its fault. */
+ * systemd starts the resolver with the first unit that wants it, and restarts its process. But it
+ * does not try again if the socket cannot be bound, or after a stop by hand. So this file starts
+ * the resolver whenever it may be down and something needs it. If that job fails, the result is
+ * reported as the resolver's fault. */
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -90,7 +91,8 @@ int systemd_names_bind(const HostSystemd *host, const char *name, const char *te
         return r;
 }
 
-/* The service of a container or pod records it in the folder "addresses", beside that of attached files. */
+/* The service of a container or pod writes its address into the folder "addresses", which is next
+ * to the folder of attached files. */
 int systemd_names_address(const Host *base, const char *name, char ret_address[INET6_ADDRSTRLEN]) {
         const char *files = systemd_of(base)->files_directory, *address;
         const char *last = files ? strrchr(files, '/') : NULL;

@@ -309,8 +309,8 @@ static inline bool systemd_job_succeeded(const char *result) {
 int systemd_manager_call(HostSystemd *host, sd_bus_message **ret_call, const char *member,
                          const char *types, ...);
 
-/* Create a call that gets a property of the object at `path`, or of the unit `name`; or all those of the
- * interface, if `property` is NULL. The interface "" stands for all. */
+/* Create a call that gets a property of the object at `path`, or of the unit `name`. If `property` is
+ * NULL, the call gets all properties of the interface. The interface "" stands for all interfaces. */
 int systemd_property_call(HostSystemd *host, sd_bus_message **ret_call, const char *path,
                           const char *interface, const char *property);
 int systemd_unit_call(HostSystemd *host, sd_bus_message **ret_call, const char *name,

@@ -75,7 +75,8 @@ static bool alias_is_pending(SystemdOp *op, const char *name) {
         return false;
 }
 
-/* Several units may have one alias: a successor is loaded while the unit that it replaces is still here. */
+/* Several units may have one alias: a successor is loaded while the unit that it replaces is still
+ * here. */
 static bool alias_is_taken(SystemdOp *op, const char *alias) {
         const HostSystemd *host = systemd_of_op(op);
         const HostOp *other = host_op_find(&host->base, alias);

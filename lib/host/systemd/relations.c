@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads from systemd how fleet's units depend on each other (HostUnit.relations). Its answer covers every
- * source: a unit's file, the machine's drop-ins, [Install] sections, mounts, slices and Quadlet.
+/* Reads from systemd how fleet's units depend on each other (HostUnit.relations). Its answer covers
+ * every source: a unit's file, the machine's drop-ins, [Install] sections, mounts, slices and Quadlet.
  *
  * Each property takes a call, because GetAll makes systemd search its directories of unit files. There
  * is one call at a time, and none while systemd has many of our jobs, so no start is slowed down. */

@@ -51,8 +51,8 @@ int systemd_files_adopt(HostSystemd *host);
 /* Compare all files with what the host's units show, and report what others have changed. */
 void systemd_files_scan(HostSystemd *host);
 
-/* Read the unit's file into SystemdOp.old_text, from which it can be restored while this operation keeps
- * others from doing so. Returns as unit_directory_read(). */
+/* Read the unit's file into SystemdOp.old_text. If somebody else changes the file during this
+ * operation, it can be restored from there. Returns as unit_directory_read(). */
 int systemd_files_keep(SystemdOp *op);
 
 /* Call before a reload. Returns false while files that others have changed are being put back; a
@@ -119,15 +119,15 @@ int systemd_checks_adopt(HostSystemd *host);
 /* Is the check of the file to load invalid? Then the operation has ended with the reason. */
 bool systemd_checks_refuse(SystemdOp *op);
 
-/* Write or remove the drop-in that this content requires; NULL means that the unit is gone. Returns 0 or
- * a negative errno. */
+/* Write or remove the drop-in that this content requires; NULL means that the unit is gone. Returns
+ * 0 or a negative errno. */
 int systemd_checks_bind(HostSystemd *host, const char *name, const char *text);
 
 /* Read the unit's result now, without waiting for the kernel to report a change. */
 void systemd_checks_read(HostSystemd *host, const char *name);
 
-/* A start was requested: end the unit's back-off, and forget its result unless it `has_result` that still
- * applies. */
+/* Call this when a start is requested. It ends the unit's back-off, and forgets the last result of
+ * its check, unless `has_result` says that the result still applies. */
 void systemd_checks_reset(HostSystemd *host, const char *name, bool has_result);
 
 /* How the unit's check has failed last, which the caller frees; NULL if it has not. */
@@ -136,11 +136,12 @@ char *systemd_checks_last_failure(const Host *base, const char *name);
 /* How many restarts its check has asked for, by a fresh read of the result; 0 if it has none. */
 uint32_t systemd_checks_count_restarts(HostSystemd *host, const char *name);
 
-/* The unit runs another version: reset its result, even a failing one, and have it probed at once. Returns
- * false if it has no check. */
+/* The unit now runs another version: reset the result of its check, even a failing one, and have it
+ * probed at once. Returns false if the unit has no check. */
 bool systemd_checks_forget(HostSystemd *host, const char *name);
 
-/* Set SystemdOp.proof_until_us by the unit's TimeoutStartSec=, then call `poll` with SystemdOp.proof. */
+/* Set SystemdOp.proof_until_us by the unit's TimeoutStartSec=, then call `poll` with
+ * SystemdOp.proof. */
 void systemd_checks_await(SystemdOp *op, void (*poll)(LoopTimer *timer));
 
 /* What the probes since then amount to. */
@@ -202,8 +203,9 @@ void systemd_hold(Host *base, const char *name);
 bool systemd_is_held(const Host *base, const char *name);
 void systemd_release(Host *base, const char *name, HostRelease how);
 
-/* A held unit is about to be stopped. `properties` is the answer to GetAll of its interface Unit. Returns
- * whether it is to get a restart job, and notes the units which that pulls in. If not, its hold has ended. */
+/* Call this before a held unit is stopped. `properties` is the reply to GetAll for its interface
+ * Unit. Returns true if the unit is to get a restart job, and notes the units that this job pulls
+ * in. Otherwise ends the hold, and returns false. */
 bool systemd_hold_confirm(HostSystemd *host, const char *name, sd_bus_message *properties);
 
 /* Was that done for the unit's present hold? */

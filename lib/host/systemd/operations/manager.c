@@ -8,7 +8,8 @@
 
 #include "lib/host/systemd/steps.h"
 
-/* Why this process is being terminated follows from the type of the job that systemd runs for its service.
+/* Finds out why this process is being terminated, from the type of the job that systemd runs for
+ * its service.
  *
  *   GetUnitByPID --> the unit's object --Job--> the job's object --JobType--> "stop", "restart"...
  *
@@ -79,8 +80,8 @@ static void on_ping(HostSystemd *host, sd_bus_message *reply) {
         host->base.pinged_us = 0;
 }
 
-/* A systemd that hangs keeps its connection open. The call has no timeout, so only an answer or the end of
- * the connection ends it. */
+/* Detects a systemd that hangs, which keeps its connection open. The call has no timeout, so it
+ * ends only with an answer or with the connection. */
 void systemd_ping(Host *base) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         HostSystemd *host = systemd_of(base);

@@ -10,9 +10,9 @@
  * or the program dumped core; and whenever systemd's answer is unclear. The request succeeds in
  * any case, since the unit is down.
  *
- * A unit that is held (barrier.c) gets a restart job instead, and the request ends when the unit is down.
- * A start cannot cancel that job, and systemd extends it to the units that need this one. If systemd
- * refuses the job, or it ends before the unit is down, a plain stop follows.
+ * A unit that is held (barrier.c) gets a restart job instead, and the request ends when the unit is
+ * down. A start cannot cancel that job, and systemd extends it to the units that need this one. If
+ * systemd refuses the job, or it ends before the unit is down, a plain stop follows.
  */
 
 #include "lib/host/systemd/steps.h"
