@@ -141,8 +141,9 @@ static bool may_be_delayed(const Change *change) {
                (change->current->options && endpoint_has_ports(change->current->options));
 }
 
-/* systemd orders only the jobs that it has, so it must get the earlier unit's job no later. A unit that is
- * down and gets new content has its job only after the load, and a stop does not wait long for that. */
+/* Will systemd keep the order of the two steps if they are sent together? It orders only the jobs
+ * that it has, so the earlier unit's job must not arrive later. A unit that is down and gets new
+ * content has its job only after the load, and another unit's stop does not wait long for that. */
 static bool keeps_order(const Step *step, const Step *earlier) {
         const bool is_late = !health_is_up(earlier->health) &&
                              earlier->change->kind == CHANGE_CONTENT;

@@ -16,7 +16,8 @@ int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot
 /* Does the change replace the content of a unit that has local data? */
 bool newer_has_data(const Change *change);
 
-/* Does it, and does MachineID= in `file` rule out `machine`, which has that data? NULL is no machine. */
+/* Does the change replace the content of a unit with local data, and does MachineID= in `file` rule
+ * out `machine`, which has that data? `machine` is NULL if there is none. */
 bool newer_leaves_data(const Change *change, const UnitFile *file, const char *machine);
 
 /* Does the copy differ from this content in the values of secrets at most? */

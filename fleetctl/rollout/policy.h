@@ -54,8 +54,9 @@ typedef struct RolloutPolicy {
         bool is_update;      /* false for a plain start, load or submit: no deadline, no result */
         bool watches_always; /* units must show that they keep running, even if none ran before */
         bool keeps_secrets;  /* not even a revert changes the value of one */
-        bool is_proven; /* the contents have been a complete release: a lost machine is not their fault */
-        bool no_block;                               /* request everything, and wait for nothing */
+        bool is_proven; /* the contents were once a complete release, so a lost machine is not their
+                           fault */
+        bool no_block;  /* request everything, and wait for nothing */
         Count parallel, healthy_for, block_attempts; /* if given, they override the unit files */
         size_t n_canaries;         /* machines of a global unit that get new content; 0 = all */
         size_t n_pruned_at_once;   /* the last one first; 0 = all */

@@ -44,8 +44,9 @@ static void count_down(Service *group, const Change *change) {
         group->n_busy++;
 }
 
-/* A unit that was changed together with one that it needs shares its failure, and so is reverted too. If
- * both have failed, it may need the other one in a way that only systemd knows. */
+/* A unit that was changed together with a unit that it needs shares that unit's failure, and so is
+ * reverted too. If both have failed, the first is not blamed even if the dependency is optional: it
+ * may need the second in a way that only systemd knows. */
 static void share_failures(const Step *step) {
         FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies) {
                 const Service *needed = dependency->step->service;
@@ -375,8 +376,8 @@ static void advance_stopped(Rollout *rollout, Step *step) {
         free(dropped.items);
 }
 
-/* systemd would run a job again for each unit that requires it, unless the request says that it has just
- * run. */
+/* systemd would run a job again for each unit that requires it, unless the unit's request says that
+ * the job has just run. */
 static void note_jobs(const Rollout *rollout, Requests *requests) {
         bool has_run_job = false;
 

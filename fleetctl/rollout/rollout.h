@@ -86,8 +86,8 @@ bool rollout_is_over(const Rollout *rollout);
 /* Have all steps succeeded? With `or_excused`, copies that were down before need not be up. */
 bool rollout_has_succeeded(const Rollout *rollout, bool or_excused);
 
-/* --- observe.c: what a rollout learns from the states that the machines report: which replicas are down
- * before their turn, and whether those that have passed still run. */
+/* --- observe.c: what a rollout learns from the states that the machines report: which replicas are
+ * down before their turn, and whether those that have passed still run. */
 
 /* Append the name prefixes of the units whose states matter to the rollout now; with `and_awaited`,
  * also of those that it waits for. */
@@ -103,13 +103,13 @@ bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_f
 
 /* --- unwatched.c: services that went down with others. */
 
-/* Append the services that were up before this finished rollout, and that it has not watched; none if it
- * has replaced nothing, or has left a unit failed. The stop of a pruned unit may have taken any of them
- * along, so with `has_pruned` it appends all. */
+/* After a rollout has finished, append the services that were up before it, and that it has not
+ * watched. Appends nothing if the rollout has replaced nothing, or has left a unit failed. The stop
+ * of a pruned unit may have taken any service along, so with `has_pruned` it appends all. */
 void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names);
 
-/* Make the changes that start or await those of them that are not up in this later snapshot. The changes
- * borrow from both arguments. */
+/* For each service in `names` that is not up in this later snapshot, make a change that starts it
+ * or waits for it. The changes borrow from both arguments. */
 void unwatched_find_changes(const StrList *names, const Snapshot *snapshot, Changes *ret_changes);
 
 /* --- summary.c: describes which version runs where after a rollout. These append to `out`. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Makes room for a revert. A unit that an update has started may hold the port or the memory that another
- * one has given up with its new content. If that content fails, the former one must serve again, so the new
- * unit is unloaded. The leader's own rules say which ones are in the way, as for a swap with pruned units. */
+/* Makes room for a revert. Suppose that an update makes unit A give up a port or memory, and starts a
+ * new unit B that takes it. If A's new content fails, its former content must run again, so B is
+ * unloaded. The leader's own rules say which units are in the way, as for a swap with pruned units. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/predict/predict.h"

@@ -51,12 +51,14 @@ int run_observe(Run *run, Diag *diag);
 /* Ask which machines are to run the step's global unit. Returns as run_send(). */
 int run_locate(Run *run, Step *step, Diag *diag);
 
-/* room.c: the step is about to get its former content back. Have the units give way that this rollout has
- * started in the place which that content needs. If the cluster cannot be read, none does. */
+/* room.c: call this before a step gets its former content back. It unloads the units that this
+ * rollout has started in the room that the former content needs. If the cluster cannot be read, it
+ * unloads none. */
 void run_make_room(Run *run, const Step *step);
 
-/* --- trace.c: exports a command as an OpenTelemetry trace: OTLP as JSON over HTTP (docs/traces.md). The
- * times are those of the cluster's history. A failure is only a warning, so it changes no exit code. */
+/* --- trace.c: exports a command as an OpenTelemetry trace: OTLP as JSON over HTTP
+ * (docs/traces.md). The times are those of the cluster's history. A failure is only a warning, so
+ * it changes no exit code. */
 
 /* Call before the first request of a rollout. Does nothing without --trace. */
 void trace_begin(const Cli *cli);

@@ -57,8 +57,8 @@ static int answer_record(Run *run, Step *step, Diag *diag) {
         return r;
 }
 
-/* The content that the unit had before an earlier command changed it, or NULL. It gets the present values
- * of the secrets, unless their rotation is what was interrupted. */
+/* Returns the content that the unit had before an earlier command changed it, or NULL. That content
+ * gets the present versions of its secrets, unless the interrupted command was changing a secret. */
 static UnitFile *read_former(const Run *run, Step *step) {
         _cleanup_(pins_done) Pins pins = { .client = run->cli->client };
         const UnitFile *present = step->change->current->options;
@@ -142,8 +142,9 @@ static int answer_questions(Run *run, Diag *diag) {
         return any;
 }
 
-/* On a machine with 2.2.0 or earlier, the start of one unit would cancel the stop of another. There, and
- * if the machines cannot be read, tied units take turns. */
+/* On a machine with fleet 2.2.0 or earlier, the start of one tied unit would cancel the stop of
+ * another. So tied units are updated one after the other on such a machine, and also if the
+ * machines cannot be read. */
 static void run_check_ties(Run *run) {
         _cleanup_(strlist_done) StrList ids = { 0 };
         _cleanup_(page_done) Page machines = { 0 };

@@ -31,8 +31,8 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
 
 /* --- interrupt.c: gives a rollout a moment between SIGINT, SIGTERM or SIGHUP and its end. */
 
-/* From now on, such a signal prints `message`, which is copied, and ends the process after two seconds at
- * most. A signal that is ignored stays ignored. */
+/* From now on, each of these signals prints `message`, which is copied, and ends the process within
+ * two seconds. A signal that is ignored stays ignored. */
 void interrupt_catch(const char *message);
 
 /* Has one arrived? */

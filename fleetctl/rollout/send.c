@@ -26,7 +26,8 @@ enum {
 
 /* --- concurrent applies --- */
 
-/* Checks that the finished steps of the services that the requests continue still have their content. */
+/* Detects a concurrent update. In each service that the requests continue, the units that are
+ * already done must still have the content that this rollout gave them. */
 static int check_concurrent(const Run *run, const Requests *requests, Diag *diag) {
         const Rollout *rollout = &run->rollout;
         _cleanup_(freep) bool *continues = xcalloc(rollout->n_services, sizeof(bool));

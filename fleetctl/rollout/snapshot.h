@@ -33,8 +33,8 @@ const UnitState *states_of_unit(const Page *states, const char *name, size_t *re
  * unit has two while it moves. Returns NULL if there is none. */
 const UnitState *states_find(const Page *states, const char *name, const char *machine);
 
-/* Does the copy have content, or run, for a later request than the restored store has? A state that differs
- * without any content is that of a unit that waits for its data. */
+/* Does the copy have content, or run, for a later request than the restored store has? A differing
+ * state without a hash does not count: that unit is only waiting for its local data. */
 static inline bool unit_state_is_newer(const UnitState *state) {
         return state->is_differing && state->hash && *state->hash;
 }

@@ -209,7 +209,8 @@ static void request_predecessors(Step *step, const Changes *changes, bool is_ret
                 const JobState before = change_is_swapped_out(old) ? JOB_STATE_LAUNCHED
                                                                    : unit_desired(old->current);
                 const JobState goal = is_return ? before : JOB_STATE_INACTIVE;
-                /* A period, however short, marks the request as that of a swap: change_is_swapped_out(). */
+                /* A healthy period, however short, marks the request as part of a swap; see
+                 * change_is_swapped_out(). */
                 const bool is_marked = !is_return && before == JOB_STATE_LAUNCHED;
                 const Unit unit = { .name = old->name,
                                     .desired_state = job_state_to_string(goal),
@@ -483,8 +484,8 @@ void step_advance(Step *step, const RolloutPolicy *policy, const Changes *change
                 give_way(step, requests);
                 return;
         }
-        /* That says nothing about its content. Its request stands, so no other replica may get one: they
-         * would all restart together. */
+        /* A unit that is still waiting shows nothing about its content. Its request stays in force,
+         * so no other replica may get a request, or they would all restart together. */
         if (is_still_waiting(step)) {
                 step->state = STEP_INTERRUPTED;
                 step->failure = WAIT_END_WAITING;

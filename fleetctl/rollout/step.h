@@ -175,7 +175,7 @@ struct Service {
         bool is_replaced;  /* running instances get other content, or are restarted */
         bool had_replicas; /* an instance was up when the rollout began */
         bool has_failed;
-        bool is_blameless; /* ...because systemd has stopped it, or a unit that it is tied to has failed */
+        bool is_blameless; /* it has failed only because systemd stopped it, or a tied unit failed */
 
         /* Counted again for each decision. */
         size_t n_open[_RANK_MAX]; /* steps that wait or are under way */

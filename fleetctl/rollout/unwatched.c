@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The services that a rollout has not changed, but may have taken down with those that it has. Only systemd
- * knows which depend on which, so this goes by what has happened to them. Pure. */
+/* Finds the services that a rollout has not changed, but may have taken down together with the
+ * changed ones. Only systemd knows their dependencies, so this file goes by their states. Pure. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/rollout.h"
