@@ -451,7 +451,8 @@ static bool has_new_content(Change *const *service, size_t n, const Change *inst
         return false;
 }
 
-/* A template that stays has a content that all instances have had. A canary that returns to it is no trial. */
+/* Does the instance return to the content of its unchanged template? All instances have had that
+ * content before, so the change withdraws a canary, and tries nothing new. */
 static bool is_withdrawn(Change *const *service, size_t n, const Change *instance) {
         for (size_t i = 0; instance->kind == CHANGE_CONTENT && i < n; i++)
                 if (unit_name_is_template(service[i]->name) && !change_brings_content(service[i]) &&

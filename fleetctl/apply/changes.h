@@ -47,7 +47,8 @@ size_t changes_count_strays(const Changes *changes, const Snapshot *cluster, con
 /* The change of this unit in the result of changes_find(), or NULL. */
 Change *changes_get(const Changes *changes, const char *name);
 
-/* Append the units without which this one does not run: by MachineOf=, WaitFor=, Requires= and the like. */
+/* Append the units that `wanted` needs in order to run, by MachineOf=, WaitFor=, Requires= and the
+ * like. */
 void changes_list_needed(const FolderUnit *wanted, StrList *ret_names);
 
 /* Is there nothing to do? */

@@ -42,6 +42,6 @@ void difference_print(const Difference *difference, const char *indent, Buf *out
 void difference_print_names(const Difference *difference, const char *indent, Buf *out);
 
 /* Append each place where two texts differ: a heading with `name` and the line number in the new
- * text, then the removed and the added lines, safe for a terminal. The result is correct, but not always
- * the shortest. */
+ * text, then the removed and the added lines, safe for a terminal. The result is correct, but not
+ * always the shortest. */
 void text_difference_print(const char *name, const char *old_text, const char *new_text, Buf *out);

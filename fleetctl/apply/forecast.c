@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Predicts placement; in a large cluster, from the units of as few machines as possible.
+/* Predicts placement. In a large cluster, it reads only the units of a sample of machines.
  *
- * Other units only take room. So a unit that fits on the machines of a sample, whose units are all known,
- * fits in the cluster; and one that does not fit although all other machines are taken to be empty fits
- * nowhere. While a unit is between the two, the sample grows by machines that its own options allow. In
- * the end all units are read. So they are if a unit fits only in place of a pruned one: any unit that waits
- * for room might take it first.
+ * Units on other machines can only take room away. So a unit that fits on a machine of the sample
+ * fits in the cluster. A unit that does not fit even if all machines outside the sample are assumed
+ * empty fits nowhere. While neither is the case, the sample grows by machines that the unit's
+ * options allow. As a last resort all units are read. They are also read if a unit fits only in
+ * place of a pruned unit, because any unit that waits for room might take that place first.
  *
- * The first sample does not even need the list of all machines: machine IDs are random, so those with one
- * first digit are like the others. */
+ * The first sample does not even need the list of all machines. Machine IDs are random, so the
+ * machines whose IDs have the same first digit are a fair sample. */
 
 #include "fleetctl/apply/intent.h"
 

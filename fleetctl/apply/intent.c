@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads the folder and what it depends on in the cluster, and prints all problems with the folder at once. */
+/* Reads the folder and what it depends on in the cluster, and prints all problems with the folder
+ * at once. */
 
 #include "fleetctl/apply/intent.h"
 

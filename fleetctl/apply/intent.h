@@ -56,15 +56,17 @@ int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag);
 /* Print the changes as text. */
 void intent_print(const Cli *cli, const Intent *intent);
 
-/* Read the units that the plan for a folder depends on. Of a small cluster, read all units. Of a large one, read a part (Snapshot.is_part): those of the
- * folder, of `gone`, and of `set`, which may be NULL or empty; the instances of the folder's templates;
- * whatever these units name, over any chain; and what activates them or has joined their pods on their
- * machines. Returns as snapshot_read(). */
+/* Read the units that the plan for a folder depends on. In a small cluster, that is all units. In a
+ * large one, it is only these (Snapshot.is_part): the units of the folder, of `gone`, and of `set`,
+ * which may be NULL or empty; the instances of the folder's templates; all units that these name,
+ * directly or indirectly; and the units on their machines that activate them or have joined their
+ * pods. Returns as snapshot_read(). */
 int scope_read(Client *client, const Folder *folder, const StrList *gone, const char *set,
                Snapshot *ret_snapshot, Diag *diag);
 
-/* Note in the changes where placement will fail (fleetctl/predict): set `why_unplaced` and `predecessors`. `cluster` is
- * from scope_read(). If that fails, there is only a warning: the engine has the last word in any case. */
+/* Predict where placement will fail (fleetctl/predict), and set `why_unplaced` and `predecessors`
+ * in the changes. `cluster` is from scope_read(). If the prediction fails, this only warns, since
+ * the engine decides in any case. */
 void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster);
 
 /* --- plan-file.c: plans that are saved in a file until they are applied. */

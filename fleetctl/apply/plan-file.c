@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A saved plan is the body of a request to the API (POST /fleet/v1/units): the units that change, each
- * with its whole content, in `replaces` the content that it had, and in `former` the set that it had.
- * `by` has the commit of the folder. A unit to destroy has the desired state "gone". So a saved plan is a small folder, and is compared
- * with the cluster like one.
+/* A saved plan is the body of a request to the API (POST /fleet/v1/units). It lists the units that
+ * change, each with its whole new content, its previous content in `replaces`, and its previous set
+ * in `former`. `by` has the commit of the folder. A unit to destroy has the desired state "gone".
+ * So a saved plan is like a small folder, and is compared with the cluster in the same way.
  *
- * It lists the paths of attached files in a separate section. Their hashes are in
- * the units, so one that has changed since is noticed, and one that has moved with its checkout is
- * recognised. */
+ * A separate section lists the paths of attached files. Their hashes are in the units, so fleetctl
+ * notices a file that has changed since, and recognises one that has moved with its checkout. */
 
 #include "fleetctl/apply/intent.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Each change reads the record, edits it, and writes it if nobody else has meanwhile. Of two commands at
- * once, the later one owns the latest update; the other still gives its own release an outcome. */
+/* Each change reads the set's record of releases, edits it, and writes it unless somebody else has
+ * written it meanwhile. If two commands run at once, the record's latest update belongs to the
+ * later command. The earlier command still records the outcome of its own release. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -87,7 +88,8 @@ static void set_update(ReleasesRecord *record, const ReleasesRecord *update) {
         must(strlist_copy(&update->services, &record->services));
 }
 
-/* The units are as this release says. A rollback that went to one of the later ones would go forward. */
+/* Records that the units now match release `number`. Marks later releases as rolled back, so that
+ * rollback skips them. */
 static void arrive(ReleasesRecord *record, uint64_t number) {
         FOREACH_IN_ARRAY (Release, release, record->releases, record->n_releases)
                 if (release->number == number)
@@ -480,8 +482,9 @@ static int drop_returned(Edit *edit, const Folder *release, const Folder *presen
         return services->n_items < n_before ? 0 : EDIT_NEEDLESS;
 }
 
-/* Returns 1 if it has found the newest release that the units match, and made that the present one. Only an
- * apply has seen them all pass, so only that completes an update. */
+/* Looks for the newest release that the units match, makes it the present release, and returns 1;
+ * or returns 0 if none matches. An unfinished update counts only during an apply, because only an
+ * apply has seen all units pass. */
 static int find_present(Edit *edit, const Folder *present) {
         ReleasesRecord *record = &edit->record;
 

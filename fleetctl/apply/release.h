@@ -31,8 +31,9 @@ void contents_after(const Intent *intent, Folder *ret_contents);
 int contents_before(Client *client, const Intent *intent, const SetRecord *last,
                     Folder *ret_contents, Diag *diag);
 
-/* `scale` makes instances without a set, which follow their template unless they were given content of their
- * own. List those that an unfinished update has left with the content of another release. */
+/* List the instances that `scale` has made, and that an unfinished update has left with the content
+ * of another release. Such instances belong to no set, and follow their template unless they were
+ * given their own content. */
 int contents_find_scaled(Client *client, const char *set, const Snapshot *cluster,
                          StrList *ret_names, Diag *diag);
 
@@ -70,18 +71,19 @@ typedef struct ReleaseLog {
 /* What an apply does next. */
 typedef enum ReleaseBegin {
         RELEASE_BEGINS,
-        /* It has stopped an update in progress, which may have changed units since they were read. So it
-         * begins anew, with `stopped_for` in `resumes`. */
+        /* The command has stopped another update, which may have changed units since they were
+         * read. So the command must begin again, with `resumes` set to `stopped_for`. */
         RELEASE_READS_AGAIN,
         RELEASE_GIVES_WAY, /* to a later update, which has been printed */
 } ReleaseBegin;
 
-/* An apply begins. It adds a release if it changes content, or continues the last one. `last` is the set's
- * record, or zeroed. From now on, a signal that ends the command records that, and says how to go on. */
+/* Record the beginning of an apply: a new release if it changes content, or else the continuation
+ * of the last release. `last` is the set's record, or zeroed. From now on, a signal that ends the
+ * command is recorded, and the user is told how to continue. */
 ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last);
 
-/* Before a rollback to this release reads the cluster: make the update that is in progress stop, and give it
- * the time for that. */
+/* Ask the update that is in progress to stop, and give it time to do so. A rollback to release
+ * `number` calls this before it reads the cluster. */
 void release_log_stop_other(const Cli *cli, const char *set, uint64_t number);
 
 /* As release_log_apply(), for a rollback to this release, which adds none. */
@@ -115,8 +117,8 @@ typedef struct SetLog {
         bool has_former;
 } SetLog;
 
-/* Read the former record and make the new one, if there is a set and any of its units change. With a daemon
- * of 2.0.0, nothing is recorded; other errors are warnings. */
+/* Read the set's former record and prepare the new one, if there is a set and any of its units
+ * change. A daemon of 2.0.0 records nothing; other errors are only warnings. */
 void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *changes);
 
 /* Write it. `release` is the number of the apply's release, or 0. */
@@ -125,8 +127,9 @@ void set_log_begin(SetLog *log, uint64_t release);
 /* The apply has ended. If it has changed nothing after all, the previous record is restored. */
 void set_log_end(SetLog *log, const RolloutResult *result, bool is_complete);
 
-/* Read the contents that the cluster's units had before the recorded apply. Returns 0, or a negative errno
- * with a message: -ENOENT if one is no longer kept. The caller calls folder_done(), even after an error. */
+/* Read the contents that the cluster's units had before the recorded apply. Returns 0, or a
+ * negative errno with a message: -ENOENT if one is no longer kept. The caller calls folder_done(),
+ * even after an error. */
 int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
                     Folder *ret_formers, Diag *diag);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* `rollback --set`: to a release; or, after an apply that has recorded none, to what the record set/ says. */
+/* `rollback --set`: returns to a release. If the last apply has recorded no release, it returns to
+ * the contents in the record set/. */
 
 #include <errno.h>
 #include <inttypes.h>

@@ -63,7 +63,8 @@ static void choose_former(Candidate *candidate) {
                 candidate->former = &versions->versions[number];
 }
 
-/* Sets `former` to the present content if a release had that; unless `only` is 0, the one of that number. */
+/* Sets `former` to the unit's present content if a release had that content. Unless `only` is 0,
+ * only the release with that number counts. */
 static int find_released(Client *client, const ReleasesRecord *record, uint64_t only,
                          Candidate *candidate, Diag *diag) {
         const Unit *unit = candidate->unit;
@@ -96,7 +97,8 @@ static bool has_two_contents(const Candidate *candidate) {
         return false;
 }
 
-/* An unfinished rollback looks like canaries; only the releases tell them apart. A repeat finishes it. */
+/* After an unfinished rollback, a service has two contents, just as with canaries. Only the set's
+ * releases tell the two cases apart. Repeating the rollback must finish it. */
 static int find_unfinished(Client *client, Candidate *candidate, Diag *diag) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
         const Unit *unit = candidate->unit;
@@ -181,9 +183,10 @@ static bool is_copy_of(const Candidate *instance, const Candidate *template) {
                are_alike(instance->unit->options, template->unit->options);
 }
 
-/* A template changes last, so it has had only versions that have reached all its instances. Their own
- * histories differ: by canaries, and by updates that have failed on some. Theirs count only if it has none,
- * all agree, and that version is older than the template. */
+/* Makes the instances roll back to the same version as their template. A template changes last, so
+ * each of its versions has reached all instances, whereas an instance's history also has canaries
+ * and failed updates. The instances' former version is used only if the template has none, all
+ * instances agree on it, and it is no newer than the template. */
 static void follow_template(Candidate *template, Candidate *candidates, size_t n) {
         const UnitVersion *common = NULL;
         bool do_agree = !template->former && template->versions.n_versions == 1;

@@ -15,8 +15,8 @@ int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag
  * unless the set's last apply has recorded none. */
 int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag *diag);
 
-/* If the store was restored after this time, at which the destination was made, warn that later releases
- * and versions may be missing. */
+/* Warn that later releases and versions may be missing, if the store was restored after `made_s`,
+ * the time when the rollback's destination was made. */
 void rollback_warn_of_restore(Client *client, uint64_t made_s);
 
 /* Add a unit of the cluster with this content. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Each round reads the names that the units of the round before have added. A name is read by its stem,
- * "web.", which also finds its Quadlet file, and its timer, socket or path. The store cannot be searched
- * for units that name a given one; but these have an effect only on its machine, and are looked for
- * there. */
+/* Reads in rounds: each round reads the units that were named by those of the round before. A unit
+ * is read by its stem, such as "web.", which also finds its Quadlet file and its timer, socket or
+ * path. The store cannot be searched for the units that name a given unit. But they affect it only
+ * on the same machine, so that machine's units are read. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
