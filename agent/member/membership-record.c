@@ -48,9 +48,12 @@ static void membership_set_closed(Membership *membership, const char *why) {
 }
 
 static void membership_on_closed_record(Membership *membership, const Record *record) {
-        membership_set_closed(membership, record->is_deleted ? NULL
-                                          : record->is_bad   ? "nobody can read why"
-                                                             : record->closed.why);
+        if (record->is_deleted)
+                membership_set_closed(membership, NULL);
+        else if (record->is_bad)
+                membership_set_closed(membership, "nobody can read why");
+        else
+                membership_set_closed(membership, record->closed.why);
         if (membership->view == MEMBERSHIP_VIEW_COMPLETE)
                 membership_reconsider(membership);
 }

@@ -193,6 +193,12 @@ static void read_address(Announcement *announcement) {
                                  : "this machine knows no IP address of its own; set public_ip");
 }
 
+static const char *describe_opening(HostListening listening, int family) {
+        if (listening == HOST_LISTENING_LOOPBACK)
+                return "on the loopback";
+        return family == AF_INET ? "for IPv6" : "for IPv4";
+}
+
 /* With REACH_SOME and REACH_NONE, `ret_reason` says what to change. A socket counts as unreachable
  * only if it is bound to the loopback or has the wrong address family: any other address may be the
  * target of a NAT. */
@@ -232,11 +238,7 @@ static Reach reach_find(const Announcement *announcement, Diag *ret_reason) {
                 (void)diag_set(
                         ret_reason, 0,
                         "port %u is open %s only; set ListenStream=, or the program's bind or listen address, to %s or to all addresses",
-                        closed->number,
-                        cause == HOST_LISTENING_LOOPBACK ? "on the loopback"
-                        : family == AF_INET              ? "for IPv6"
-                                                         : "for IPv4",
-                        address);
+                        closed->number, describe_opening(cause, family), address);
         /* Whoever has made a namespace may have forwarded the port into it, too. */
         return n_open > 0 || (cause == HOST_LISTENING_NOWHERE &&
                               streq(own_network, "NetworkNamespacePath"))
@@ -250,6 +252,14 @@ static bool has_failed(const Announcement *announcement) {
                agent_host_unit(announcement->unit)->check != HOST_CHECK_NONE;
 }
 
+static const char *reason_prefix(const Announcement *announcement) {
+        if (has_failed(announcement))
+                return ENDPOINT_REASON;
+        if (announcement->reach == REACH_NONE)
+                return "waits to be announced";
+        return "waits for a port that is announced";
+}
+
 /* A program may open its ports at any time after its start. */
 static void poll_ports(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
@@ -257,11 +267,7 @@ static void poll_ports(Announcement *announcement) {
 
         announcement->reach = reach_find(announcement, &reason);
         if (*reason.message)
-                (void)diag_wrap(&reason, 0, "%s",
-                                has_failed(announcement) ? ENDPOINT_REASON
-                                : announcement->reach == REACH_NONE
-                                        ? "waits to be announced"
-                                        : "waits for a port that is announced");
+                (void)diag_wrap(&reason, 0, "%s", reason_prefix(announcement));
         if (*reason.message && !streq_optional(reason.message, announcement->reason))
                 log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, reason.message);
         free(announcement->reason);

@@ -79,14 +79,18 @@ static size_t count_lines(const char *text) {
         return n;
 }
 
+static const char *run_word(const JobRun *run) {
+        if (run->has_ended)
+                return "ended";
+        if (run->has_timed_out)
+                return "timeout";
+        if (run->has_failed)
+                return "failed";
+        return run->is_unstarted ? "claimed" : "begun";
+}
+
 static int append_entry(Buf *buf, const char *unit, const JobRun *run) {
-        return buf_printf(buf, "%" PRIu64 " %s %s\n", run->generation,
-                          run->has_ended       ? "ended"
-                          : run->has_timed_out ? "timeout"
-                          : run->has_failed    ? "failed"
-                          : run->is_unstarted  ? "claimed"
-                                               : "begun",
-                          unit);
+        return buf_printf(buf, "%" PRIu64 " %s %s\n", run->generation, run_word(run), unit);
 }
 
 /* Rewrites the file, without what is known of `unit`, of requests above this generation, and of

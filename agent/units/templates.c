@@ -157,7 +157,9 @@ static int need_templates_of(const AgentUnit *unit) {
         for (size_t i = 0; r == 0 && i < state_of(unit)->names.n_items; i++) {
                 AgentUnit *other = agent_unit(unit->agent, state_of(unit)->names.items[i]);
 
-                r = !other ? -ENOMEM : state_of(other)->template ? 0 : template_new(other);
+                if (!other)
+                        return -ENOMEM;
+                r = state_of(other)->template ? 0 : template_new(other);
                 if (r < 0 || state_of(other)->template->is_needed)
                         continue;
                 state_of(other)->template->is_needed = true;
@@ -214,8 +216,9 @@ static AgentStep next_step(const AgentUnit *unit) {
                 return host_unit ? AGENT_STEP_UNLOAD : AGENT_STEP_NONE;
         if (!agent_unit_is_done(unit) || unit->failure == AGENT_FAILURE_LACK)
                 return AGENT_STEP_INSTALL;
-        return streq(host_unit ? host_unit->hash : "", template->installed) ? AGENT_STEP_NONE
-                                                                            : AGENT_STEP_INSTALL;
+        if (streq(host_unit ? host_unit->hash : "", template->installed))
+                return AGENT_STEP_NONE;
+        return AGENT_STEP_INSTALL;
 }
 
 /* A template has no assignment, so its steps are decided here and not by agent_plan(). */
