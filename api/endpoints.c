@@ -27,10 +27,9 @@ static void endpoints_done(ApiCall *call) {
 static int reply(ApiCall *call) {
         const EndpointsCall *endpoints = endpoints_of(call);
         _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
+        const char *port = *endpoints->port ? endpoints->port : NULL;
         int r = endpoints->is_for_prometheus
-                        ? endpoint_list_encode_targets(&endpoints->list,
-                                                       *endpoints->port ? endpoints->port : NULL,
-                                                       &body)
+                        ? endpoint_list_encode_targets(&endpoints->list, port, &body)
                         : endpoint_list_encode(&endpoints->list, &body);
 
         if (r != 0)

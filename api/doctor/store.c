@@ -123,6 +123,14 @@ void check_store(Findings *findings, const DoctorView *view) {
 
 /* The members of a replicated store */
 
+static const char *describe_absence(const QuorumMember *member) {
+        if (member->absence == QUORUM_REBOOTS)
+                return ", since it was told to reboot";
+        if (member->absence == QUORUM_MAINTAINED)
+                return ", since fleet restarts or defragments it just now";
+        return "";
+}
+
 static void check_member(Findings *findings, const QuorumMember *member) {
         const char *name = quorum_member_name(member);
 
@@ -141,11 +149,7 @@ static void check_member(Findings *findings, const QuorumMember *member) {
                         findings, name,
                         "start the machine, or see systemctl status fleet-etcd there. If it or its data is lost, replace it: fleetctl remove (with --force if units have local data there), then fleetd join --store on another one, or there with --force",
                         "this member of the store is missing: %s does not answer%s",
-                        member->url ?: "it",
-                        member->absence == QUORUM_REBOOTS ? ", since it was told to reboot"
-                        : member->absence == QUORUM_MAINTAINED
-                                ? ", since fleet restarts or defragments it just now"
-                                : "");
+                        member->url ?: "it", describe_absence(member));
         else if (member->health == QUORUM_BEHIND)
                 findings_add(
                         findings, name,

@@ -103,14 +103,18 @@ static QuorumAbsence absence_of(const ClusterRecord *cluster, const char *machin
         return streq_optional(cluster->busy, machine) ? QUORUM_MAINTAINED : QUORUM_STAYS;
 }
 
+static QuorumHealth member_health(const StoreMember *asked) {
+        if (!asked->version)
+                return QUORUM_DOWN;
+        return asked->is_current ? QUORUM_HEALTHY : QUORUM_BEHIND;
+}
+
 static int add_member(MembersCheck *check, const StoreMember *asked) {
         const ClusterMember *known = cluster_record_member(&check->cluster, asked->name);
         QuorumMember *member = &check->quorum.members[check->quorum.n_members++];
 
         *member = (QuorumMember){
-                .health = !asked->version     ? QUORUM_DOWN
-                          : asked->is_current ? QUORUM_HEALTHY
-                                              : QUORUM_BEHIND,
+                .health = member_health(asked),
                 .absence = absence_of(&check->cluster, asked->name),
                 .is_learner = asked->is_learner,
                 .is_leader = asked->is_leader,

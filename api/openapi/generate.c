@@ -188,6 +188,14 @@ static json_t *describe_content(const OpenApiBody *body) {
         return json_pack("{s{so}}", body->type ?: "application/json", "schema", schema);
 }
 
+static const char *describe_status(const char *status) {
+        if (streq(status, "201"))
+                return "Created";
+        if (streq(status, "202"))
+                return "The leader has not answered yet";
+        return "Done, or nothing to show";
+}
+
 static json_t *describe_responses(const OpenApiOperation *operation) {
         json_t *responses = json_pack("{s{ss}}", "default", "$ref", "#/components/responses/Error");
         const char *list = operation->statuses, *word;
@@ -201,10 +209,7 @@ static json_t *describe_responses(const OpenApiOperation *operation) {
                                       describe_content(&operation->reply)));
                 else
                         put(responses, status,
-                            json_pack("{ss}", "description",
-                                      streq(status, "201")   ? "Created"
-                                      : streq(status, "202") ? "The leader has not answered yet"
-                                                             : "Done, or nothing to show"));
+                            json_pack("{ss}", "description", describe_status(status)));
         }
         return responses;
 }

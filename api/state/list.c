@@ -261,10 +261,10 @@ static int states_take_units(StatesCall *states, const RegistryPage *page) {
 static int on_chunk(ApiCall *call, const RegistryPage *page) {
         StatesCall *states = container_of(call, StatesCall, list.call);
         RegistryRange range = { .key = { .kind = RECORD_PLACEMENT } };
-        const char *single = states->unit          ? states->unit
-                             : states->is_resuming ? states->from_unit
-                                                   : NULL;
+        const char *single = states->unit;
 
+        if (!single && states->is_resuming)
+                single = states->from_unit;
         states->more_units = page->more || (states->is_resuming && !states->unit);
         if (states_take_units(states, page) < 0)
                 return -ENOMEM;

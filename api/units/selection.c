@@ -344,9 +344,12 @@ static int selection_start(ApiCall *call) {
                                &selection->machines);
         units->is_files_only = units->list.is_stateless = selection->machines.n_items > 0;
         units->wants_sets = units->wants_generations = !units->is_files_only;
-        units->then = units->is_files_only                             ? reply
-                      : list_parameter_is(exchange, "globals", "true") ? read_machines
-                                                                       : read_states;
+        if (units->is_files_only)
+                units->then = reply;
+        else if (list_parameter_is(exchange, "globals", "true"))
+                units->then = read_machines;
+        else
+                units->then = read_states;
         if (r == -EINVAL || selection->sets.n_items > 1 ||
             (units->is_files_only && selection->prefixes.n_items + selection->sets.n_items > 0))
                 return api_call_error(
