@@ -81,7 +81,9 @@ static int compare_heights(const void *a, const void *b) {
                 return x->height > y->height ? -1 : 1;
         if (m->n_wanted != n->n_wanted)
                 return m->n_wanted > n->n_wanted ? -1 : 1;
-        return m != n ? (m->rank < n->rank ? -1 : 1) : compare_in_stack(y, x);
+        if (m != n)
+                return m->rank < n->rank ? -1 : 1;
+        return compare_in_stack(y, x);
 }
 
 static uint64_t size_for(Aim aim, const ClusterMachine *machine, size_t n_units,

@@ -323,9 +323,10 @@ static int machine_apply(Entries *entries, const Record *record, Event *event, c
                 event->change = member_change(machine, record);
 
         entries->head.n_machines -= machine->state != MACHINE_GONE;
-        machine->state = record->is_deleted           ? MACHINE_GONE
-                         : record->machine.is_leaving ? MACHINE_LEAVING
-                                                      : MACHINE_PRESENT;
+        if (record->is_deleted)
+                machine->state = MACHINE_GONE;
+        else
+                machine->state = record->machine.is_leaving ? MACHINE_LEAVING : MACHINE_PRESENT;
         entries->head.n_machines += machine->state != MACHINE_GONE;
         machine->digest = digest;
         machine->boot = record->is_deleted ? 0 : boot_of(&record->machine);

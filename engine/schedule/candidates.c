@@ -100,8 +100,8 @@ static int key_append_list(Buf *key, const StrList *strings) {
  * take turns, and a ranking counts one family at a time. */
 static int pool_key(const ClusterUnit *unit, Buf *key) {
         const Requirements *requirements = unit->requirements;
-        int r = buf_append_string(key, unit->family ? strrchr(unit->name, '.') : "")
-                        ?: buf_append_string(key, "\n");
+        const char *suffix = unit->family ? strrchr(unit->name, '.') : "";
+        int r = buf_append_string(key, suffix) ?: buf_append_string(key, "\n");
 
         if (r == 0 && requirements->memory_hint_mib > 0)
                 r = buf_printf(key, "%" PRIu32 " %" PRIu32 "\n", requirements->memory_mib,

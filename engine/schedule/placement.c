@@ -658,10 +658,11 @@ static int explain(Round *round, ClusterUnit *unit) {
         const ClusterAssignment *current = unit->requirements->global ? NULL
                                                                       : current_assignment(unit);
         const ClusterMachine *lost = current ? current->machine : NULL;
+        const int r = reason_write(&round->candidates, unit, lost, &why);
 
-        return reason_write(&round->candidates, unit, lost, &why)
-                       ?: cluster_want_placement(round->cluster, unit, lost ? lost->id : NULL,
-                                                 why.data);
+        if (r != 0)
+                return r;
+        return cluster_want_placement(round->cluster, unit, lost ? lost->id : NULL, why.data);
 }
 
 /* Writes the reasons, unless the round failed with `r`: then the units stay dirty. */

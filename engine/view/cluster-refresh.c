@@ -47,9 +47,9 @@ static int revert_unit(Cluster *cluster, ClusterUnit *unit) {
                         r = cluster_load_assignment(cluster, unit, assignment->machine,
                                                     assignment->is_stored ? assignment->stored
                                                                           : NULL);
-        return r < 0 ? r
-                     : cluster_load_placement(cluster, unit,
-                                              unit->has_stored ? &unit->stored : NULL);
+        if (r < 0)
+                return r;
+        return cluster_load_placement(cluster, unit, unit->has_stored ? &unit->stored : NULL);
 }
 
 int cluster_revert(Cluster *cluster) {

@@ -51,6 +51,7 @@ typedef struct CommitUndo {
 /* Without an assignment, it is about the unit's placement. Returns 0 or -ENOMEM. */
 static int note_undo(Cluster *cluster, const ClusterUnit *unit,
                      const ClusterAssignment *assignment) {
+        const char *machine = assignment ? assignment->machine->id : NULL;
         CommitUndo *undo = ARRAY_APPEND(cluster->undo, cluster->n_undo);
 
         if (!undo)
@@ -61,9 +62,7 @@ static int note_undo(Cluster *cluster, const ClusterUnit *unit,
         else
                 undo->placement = cluster_placement_copy(&unit->stored);
         return shared_text_get(&cluster->texts, unit->name, &undo->unit)
-                       ?: shared_text_get(&cluster->texts,
-                                          assignment ? assignment->machine->id : NULL,
-                                          &undo->machine);
+                       ?: shared_text_get(&cluster->texts, machine, &undo->machine);
 }
 
 static int take_back(Cluster *cluster, const CommitUndo *undo) {
@@ -74,10 +73,10 @@ static int take_back(Cluster *cluster, const CommitUndo *undo) {
                 return -ENOMEM;
         cluster_mark_companions_dirty(cluster, unit);
         cluster_mark_waiting_dirty(cluster);
-        return machine ? cluster_load_assignment(cluster, unit, machine,
-                                                 undo->was_stored ? &undo->schedule : NULL)
-                       : cluster_load_placement(cluster, unit,
-                                                undo->was_stored ? &undo->placement : NULL);
+        if (machine)
+                return cluster_load_assignment(cluster, unit, machine,
+                                               undo->was_stored ? &undo->schedule : NULL);
+        return cluster_load_placement(cluster, unit, undo->was_stored ? &undo->placement : NULL);
 }
 
 int commit_end(Cluster *cluster, bool is_undone) {
@@ -125,12 +124,16 @@ static int put_assignment(const Cluster *cluster, const ClusterAssignment *assig
         return 0;
 }
 
+static const char *describe_absence(const ClusterMachine *machine) {
+        if (machine->is_present)
+                return "";
+        return machine->is_leaving ? ", which is leaving" : ", which is gone";
+}
+
 static int commit_assignment(Fill *fill, ClusterAssignment *assignment) {
         const ClusterUnit *unit = assignment->unit;
         LogSubject subject = { .unit = unit->name, .machine = assignment->machine->id };
-        const char *why = assignment->machine->is_present   ? ""
-                          : assignment->machine->is_leaving ? ", which is leaving"
-                                                            : ", which is gone";
+        const char *why = describe_absence(assignment->machine);
 
         if (assignment->is_wanted) {
                 if (!assignment->is_stored)
