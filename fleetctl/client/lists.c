@@ -407,12 +407,16 @@ static void choose_prefixes(const StrList *wanted, StrList *ret_chosen) {
 static bool has_others(const Page *page, bool is_by_machine, const char *prefix) {
         bool found = false;
 
-        FOREACH_IN_ARRAY (const Unit, unit, page->units, page->n_units)
-                found |= !begins_with((is_by_machine ? unit->machine_id : unit->name) ?: "",
-                                      prefix);
-        FOREACH_IN_ARRAY (const UnitState, state, page->states, page->n_states)
-                found |= !begins_with((is_by_machine ? state->machine_id : state->name) ?: "",
-                                      prefix);
+        FOREACH_IN_ARRAY (const Unit, unit, page->units, page->n_units) {
+                const char *key = is_by_machine ? unit->machine_id : unit->name;
+
+                found |= !begins_with(key ?: "", prefix);
+        }
+        FOREACH_IN_ARRAY (const UnitState, state, page->states, page->n_states) {
+                const char *key = is_by_machine ? state->machine_id : state->name;
+
+                found |= !begins_with(key ?: "", prefix);
+        }
         FOREACH_IN_ARRAY (const Machine, machine, page->machines, page->n_machines)
                 found |= !begins_with(machine->id ?: "", prefix);
         return found;

@@ -85,7 +85,9 @@ int login_write_lines(const char *directory, const char *file, const StrList *li
 
         for (size_t i = 0; r == 0 && i < lines->n_items; i++)
                 r = buf_printf(&text, "%s\n", lines->items[i]);
-        return r < 0 ? r : pki_file_write(directory, file, text.data ?: "", 0600, diag);
+        if (r < 0)
+                return r;
+        return pki_file_write(directory, file, text.data ?: "", 0600, diag);
 }
 
 static int read_certificate(const Login *login, const char *file, PkiCertificate *ret_certificate,

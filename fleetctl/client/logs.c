@@ -81,7 +81,9 @@ static int pass_on(const char *text, FILE *file) {
                 return 0;
         if (isatty(fileno(file)))
                 text_append(&plain, text, strlen(text), "\t\n");
-        return fputs(plain.data ? plain.data : text, file) < 0 || fflush(file) != 0 ? -errno : 0;
+        if (fputs(plain.data ?: text, file) < 0 || fflush(file) != 0)
+                return -errno;
+        return 0;
 }
 
 static int on_entry(Buf *text) {

@@ -103,8 +103,11 @@ static Entry *group_of(Entry *entry) {
 
 static const ClusterMachine *machine_of(const Predictor *p, const Entry *entry) {
         const ClusterUnit *unit = unit_of(p, entry);
-        const char *id = unit ? (unit->has_wanted ? unit->wanted : &unit->stored)->machine : NULL;
+        const char *id;
 
+        if (!unit)
+                return NULL;
+        id = unit->has_wanted ? unit->wanted->machine : unit->stored.machine;
         return id ? cluster_find_machine(&p->simulation.cluster, id) : NULL;
 }
 

@@ -248,7 +248,7 @@ static void draw_group(Frame *frame, const OverviewGroup *group) {
         if (names_worst && !worst->is_global)
                 put_words(frame, plain, "%.*s%s", (int)strcspn(strchrnul(worst->name, '@'), "."),
                           strchrnul(worst->name, '@'), worst->verdict.why ? ": " : "");
-        put_last(frame, plain, names_worst ? worst->verdict.why ?: "" : "");
+        put_last(frame, plain, names_worst && worst->verdict.why ? worst->verdict.why : "");
 }
 
 static size_t indent_of(const Row *row) {

@@ -101,7 +101,9 @@ static int get_timeline(Site *site, const HttpExchange *exchange, Buf *body, Dia
         else
                 timeline_narrow(&site->live->picture, match ?: "", &units, &machines);
         r = client_history(site->cli->client, &query, &page, diag);
-        return r < 0 ? r : data_append_timeline(body, &page, query.limit, match ?: "");
+        if (r < 0)
+                return r;
+        return data_append_timeline(body, &page, query.limit, match ?: "");
 }
 
 static int get_why(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {

@@ -36,6 +36,7 @@ static void add_present(Lines *lines, const Machine *machine) {
         const Event *gone = evidence_last(evidence, HISTORY_KIND(EVENT_GONE), NULL);
         const Event *drained = evidence_last(evidence, HISTORY_KIND(EVENT_DRAINED), NULL);
         uint64_t at_ms = since_ms(evidence, machine);
+        const char *address = machine ? machine->primary_ip : NULL;
         const char *word = "member", *cause = NULL;
 
         if (!machine && gone && streq_optional(gone->change, "left")) {
@@ -54,8 +55,7 @@ static void add_present(Lines *lines, const Machine *machine) {
                 at_ms = drained ? drained->at_ms : 0;
         }
         lines_add(lines, NULL, "%s%s%s: %s%s", lines_machine_and_id(lines, evidence->name),
-                  machine && machine->primary_ip ? " at " : "",
-                  machine ? machine->primary_ip ?: "" : "", word, lines_since(lines, at_ms));
+                  address ? " at " : "", address ?: "", word, lines_since(lines, at_ms));
         if (cause)
                 lines_add(lines, "Cause", "%s", cause);
         if (machine && machine->missing_since_s > 0)

@@ -123,16 +123,14 @@ static void add_several(Story *story) {
         const Evidence *evidence = story->evidence;
         const bool is_template = story->standing == STANDING_TEMPLATE;
         const size_t n = is_template ? evidence->instances.n_units : evidence->states.n_states;
+        const char *before_count = evidence->has_more ? "; of the first ones, " : ": ";
         Lines *lines = &story->lines;
         size_t n_unplaced = 0;
 
         lines_add(lines, NULL, "%s: %s %s%zu %s%s%s%s", story->name,
                   is_template ? "template with" : "global, on",
                   evidence->has_more ? "more than " : "", n, is_template ? "instance" : "machine",
-                  n == 1 ? "" : "s",
-                  evidence->states.n_states == 0 ? ""
-                  : evidence->has_more           ? "; of the first ones, "
-                                                 : ": ",
+                  n == 1 ? "" : "s", evidence->states.n_states == 0 ? "" : before_count,
                   lines_count(lines, &evidence->states, story->expectation));
         story->state = lines_add_worst(lines, &evidence->states, story->expectation);
         FOREACH_IN_ARRAY (const Unit, unit, evidence->instances.units, evidence->instances.n_units)
@@ -140,6 +138,14 @@ static void add_several(Story *story) {
                         lines_add(lines, "Unplaced", "%s: %s", unit->name, unit->why);
         if (n_unplaced > WHY_ITEMS_MAX)
                 lines_add(lines, "Unplaced", "and %zu more", n_unplaced - WHY_ITEMS_MAX);
+}
+
+static const char *why_pending(const Evidence *evidence) {
+        if (evidence->unit.why)
+                return evidence->unit.why;
+        if (evidence->only)
+                return "that machine does not fit, or has not reported it yet";
+        return "its machine has not reported it yet";
 }
 
 static void add_present(Story *story) {
@@ -181,11 +187,7 @@ static void add_present(Story *story) {
                 lines_add(lines, NULL, "%s: %s %s%s", story->name,
                           evidence->only ? "not on" : "pending on", where,
                           lines_since(lines, last_ms(story, HISTORY_KIND(EVENT_PLACED))));
-                lines_add(lines, "Cause", "%s",
-                          evidence->unit.why
-                                  ?: evidence->only
-                                     ? "that machine does not fit, or has not reported it yet"
-                                     : "its machine has not reported it yet");
+                lines_add(lines, "Cause", "%s", why_pending(evidence));
                 break;
         case STANDING_REPORTED:
                 add_reported(story);
@@ -221,6 +223,14 @@ static const char *describe_run(Lines *lines, const UnitFacts *facts) {
                             facts->run_ms > 0 ? span_format(facts->run_ms, span) : "");
 }
 
+static const char *describe_activated(Lines *lines, const UnitState *state) {
+        if (!state)
+                return "";
+        if (streq_optional(state->active, "inactive"))
+                return ", which is idle";
+        return lines_format(lines, ", which is %s", lines_judge(lines, state, EXPECT_FINISH).word);
+}
+
 /* Of a job, and of a timer or socket and what it starts. */
 static void add_runs(Story *story) {
         const Evidence *evidence = story->evidence;
@@ -232,11 +242,7 @@ static void add_runs(Story *story) {
 
         if (evidence->activated)
                 lines_add(lines, "Starts", "%s%s", evidence->activated,
-                          !other ? ""
-                          : streq_optional(other->active, "inactive")
-                                  ? ", which is idle"
-                                  : lines_format(lines, ", which is %s",
-                                                 lines_judge(lines, other, EXPECT_FINISH).word));
+                          describe_activated(lines, other));
         if (other && is_held_by_service(story)) {
                 if (other->facts.since_s > 0)
                         lines_add(lines, "Last run", "%s succeeded",
@@ -282,26 +288,36 @@ static void add_requests(Story *story) {
         if (n == 0 && versions->asked_by && versions->asked_for)
                 lines_add(lines, "Requests", "to be %s, by %s", versions->asked_for,
                           versions->asked_by);
-        while (n-- > 0)
-                lines_add(lines, "Requests", "%s%s", lines_event(lines, found[n]),
-                          streq_optional(found[n]->unit, story->name)
-                                  ? ""
-                                  : lines_format(lines, " (%s)", found[n]->unit ?: ""));
+        while (n-- > 0) {
+                const char *what = lines_event(lines, found[n]);
+
+                if (streq_optional(found[n]->unit, story->name))
+                        lines_add(lines, "Requests", "%s", what);
+                else
+                        lines_add(lines, "Requests", "%s (%s)", what, found[n]->unit ?: "");
+        }
 }
 
 static void add_content(Story *story) {
         const UnitVersions *versions = &story->evidence->versions;
         const UnitVersion *version = versions->versions;
+        _cleanup_(buf_done) Buf text = xbuf_make();
         Lines *lines = &story->lines;
 
         if (versions->n_versions == 0)
                 return;
-        lines_add(lines, "Content", "%.*s%s%s%s%s%s%s%s%s", UNIT_HASH_SHORT, version->hash,
-                  version->at_s > 0 ? " of " : "",
-                  version->at_s > 0 ? time_of(lines, version->at_s) : "", version->by ? " by " : "",
-                  version->by ?: "", versions->set ? ", in the set " : "", versions->set ?: "",
-                  version->has_failed ? "; the update to it has failed" : "",
-                  story->evidence->unit.former ? "; some machines have the former one" : "");
+        xbuf_printf(&text, "%.*s", UNIT_HASH_SHORT, version->hash);
+        if (version->at_s > 0)
+                xbuf_printf(&text, " of %s", time_of(lines, version->at_s));
+        if (version->by)
+                xbuf_printf(&text, " by %s", version->by);
+        if (versions->set)
+                xbuf_printf(&text, ", in the set %s", versions->set);
+        if (version->has_failed)
+                xbuf_append_string(&text, "; the update to it has failed");
+        if (story->evidence->unit.former)
+                xbuf_append_string(&text, "; some machines have the former one");
+        lines_add(lines, "Content", "%s", text.data ?: "");
 }
 
 static void add_update(Story *story) {
@@ -320,7 +336,9 @@ static const char *machine_trouble(Lines *lines, const Machine *machine) {
                 return "";
         if (machine->unhealthy)
                 return lines_format(lines, ", is unhealthy: %s", machine->unhealthy);
-        return machine->is_leaving ? ", is leaving" : machine->is_drained ? ", is drained" : "";
+        if (machine->is_leaving)
+                return ", is leaving";
+        return machine->is_drained ? ", is drained" : "";
 }
 
 /* The last reboot or return of its machine since that time explains a start that nobody asked for. */

@@ -378,6 +378,12 @@ static bool slot_may_retry(const Slot *slot, const HttpFailure *failure, uint64_
         return is_repeatable || slot->request->was_turned_away;
 }
 
+static const char *describe_retry(const HttpFailure *failure) {
+        if (!failure)
+                return "it answers 503 for now";
+        return failure->error > 0 ? strerror(failure->error) : failure->words;
+}
+
 static bool slot_retry(Slot *slot, const HttpFailure *failure) {
         unsigned shift = slot->n_tries < 4 ? slot->n_tries - 1 : 3;
         uint64_t delay_us = (uint64_t)(RETRY_FIRST_MS << shift) * US_PER_MS;
@@ -388,10 +394,7 @@ static bool slot_retry(Slot *slot, const HttpFailure *failure) {
                 return false;
 
         if (slot->n_tries > 1)
-                batch_report_retry(slot->batch, slot->http,
-                                   !failure             ? "it answers 503 for now"
-                                   : failure->error > 0 ? strerror(failure->error)
-                                                        : failure->words);
+                batch_report_retry(slot->batch, slot->http, describe_retry(failure));
         if (failure)
                 buf_done(&slot->request->reply);
         else
