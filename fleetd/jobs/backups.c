@@ -42,9 +42,10 @@ static void fail_run(Backups *backups, const char *why) {
         if (n == FAILURES_REPORTED)
                 log_line(LOG_WARNING, "The automatic backup fails, and is tried again: %s",
                          backups->failure ?: "out of memory");
-        run_in(backups, n < FAILURES_REPORTED ? 1U << n
-                        : n < FAILURES_PROMPT ? RETRY_S
-                                              : RETRY_MAX_S);
+        if (n < FAILURES_REPORTED)
+                run_in(backups, 1U << n);
+        else
+                run_in(backups, n < FAILURES_PROMPT ? RETRY_S : RETRY_MAX_S);
 }
 
 static void on_end(Periodic *periodic, const PeriodicResult *result) {
@@ -72,6 +73,7 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
 
 static int add_words(Periodic *periodic, StrList *words) {
         const Daemon *daemon = container_of(periodic, Backups, periodic)->daemon;
+        const char *role = daemon->sqlite ? "store" : "client";
         int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "backups");
 
         if (daemon->is_removed && daemon->renewal)
@@ -79,7 +81,7 @@ static int add_words(Periodic *periodic, StrList *words) {
         r = r ?: strlist_add(words, daemon->runtime->socket_path);
         r = r ?: strlist_add(words, daemon->identity->machine);
         r = r ?: strlist_addf(words, "%u", daemon->config->backup_generations);
-        return r ?: strlist_add(words, daemon->sqlite ? "store" : "client");
+        return r ?: strlist_add(words, role);
 }
 
 static Backups *backups_get(Daemon *daemon) {

@@ -57,6 +57,12 @@ static void log_said(int priority, const char *text) {
                 log_line(priority, "%.*s", (int)n - (text[n - 1] == '\n'), text);
 }
 
+static AgentSuccession succession_of_exit(int code) {
+        if (code == SUCCESSION_EXIT_CLOSED)
+                return SUCCESSION_FOUND;
+        return code == SUCCESSION_EXIT_UNSURE ? SUCCESSION_UNKNOWN : SUCCESSION_NONE;
+}
+
 static void on_end(Periodic *periodic, const PeriodicResult *result) {
         Succession *succession = container_of(periodic, Succession, periodic);
         const unsigned n = ++succession->n_retries;
@@ -65,10 +71,7 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
         log_said(LOG_ERR, result->output);
         log_said(LOG_INFO, result->errors);
         succession->is_found = code == SUCCESSION_EXIT_CLOSED;
-        agent_set_succession(succession->daemon->agent, succession->is_found ? SUCCESSION_FOUND
-                                                        : code == SUCCESSION_EXIT_UNSURE
-                                                                ? SUCCESSION_UNKNOWN
-                                                                : SUCCESSION_NONE);
+        agent_set_succession(succession->daemon->agent, succession_of_exit(code));
         if (code == SUCCESSION_EXIT_UNSURE)
                 periodic_run_in(periodic, 2 * (uint64_t)US_PER_S);
         else if (code != SUCCESSION_EXIT_NONE && !succession->is_found && n <= RETRIES_MAX)

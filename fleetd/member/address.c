@@ -54,12 +54,11 @@ bool daemon_find_address(Daemon *daemon) {
                 .default_route = default_route,
         });
         /* Behind NAT, public_ip is not an address of this machine. */
-        host_systemd_set_address(daemon->host,
-                                 daemon->address.own.origin != ADDRESS_CONFIGURED ||
-                                                 address_is_here(daemon->address.own.text)
-                                         ? daemon->address.own.text
-                                 : *to_store ? to_store
-                                             : default_route);
+        if (daemon->address.own.origin != ADDRESS_CONFIGURED ||
+            address_is_here(daemon->address.own.text))
+                host_systemd_set_address(daemon->host, daemon->address.own.text);
+        else
+                host_systemd_set_address(daemon->host, *to_store ? to_store : default_route);
         if (daemon->renewal)
                 renewal_set_address(daemon->renewal, daemon->address.own.text);
         daemon->address.looked_us = loop_now_us(daemon->loop);

@@ -99,17 +99,18 @@ static void report_phase(Daemon *daemon, DaemonPhase phase) {
         const bool is_in = phase == PHASE_MEMBER || phase == PHASE_LEADER;
         const bool is_lost = daemon->sqlite && daemon_judge(daemon).verdict == VERDICT_STORE_LOST;
         const ApiObstacle judged = daemon_explain(daemon, true);
-        const char *why = is_in && !is_lost ? "" : judged.why ?: daemon->connection.trouble;
+        const char *trouble = judged.why ?: daemon->connection.trouble;
+        const char *why = is_in && !is_lost ? "" : trouble;
         char text[sizeof(daemon->connection.trouble) + 2 * (size_t)PHASE_TEXT_BYTES],
                 words[PHASE_TEXT_BYTES];
 
         phase_text(daemon, phase, words);
         (void)snprintf(text, sizeof(text), "%s%s%s%s%s", words, *why ? ": " : "", why,
                        why == judged.why ? "; " : "", why == judged.why ? judged.remedy : "");
-        notify_status(&daemon->notify, text,
-                      phase == PHASE_ID_CONFLICT ? ENOTUNIQ
-                      : is_lost                  ? ENODATA
-                                                 : 0);
+        if (phase == PHASE_ID_CONFLICT)
+                notify_status(&daemon->notify, text, ENOTUNIQ);
+        else
+                notify_status(&daemon->notify, text, is_lost ? ENODATA : 0);
 }
 
 static void on_status(LoopHook *hook) {

@@ -197,9 +197,12 @@ static void warn_of(const char *text, const Config *config) {
 }
 
 static void log_served(const Config *config) {
-        const char *how = *config->store_cafile     ? ", by TLS, to clients with a certificate"
-                          : *config->store_certfile ? ", by TLS"
-                                                    : "";
+        const char *how = "";
+
+        if (*config->store_cafile)
+                how = ", by TLS, to clients with a certificate";
+        else if (*config->store_certfile)
+                how = ", by TLS";
 
         for (size_t i = 0; i < config->store_listen.n_items; i++) {
                 log_line(LOG_NOTICE, "Serving the built-in store at %s%s",
@@ -273,7 +276,8 @@ int daemon_make_store(Daemon *daemon) {
         load_cluster(daemon);
         choice = choose_store(daemon->config, remembered);
         r = daemon_make_state(daemon);
-        r = r ?: (choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice));
+        if (r == 0)
+                r = choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice);
         if (r < 0)
                 return r;
 
@@ -285,16 +289,18 @@ int daemon_make_store(Daemon *daemon) {
 }
 
 static int configure_etcd(Daemon *daemon, const Config *next, Diag *diag) {
-        StrList members = { 0 };
+        _cleanup_(strlist_done) StrList members = { 0 };
         int r = list_members(daemon, next, &members);
         const StoreEtcdOptions options = store_etcd_options(next,
                                                             servers_of(daemon, next, &members));
 
         r = r ?: store_etcd_configure(daemon->store, &options, diag);
-        strlist_done(r < 0 ? &members : &daemon->backend.member_servers);
-        if (r == 0)
-                daemon->backend.member_servers = members;
-        return r;
+        if (r < 0)
+                return r;
+        strlist_done(&daemon->backend.member_servers);
+        daemon->backend.member_servers = members;
+        members = (StrList){ 0 };
+        return 0;
 }
 
 int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag) {
