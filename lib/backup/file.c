@@ -243,9 +243,9 @@ int backup_writer_new(BackupWriter **ret_writer, const char *path, Diag *diag) {
 }
 
 int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes, Diag *diag) {
-        return fwrite(bytes, 1, n_bytes, writer->file) == n_bytes
-                       ? 0
-                       : write_fail(writer->path, errno > 0 ? -errno : -EIO, diag);
+        if (fwrite(bytes, 1, n_bytes, writer->file) == n_bytes)
+                return 0;
+        return write_fail(writer->path, errno > 0 ? -errno : -EIO, diag);
 }
 
 static int write_summed(BackupWriter *writer, const void *bytes, size_t n_bytes, Diag *diag) {

@@ -69,7 +69,10 @@ size_t utf8_sequence_bytes(const char *text, size_t n_bytes) {
         if (bytes[0] < 0xc2 || bytes[0] > 0xf4)
                 return 0;
 
-        n = bytes[0] < 0xe0 ? 2 : bytes[0] < 0xf0 ? 3 : 4;
+        if (bytes[0] < 0xe0)
+                n = 2;
+        else
+                n = bytes[0] < 0xf0 ? 3 : 4;
         if (bytes[0] == 0xe0)
                 second_min = 0xa0; /* overlong below */
         else if (bytes[0] == 0xed)

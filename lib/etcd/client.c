@@ -35,9 +35,12 @@ static void finish_too_large(LoopDeferred *deferred) {
 void etcd_finish_later(StoreRequest *request, int status) {
         request->backend = NULL;
         timer_clear(&request->deadline);
-        request->completion.fn = status == -ECANCELED          ? finish_canceled
-                                 : status == STORE_E_TOO_LARGE ? finish_too_large
-                                                               : finish_unreachable;
+        if (status == -ECANCELED)
+                request->completion.fn = finish_canceled;
+        else if (status == STORE_E_TOO_LARGE)
+                request->completion.fn = finish_too_large;
+        else
+                request->completion.fn = finish_unreachable;
         assert(status == -ECANCELED || status == STORE_E_TOO_LARGE ||
                status == STORE_E_UNREACHABLE);
         loop_defer(request->store->loop, &request->completion);

@@ -154,14 +154,18 @@ static int probe_start(Probe *probe, char *url) {
 
 /* ---- the list */
 
+static const char *member_url(const Etcd__Member *listed) {
+        if (listed->n_client_urls > 0)
+                return listed->client_urls[0];
+        return listed->n_peer_urls > 0 ? listed->peer_urls[0] : "";
+}
+
 static int survey_add(EtcdSurvey *survey, const Etcd__Member *listed) {
         StoreMember *member = &survey->members[survey->n_members];
         Probe *probe = &survey->probes[survey->n_members++];
 
         *member = (StoreMember){ .name = listed->name,
-                                 .url = listed->n_client_urls > 0 ? listed->client_urls[0]
-                                        : listed->n_peer_urls > 0 ? listed->peer_urls[0]
-                                                                  : "",
+                                 .url = member_url(listed),
                                  .is_learner = listed->is_learner };
         *probe = (Probe){ .survey = survey, .member = member, .id = listed->id };
         return listed->n_client_urls > 0 ? probe_start(probe, listed->client_urls[0]) : 0;
@@ -212,10 +216,8 @@ int etcd_survey_start(Store *store, StoreRequest *request, uint64_t timeout_us) 
         grpc_call_init(&survey->list, &vtable, "/etcdserverpb.Cluster/MemberList", true);
 
         /* Like that for the status, the request has no fields. */
-        r = etcd_link_is_ready(etcd)
-                    ? etcd_encode_status(&survey->list)
-                              ?: grpc_call_start(etcd->link.channel, &survey->list, timeout_us)
-                    : -ENOTCONN;
+        r = etcd_link_is_ready(etcd) ? etcd_encode_status(&survey->list) : -ENOTCONN;
+        r = r ?: grpc_call_start(etcd->link.channel, &survey->list, timeout_us);
         if (r == 0) {
                 request->backend = survey;
                 list_append(&etcd->surveys, &request->node);

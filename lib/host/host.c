@@ -255,8 +255,10 @@ static void host_on_completion(LoopDeferred *deferred) {
          * outlive this function. */
         host_report_changes(host);
 
-        if (op->status != 0)
-                why = op->why ? op->why : strerror(op->status < 0 ? -op->status : ENOMEM);
+        if (op->status < 0)
+                why = op->why ?: strerror(-op->status);
+        else if (op->status > 0)
+                why = op->why ?: strerror(ENOMEM);
         request->host = NULL;
         request->op = NULL;
         host->n_pending--;

@@ -16,7 +16,9 @@ uint32_t cluster_ttl_decide(size_t n_machines, uint32_t ttl_s, size_t n_small) {
         const uint32_t least_s = step_of(n_machines, n_small);
         const uint32_t most_s = step_of(n_machines, n_small * 4 / 5);
 
-        return ttl_s < least_s ? least_s : ttl_s > most_s ? most_s : ttl_s;
+        if (ttl_s < least_s)
+                return least_s;
+        return ttl_s > most_s ? most_s : ttl_s;
 }
 
 bool cluster_ttl_is_valid(uint64_t ttl_s) {

@@ -89,10 +89,11 @@ static void print_restarts(const UnitFacts *facts, char *text, size_t n_bytes) {
 
         if (facts->n_restarts == 1)
                 (void)snprintf(text, n_bytes, "restarted once");
+        else if (has_span)
+                (void)snprintf(text, n_bytes, "restarted %" PRIu32 " times in %s",
+                               facts->n_restarts, span_format((span_s ?: 1) * 1000, span));
         else
-                (void)snprintf(text, n_bytes, "restarted %" PRIu32 " times%s%s", facts->n_restarts,
-                               has_span ? " in " : "",
-                               has_span ? span_format((span_s ?: 1) * 1000, span) : "");
+                (void)snprintf(text, n_bytes, "restarted %" PRIu32 " times", facts->n_restarts);
 }
 
 static void append(char text[static UNIT_FACTS_TEXT_BYTES], const char *more) {
@@ -104,9 +105,12 @@ static void append(char text[static UNIT_FACTS_TEXT_BYTES], const char *more) {
 const char *unit_facts_describe(const UnitFacts *facts, char text[static UNIT_FACTS_TEXT_BYTES]) {
         print_cause(facts, text, UNIT_FACTS_TEXT_BYTES);
         if (facts->n_restarts > 0) {
-                append(text, *text                                  ? ", "
-                             : facts->result == UNIT_RESULT_SUCCESS ? "exited with status 0, "
-                                                                    : "was ");
+                if (*text)
+                        append(text, ", ");
+                else if (facts->result == UNIT_RESULT_SUCCESS)
+                        append(text, "exited with status 0, ");
+                else
+                        append(text, "was ");
                 print_restarts(facts, strchr(text, '\0'), UNIT_FACTS_TEXT_BYTES - strlen(text));
         }
         if (facts->result == UNIT_RESULT_START_LIMIT_HIT && is_explained_by_process(facts))

@@ -191,9 +191,10 @@ static bool is_complete(const Client *client, PkiGrant *grant) {
 
 /* An older authority sends no code. */
 static int refusal_error(const char *code, const char *message) {
-        return (code ? streq(code, PKI_CODE_REVOKED) : refusal_is_revocation(message))
-                       ? -EKEYREVOKED
-                       : -EKEYREJECTED;
+        const bool is_revoked = code ? streq(code, PKI_CODE_REVOKED)
+                                     : refusal_is_revocation(message);
+
+        return is_revoked ? -EKEYREVOKED : -EKEYREJECTED;
 }
 
 static int read_reply(const Client *client, const Server *server, PkiGrant *grant, Diag *diag) {

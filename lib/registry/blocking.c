@@ -59,15 +59,18 @@ static int wait_end(Wait *wait, int r) {
         return r < 0 ? r : wait->status;
 }
 
+static int errno_of(int status) {
+        if (status < 0)
+                return status;
+        return status == STORE_E_DENIED ? -EACCES : -EIO;
+}
+
 /* Turns the status of a request into 0, or a negative errno with a message. */
 static int conclude(const BlockingStore *store, int status, const char *what, Diag *diag) {
         if (status == 0 || (status < 0 && diag && diag->message[0]))
                 return status;
-        return diag_set(diag,
-                        status < 0                 ? status
-                        : status == STORE_E_DENIED ? -EACCES
-                                                   : -EIO,
-                        "cannot %s %s: %s", what, store->name, store_outcome_to_string(status));
+        return diag_set(diag, errno_of(status), "cannot %s %s: %s", what, store->name,
+                        store_outcome_to_string(status));
 }
 
 static int n_tries(const BlockingStore *store) {
@@ -101,7 +104,9 @@ int blocking_list(BlockingStore *store, int64_t revision, bool keys_only, Blocki
         int r;
 
         do {
-                r = read_range(&wait, &range, diag) ?: (then ? then(userdata, diag) : 0);
+                r = read_range(&wait, &range, diag);
+                if (r == 0 && then)
+                        r = then(userdata, diag);
                 range.key = store_bytes_of(&next);
         } while (r == 0 && next.n_bytes > 0);
         return r;

@@ -22,11 +22,15 @@ static size_t cover(const char *folder, size_t n_bytes, const char *path) {
 }
 
 /* /bin, /sbin and /lib are links into /usr, and %t is /run. */
+static const char *implied_parent(const char *word) {
+        if (begins_with(word, "/bin") || begins_with(word, "/sbin") || begins_with(word, "/lib"))
+                return "/usr";
+        return begins_with(word, "%t") ? "/run" : "";
+}
+
 static size_t cover_word(const char *word, const char *path) {
         const size_t n_bytes = strcspn(word, ":");
-        const bool is_linked = begins_with(word, "/bin") || begins_with(word, "/sbin") ||
-                               begins_with(word, "/lib");
-        const char *above = is_linked ? "/usr" : begins_with(word, "%t") ? "/run" : "";
+        const char *above = implied_parent(word);
         const size_t n_skipped = *word == '%' && *above ? 2 : 0;
         const size_t n = begins_with(path, above) && n_bytes > 0
                                  ? cover(word + n_skipped, n_bytes - n_skipped,

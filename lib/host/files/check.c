@@ -164,7 +164,9 @@ int check_print_drop_in(const char *name, const char *text, Buf *out, Diag *diag
         if (!health_check_is_set(source ?: service))
                 return 0;
         r = health_check_read(source ?: service, origin ?: name, &check, diag);
-        return r < 0 ? r : print_drop_in(&check, service, source ?: service, out);
+        if (r < 0)
+                return r;
+        return print_drop_in(&check, service, source ?: service, out);
 }
 
 static uint32_t spec_number(const UnitFile *file, const char *name) {

@@ -111,7 +111,9 @@ int json_in_get_string(const json_t *object, const char *key, const char **ret_s
         const char *string;
         int r = borrow_string(object, key, &string, diag);
 
-        return r < 0 ? r : text_copy(*string ? string : NULL, ret_string);
+        if (r < 0)
+                return r;
+        return text_copy(*string ? string : NULL, ret_string);
 }
 
 int json_in_require_string(const json_t *object, const char *key, const char **ret_string,

@@ -140,6 +140,7 @@ const UnitOption *attached_find(const UnitFile *file, const char **io_name) {
 
 const char *attached_cut_path(const char *key, char **io_rest) {
         const bool is_list = streq(key, "EnvironmentFile");
+        const char *separators = is_list ? " \t" : ",\"";
         const char *word;
 
         if (streq(key, "Volume")) {
@@ -152,7 +153,7 @@ const char *attached_cut_path(const char *key, char **io_rest) {
                 const bool is_quoted = is_list && **io_rest == '"';
 
                 *io_rest += is_quoted;
-                word = strsep(io_rest, is_quoted ? "\"" : is_list ? " \t" : ",\"");
+                word = strsep(io_rest, is_quoted ? "\"" : separators);
                 if (is_list && *word && *word != '%')
                         return word;
                 if (!is_list && (begins_with(word, "source=") || begins_with(word, "src=")) &&

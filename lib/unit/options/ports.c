@@ -201,6 +201,13 @@ static bool is_only_on_loopback(const Ports *bound, const EndpointPort *port, bo
         return is_found;
 }
 
+/* The option that gives this port its address. */
+static const char *binding_option(const EndpointPorts *declared, const EndpointPort *port) {
+        if (declared->place == ENDPOINT_IN_CONTAINER)
+                return "PublishPort";
+        return port->is_udp ? "ListenDatagram" : "ListenStream";
+}
+
 bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hint) {
         _cleanup_(ports_done) Ports bound = { 0 };
         EndpointPorts declared;
@@ -214,10 +221,7 @@ bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hi
                         return diag_set(
                                        ret_hint, -EINVAL,
                                        "other machines cannot reach Port=%u: take the loopback address out of %s=",
-                                       port->number,
-                                       declared.place == ENDPOINT_IN_CONTAINER ? "PublishPort"
-                                       : port->is_udp                          ? "ListenDatagram"
-                                                      : "ListenStream") < 0;
+                                       port->number, binding_option(&declared, port)) < 0;
         if (sandbox_own_network(file) && !unit_file_get_last(file, "Service", "Sockets"))
                 return diag_set(
                                ret_hint, -EINVAL,

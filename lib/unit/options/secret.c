@@ -247,10 +247,11 @@ static const char *read_setting(SecretUse *use, bool is_container, const char *k
                 memcpy(use->target, value, strlen(value) + 1);
                 return NULL;
         }
-        if (is_container && (streq(key, "uid") || streq(key, "gid")))
-                return read_number(value, 10, UINT32_MAX - 1, *key == 'u' ? &use->uid : &use->gid)
-                               ? NULL
-                               : "uid and gid must be numbers";
+        if (is_container && (streq(key, "uid") || streq(key, "gid"))) {
+                if (!read_number(value, 10, UINT32_MAX - 1, *key == 'u' ? &use->uid : &use->gid))
+                        return "uid and gid must be numbers";
+                return NULL;
+        }
         if (is_container && streq(key, "mode"))
                 return read_number(value, 8, 0777, &use->mode) ? NULL
                                                                : "the mode must be from 0 to 0777";
