@@ -151,9 +151,12 @@ static int set_defaults(Config *config) {
 
 /* Setting a TLS file means that TLS is wanted, so no server may be reached without it. */
 static int check_tls(const Config *config, Diag *diag) {
-        const char *key = *config->etcd_cafile     ? "etcd_cafile"
-                          : *config->etcd_certfile ? "etcd_certfile"
-                                                   : NULL;
+        const char *key = NULL;
+
+        if (*config->etcd_cafile)
+                key = "etcd_cafile";
+        else if (*config->etcd_certfile)
+                key = "etcd_certfile";
 
         if (key && config->etcd_servers.n_items == 0)
                 return diag_set(diag, -EINVAL,
@@ -177,12 +180,15 @@ static bool names_etcd(const Config *config) {
 
 /* Rejects settings for serving the store if it is not served. */
 static int check_served(const Config *config, Diag *diag) {
-        const char *key = *config->store_certfile  ? "store_certfile"
-                          : *config->store_keyfile ? "store_keyfile"
-                          : *config->store_cafile  ? "store_cafile"
-                                                   : NULL;
+        const char *key;
 
-        if (!key)
+        if (*config->store_certfile)
+                key = "store_certfile";
+        else if (*config->store_keyfile)
+                key = "store_keyfile";
+        else if (*config->store_cafile)
+                key = "store_cafile";
+        else
                 return 0;
         if (config->store_listen.n_items == 0)
                 return diag_set(diag, -EINVAL,
@@ -215,6 +221,12 @@ static int check_api(const Config *config, Diag *diag) {
         return 0;
 }
 
+static const char *why_etcd(const Config *config) {
+        if (config->store == STORE_MODE_ETCD)
+                return "store=etcd is set";
+        return config->etcd_servers.n_items > 0 ? "etcd_servers is set" : "etcd_username is set";
+}
+
 /* Checks settings that depend on each other. */
 static int check(const Config *config, Diag *diag) {
         int r;
@@ -230,9 +242,7 @@ static int check(const Config *config, Diag *diag) {
                 return diag_set(
                         diag, -EINVAL,
                         "store_listen is set, but this machine's records are in etcd, since %s: only the built-in store can be served; set one of them",
-                        config->store == STORE_MODE_ETCD   ? "store=etcd is set"
-                        : config->etcd_servers.n_items > 0 ? "etcd_servers is set"
-                                                           : "etcd_username is set");
+                        why_etcd(config));
         r = check_served(config, diag);
         r = r ?: check_api(config, diag);
         return r < 0 ? r : check_tls(config, diag);

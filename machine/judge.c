@@ -41,9 +41,9 @@ static StateVerdict judge_keys(const StateFacts *facts, StateFile *ret_file) {
                                                                        : VERDICT_OTHER_MACHINE;
         if (facts->has_original)
                 return VERDICT_OTHER_MACHINE;
-        return facts->has_expired    ? VERDICT_EXPIRED
-               : facts->is_premature ? VERDICT_CLOCK_BEHIND
-                                     : VERDICT_SOUND;
+        if (facts->has_expired)
+                return VERDICT_EXPIRED;
+        return facts->is_premature ? VERDICT_CLOCK_BEHIND : VERDICT_SOUND;
 }
 
 static StateVerdict judge_store(const StateFacts *facts) {
@@ -60,6 +60,16 @@ static StateVerdict judge_store(const StateFacts *facts) {
         return facts->is_member_elsewhere ? VERDICT_OTHER_ADDRESS : VERDICT_SOUND;
 }
 
+static StateVerdict judge_rest(const StateFacts *facts) {
+        if (facts->damaged)
+                return VERDICT_SECRETS_KEY_DAMAGED;
+        if (facts->is_restoring)
+                return VERDICT_RESTORE_UNFINISHED;
+        if (facts->is_joining)
+                return VERDICT_JOIN_UNFINISHED;
+        return facts->is_replacing ? VERDICT_REPLACEMENT_UNFINISHED : VERDICT_SOUND;
+}
+
 StateJudgement state_judge(const StateFacts *facts) {
         StateJudgement judgement = { .file = STATE_SECRETS_KEY,
                                      .has_authority = facts->has_authority,
@@ -70,11 +80,7 @@ StateJudgement state_judge(const StateFacts *facts) {
         if (judgement.verdict == VERDICT_SOUND)
                 judgement.verdict = judge_store(facts);
         if (judgement.verdict == VERDICT_SOUND)
-                judgement.verdict = facts->damaged        ? VERDICT_SECRETS_KEY_DAMAGED
-                                    : facts->is_restoring ? VERDICT_RESTORE_UNFINISHED
-                                    : facts->is_joining   ? VERDICT_JOIN_UNFINISHED
-                                    : facts->is_replacing ? VERDICT_REPLACEMENT_UNFINISHED
-                                                          : VERDICT_SOUND;
+                judgement.verdict = judge_rest(facts);
         return judgement;
 }
 
