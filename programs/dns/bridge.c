@@ -52,7 +52,9 @@ int bridge_set_route(const char *address, bool is_wanted) {
         if (fd < 0 || send(fd, &request, sizeof(request), 0) < 0 ||
             recv(fd, &reply, sizeof(reply), 0) < 0)
                 return -errno;
-        return reply.result.error == (is_wanted ? -EEXIST : -ESRCH) ? 0 : reply.result.error;
+        if (reply.result.error == (is_wanted ? -EEXIST : -ESRCH))
+                return 0;
+        return reply.result.error;
 }
 
 /* Is it a virtual Ethernet device, or gone? Containers stop while their bridge is examined. */

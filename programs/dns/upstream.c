@@ -46,7 +46,10 @@ static void parse_options(const char *line, UpstreamServers *servers) {
         while ((line = strstr(line, "timeout:"))) {
                 const unsigned long n = strtoul(line += strlen("timeout:"), NULL, 10);
 
-                servers->timeout_s = n > TIMEOUT_MAX_S ? TIMEOUT_MAX_S : (unsigned)n ?: 1;
+                if (n > TIMEOUT_MAX_S)
+                        servers->timeout_s = TIMEOUT_MAX_S;
+                else
+                        servers->timeout_s = (unsigned)n ?: 1;
         }
 }
 

@@ -44,9 +44,10 @@ static int read_start(const char *runtime, const char *name, Start *ret_start) {
                                        "s", "");
         if (r >= 0)
                 r = systemd_read_properties(reply, wanted, ELEMENTSOF(wanted));
-        ret_start->state = active_state_is_up(active)  ? START_UP
-                           : streq(active, "inactive") ? START_NONE
-                                                       : START_FAILED;
+        if (active_state_is_up(active))
+                ret_start->state = START_UP;
+        else
+                ret_start->state = streq(active, "inactive") ? START_NONE : START_FAILED;
         return r;
 }
 

@@ -62,6 +62,15 @@ static bool is_copied(const UnitOption *option) {
         return streq(option->section, "Service");
 }
 
+/* How many bytes at the start of `name` the specifier %n, %N or %p stands for; 0 for any other. */
+static size_t specifier_bytes(char specifier, const char *name, const UnitNameParts *parts) {
+        if (specifier == 'n')
+                return strlen(name);
+        if (specifier == 'N')
+                return (size_t)(parts->suffix - 1 - name);
+        return specifier == 'p' ? parts->prefix_bytes : 0;
+}
+
 /* Appends a value, with the specifiers expanded that would differ in the companion. A backslash in a
  * name is doubled where systemd removes one. */
 static int print_value(const char *name, const char *value, bool has_escapes, Buf *out) {
@@ -69,11 +78,7 @@ static int print_value(const char *name, const char *value, bool has_escapes, Bu
         int r = unit_name_split(name, &parts);
 
         for (const char *c = value; r == 0 && *c; c++) {
-                const size_t n_bytes = *c != '%'     ? 0
-                                       : c[1] == 'n' ? strlen(name)
-                                       : c[1] == 'N' ? (size_t)(parts.suffix - 1 - name)
-                                       : c[1] == 'p' ? parts.prefix_bytes
-                                                     : 0;
+                const size_t n_bytes = *c == '%' ? specifier_bytes(c[1], name, &parts) : 0;
                 const bool is_pair = *c == '%' && c[1];
 
                 if (n_bytes == 0)

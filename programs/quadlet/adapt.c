@@ -127,11 +127,11 @@ static int drop_service_name(const Source *source, QuadletKind kind, UnitFile *f
                                : unit_file_add(file, section, "PodmanArgs", "");
 
         r = quadlet_get(file, section, "ContainerName", &pattern);
-        if (r == 0)
-                r = specifier_expand(pattern
-                                             ?: strchr(alias, '@') ? "systemd-%p_%i"
-                                                                   : "systemd-%N",
-                                     alias, &name);
+        if (r == 0) {
+                const char *usual = strchr(alias, '@') ? "systemd-%p_%i" : "systemd-%N";
+
+                r = specifier_expand(pattern ?: usual, alias, &name);
+        }
         return r < 0 ? r : unit_file_add(file, section, "ContainerName", name);
 }
 

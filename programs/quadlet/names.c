@@ -78,8 +78,8 @@ static int find_flag(const char *command, const char *flag, const char **ret_val
 static int add_address_commands(const Task *task, UnitFile *file, bool is_pod) {
         const bool is_apart = sandbox_resets_files(file);
         _cleanup_(buf_done) Buf command = buf_make(UNIT_FILE_MAX_BYTES);
-        const char *creation =
-                unit_file_get_last(file, "Service", is_pod ? "ExecStartPre" : "ExecStart") ?: "";
+        const char *creation_key = is_pod ? "ExecStartPre" : "ExecStart";
+        const char *creation = unit_file_get_last(file, "Service", creation_key) ?: "";
         const char *name, *network;
         const int n_name = find_flag(creation, " --name", &name);
         const int n_network = find_flag(creation, " --network", &network);

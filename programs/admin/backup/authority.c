@@ -22,10 +22,11 @@ static int run_job(const CipherJob *job, const char *keyring, CipherResult **ret
         if (!result)
                 return -ENOMEM;
         r = fleet_cipher_engine.run(job, keyring ?: state_path(STATE_SECRETS_KEY).text, result);
-        return r < 0 ? diag_set(diag, r, "cannot %s %s: %s",
+        if (r < 0)
+                return diag_set(diag, r, "cannot %s %s: %s",
                                 job->verb == CIPHER_ENCRYPT ? "encrypt" : "decrypt", job->name,
-                                result->why.message)
-                     : 0;
+                                result->why.message);
+        return 0;
 }
 
 static bool is_file_name(const char *name) {

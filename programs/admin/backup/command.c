@@ -281,8 +281,10 @@ static int keep_copies(Run *run, Diag *diag) {
                 return 0;
         r = lock(run, diag) ?: backup_copies_fetch(&run->cluster, run->n_kept, diag);
         (void)find_newest(run, NULL);
+        if (r >= 0)
+                return 0;
         /* This -EAGAIN is the authority's, and not to be waited for in silence. */
-        return r < 0 ? diag_wrap(diag, r == -EAGAIN ? -EIO : r, "cannot fetch the copies") : 0;
+        return diag_wrap(diag, r == -EAGAIN ? -EIO : r, "cannot fetch the copies");
 }
 
 static int do_what_is_due(Run *run, Diag *diag) {

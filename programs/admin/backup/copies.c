@@ -144,5 +144,7 @@ int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag)
                 if (i > 0 && (r == -EBADMSG || r == -ENOEXEC))
                         r = 0;
         }
-        return r ?: backup_folder_prune(names.n_items > n_kept ? names.n_items : n_kept, diag);
+        if (r != 0)
+                return r;
+        return backup_folder_prune(names.n_items > n_kept ? names.n_items : n_kept, diag);
 }

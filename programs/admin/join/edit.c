@@ -62,7 +62,8 @@ static bool assigns(const char *line, const char *key) {
 
 static int append_assignment(Buf *out, const char *key, const char *value) {
         const bool is_bare = !value[strcspn(value, " \t#;")] && *value != '"' && *value != '\'';
-        const char *quote = is_bare ? "" : strchr(value, '"') ? "'" : "\"";
+        const char *fitting_quote = strchr(value, '"') ? "'" : "\"";
+        const char *quote = is_bare ? "" : fitting_quote;
         const bool needs_newline = out->n_bytes > 0 && out->data[out->n_bytes - 1] != '\n';
 
         if (value[strcspn(value, "\r\n")] || (*quote && strchr(value, *quote)))

@@ -111,7 +111,11 @@ int local_call(const char *method, const char *path, const char *json, uint64_t 
 static int error_of(int status) {
         if (status < 0 || status > 500)
                 return -EAGAIN;
-        return status < 300 ? 0 : status == 409 ? -EBUSY : status == 410 ? -ESTALE : -EREMOTEIO;
+        if (status < 300)
+                return 0;
+        if (status == 409)
+                return -EBUSY;
+        return status == 410 ? -ESTALE : -EREMOTEIO;
 }
 
 int local_send(const char *method, const char *path, const char *json, uint64_t retry_us, Buf *body,

@@ -172,9 +172,12 @@ static int look(Authority *authority, PkiCertificate *ret_present, Stage *ret_st
         if (r < 0)
                 return r;
         r = state_read(STATE_AUTHORITY_REPLACED_PIN, &replaced, diag);
-        *ret_stage = !replaced                                   ? STAGE_NONE
-                     : streq(replaced, ret_present->fingerprint) ? STAGE_PREPARED
-                                                                 : STAGE_BEGUN;
+        if (!replaced)
+                *ret_stage = STAGE_NONE;
+        else if (streq(replaced, ret_present->fingerprint))
+                *ret_stage = STAGE_PREPARED;
+        else
+                *ret_stage = STAGE_BEGUN;
         return r == -ENOENT ? 0 : r;
 }
 

@@ -280,7 +280,10 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         if (r == -ENOMEM)
                 (void)diag_set(&diag, r, "out of memory");
         pki_message_done(reply);
-        code = r == -EKEYREVOKED ? PKI_CODE_REVOKED : r == -EKEYREJECTED ? PKI_CODE_OTHER : NULL;
+        if (r == -EKEYREVOKED)
+                code = PKI_CODE_REVOKED;
+        else
+                code = r == -EKEYREJECTED ? PKI_CODE_OTHER : NULL;
         pki_message_add(reply, code ? "refused" : "busy", diag.message);
         pki_message_add(reply, "code", code);
 

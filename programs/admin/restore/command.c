@@ -319,7 +319,9 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
 
         /* These host names are those of the machine that made the backup. */
         edit_delete(&settings, "host");
-        r = settings.error ?: (authority_is_here() ? join_retire_authorities(setup, diag) : 0);
+        r = settings.error;
+        if (r == 0 && authority_is_here())
+                r = join_retire_authorities(setup, diag);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
                 if (files[file])
                         r = state_write(authority_files[file],

@@ -132,10 +132,11 @@ static int take_record(const BackupEntry *entry, void *userdata, Diag *diag) {
                             ?: contents_add_member(contents, rest, &machine);
         else if (kind == RECORD_KEY)
                 r = key_record_decode(value, n, &key, NULL) ?: take_key(contents, rest, &key);
-        else if (kind == RECORD_LOCK)
-                r = lock_record_decode(value, n, &lock, NULL)
-                            ?: (machine_of(contents, lock.machine, NULL) ? 0 : -ENOMEM);
-        else if (kind == RECORD_CLUSTER) {
+        else if (kind == RECORD_LOCK) {
+                r = lock_record_decode(value, n, &lock, NULL);
+                if (r == 0 && !machine_of(contents, lock.machine, NULL))
+                        r = -ENOMEM;
+        } else if (kind == RECORD_CLUSTER) {
                 cluster_record_done(&contents->cluster);
                 r = cluster_record_decode(value, n, &contents->cluster, NULL);
         }

@@ -185,7 +185,8 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
                                        known.members[i].hostname) < 0)
                         return -ENOMEM;
         list_peers(peers, setup, contents, &known);
-        r = peers_ask(peers, *pin ? pin : NULL) ?: find_store(former, setup, contents, peers, diag);
+        r = peers_ask(peers, *pin ? pin : NULL);
+        r = r ?: find_store(former, setup, contents, peers, diag);
         if (r < 0)
                 return r;
 
@@ -221,7 +222,8 @@ int former_close(Former *former, Setup *setup, Diag *diag) {
         if (!former->answers)
                 return 0;
         r = setup_own_address(setup, setup->options.address, address, diag);
-        r = r ?: former_replace(&former->place.blocking, *address ? address : "ADDRESS", diag);
+        if (r == 0)
+                r = former_replace(&former->place.blocking, *address ? address : "ADDRESS", diag);
         if (r < 0)
                 return diag_wrap(diag, r, "cannot close the former store");
         setup_report(setup, "closed the former store at %s", former->place.blocking.name);

@@ -91,7 +91,10 @@ static bool call_connected(const Round *round, Call *call, int fd, Peer *peer) {
         int error = EIO;
 
         (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
-        peer->answer = error == 0 ? PEER_OPEN : error == ECONNREFUSED ? PEER_CLOSED : PEER_SILENT;
+        if (error == 0)
+                peer->answer = PEER_OPEN;
+        else
+                peer->answer = error == ECONNREFUSED ? PEER_CLOSED : PEER_SILENT;
         if (error != 0 || peer->port != PKI_PORT || !round->side)
                 return false;
         call->state = CALL_SENDS;
