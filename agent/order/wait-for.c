@@ -358,9 +358,10 @@ static int gate_begin(AgentUnit *unit) {
         if (r < 0 || (is_installed && names.n_items == 0))
                 return r;
         gate = gate_get(unit);
-        r = gate ? registry_follow_start(unit->agent->registry, &gate->follow, keys,
-                                         is_installed ? 1 : 2, &fns)
-                 : -ENOMEM;
+        if (!gate)
+                return -ENOMEM;
+        r = registry_follow_start(unit->agent->registry, &gate->follow, keys, is_installed ? 1 : 2,
+                                  &fns);
         if (r < 0)
                 return r;
 
