@@ -135,12 +135,15 @@ static bool unit_keeps_running(const AgentUnit *unit) {
                !streq_optional(unit_file_get_last(file, "Service", "Type"), "oneshot");
 }
 
+static Expectation expectation_of(const Handover *handover) {
+        if (!handover->is_watched)
+                return EXPECT_START;
+        return unit_keeps_running(handover->base.unit) ? EXPECT_RUNNING : EXPECT_STABLE;
+}
+
 /* A move by a drain or rebalance, while the copy here is up. */
 static AgentMove planned_progress(const Handover *handover) {
-        const Expectation expectation = !handover->is_watched                     ? EXPECT_START
-                                        : unit_keeps_running(handover->base.unit) ? EXPECT_RUNNING
-                                                                                  : EXPECT_STABLE;
-        const Health health = handover->health[expectation];
+        const Health health = handover->health[expectation_of(handover)];
 
         if (handover->successor_generation < handover->generation)
                 return AGENT_MOVE_OPEN;
@@ -206,12 +209,14 @@ static void handover_await_assignment(Handover *handover) {
 }
 
 static void handover_explain(Handover *handover) {
-        bool is_stuck = handover->base.unit->move == AGENT_MOVE_STUCK;
-        const char *what = is_here(handover) ? "is to have it again"
-                           : is_stuck        ? "cannot run it"
-                           : handover->health[EXPECT_START] == HEALTH_PROVISIONAL
-                                   ? "has not run it for its healthy period yet"
-                                   : "does not run it yet";
+        const char *what = "does not run it yet";
+
+        if (is_here(handover))
+                what = "is to have it again";
+        else if (handover->base.unit->move == AGENT_MOVE_STUCK)
+                what = "cannot run it";
+        else if (handover->health[EXPECT_START] == HEALTH_PROVISIONAL)
+                what = "has not run it for its healthy period yet";
 
         agent_wait_say(
                 &handover->base, "runs on: machine %s %s",
@@ -268,10 +273,12 @@ static void on_placement(Handover *handover, const Record *record) {
         const char *machine = record->is_deleted ? NULL : record->placement.machine;
         char *copy;
 
-        handover->place = record->is_bad       ? PLACE_UNREADABLE
-                          : record->is_deleted ? PLACE_UNDECIDED
-                          : machine            ? PLACE_MACHINE
-                                               : PLACE_NOWHERE;
+        if (record->is_bad)
+                handover->place = PLACE_UNREADABLE;
+        else if (record->is_deleted)
+                handover->place = PLACE_UNDECIDED;
+        else
+                handover->place = machine ? PLACE_MACHINE : PLACE_NOWHERE;
         handover->generation = record->is_deleted ? 0 : record->placement.generation;
         handover->is_planned = machine && record->placement.from;
         handover->shares_hostname = machine && record->placement.shares_hostname;

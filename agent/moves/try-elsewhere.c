@@ -97,9 +97,10 @@ static int history_print(const TriesRecord *record, const char *cause, Buf *out)
                 r = buf_printf(out, "%s%s", i == 0 ? given_up : ", then ", name_at(record, i).text);
         if (r == 0 && machines->n_items > TRIES_ELSEWHERE)
                 r = buf_append_string(out, "; it stays here until it is started again");
-        return r < 0 ? r
-                     : buf_printf(out, " (%.*s)", HOST_WHY_MAX_BYTES,
-                                  cause ? cause : "fleetctl journal --previous says why");
+        if (r < 0)
+                return r;
+        return buf_printf(out, " (%.*s)", HOST_WHY_MAX_BYTES,
+                          cause ?: "fleetctl journal --previous says why");
 }
 
 static int tries_conclude(AgentUnit *unit, const TriesRecord *record) {
