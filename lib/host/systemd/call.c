@@ -36,8 +36,9 @@ int systemd_property_call(HostSystemd *host, sd_bus_message **ret_call, const ch
                                                "org.freedesktop.DBus.Properties",
                                                property ? "Get" : "GetAll");
 
-        return r < 0 ? r
-                     : sd_bus_message_append(*ret_call, property ? "ss" : "s", interface, property);
+        if (r < 0)
+                return r;
+        return sd_bus_message_append(*ret_call, property ? "ss" : "s", interface, property);
 }
 
 int systemd_unit_call(HostSystemd *host, sd_bus_message **ret_call, const char *name,

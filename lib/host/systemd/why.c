@@ -235,9 +235,9 @@ static void on_explained(SystemdOp *op, const char *result) {
 static const char *resolver_fault(SystemdOp *op) {
         const SystemdUnit *unit = systemd_op_unit(op);
 
-        return unit && unit->base.unit.needs_resolver && op->base.verb != HOST_VERB_STOP
-                       ? systemd_of_op(op)->base.resolver_fault ?: ""
-                       : "";
+        if (!unit || !unit->base.unit.needs_resolver || op->base.verb == HOST_VERB_STOP)
+                return "";
+        return systemd_of_op(op)->base.resolver_fault ?: "";
 }
 
 static void explain_end(SystemdOp *op) {
