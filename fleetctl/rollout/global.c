@@ -562,6 +562,12 @@ static void advance_new(Step *step, const RolloutPolicy *policy, Requests *reque
         }
 }
 
+static StepState final_state(Step *step) {
+        if (is_revert(step))
+                return STEP_REVERTED;
+        return copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED : STEP_DONE;
+}
+
 /* Takes one decision. */
 static void advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcome,
                     Requests *requests) {
@@ -580,9 +586,7 @@ static void advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outco
         else if (global->phase == GLOBAL_BEGUN)
                 take_turn(step, policy, 0, requests);
         else if (global->phase != GLOBAL_ADVANCING && global->phase != GLOBAL_ENDING)
-                step->state = is_revert(step)                             ? STEP_REVERTED
-                              : copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED
-                                                                          : STEP_DONE;
+                step->state = final_state(step);
         else if (global->n_reached < count_wanted(step, policy))
                 take_turn(step, policy, global->n_reached, requests);
         else

@@ -465,11 +465,13 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
             !step->is_overruled && (step->failure != WAIT_END_UNPLACED || step->was_reverted))
                 return VERDICT_FAILED;
         /* The rollout has learned nothing new about the content. */
-        if (!has_succeeded(step) || rollout->is_stopped)
-                return !is_awaited || (rollout->is_stopped && !step->service->has_failed)
-                               ? VERDICT_NONE
-                       : change->is_marked && !change_brings_content(change) ? VERDICT_FAILED
-                                                                             : VERDICT_PASSED;
+        if (!has_succeeded(step) || rollout->is_stopped) {
+                if (!is_awaited || (rollout->is_stopped && !step->service->has_failed))
+                        return VERDICT_NONE;
+                if (change->is_marked && !change_brings_content(change))
+                        return VERDICT_FAILED;
+                return VERDICT_PASSED;
+        }
         return is_awaited || change->is_marked ? VERDICT_PASSED : VERDICT_NONE;
 }
 

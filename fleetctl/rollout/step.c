@@ -426,6 +426,12 @@ void step_resume(Step *step) {
         copy_await(copy, copy->healthy_ms, false);
 }
 
+static StepState passed_state(Step *step) {
+        if (copies_find(&step->copies, STAGE_DEFERRED))
+                return STEP_DEFERRED;
+        return copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED : STEP_DONE;
+}
+
 static void advance_under_way(Step *step, const RolloutPolicy *policy) {
         const CopiesOutcome outcome = copies_advance(&step->copies);
         Copy *failed = copies_find(&step->copies, STAGE_FAILED);
@@ -433,9 +439,7 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy) {
         if (outcome == COPIES_OPEN)
                 step->state = STEP_UNDER_WAY;
         else if (outcome == COPIES_PASSED)
-                step->state = copies_find(&step->copies, STAGE_DEFERRED)  ? STEP_DEFERRED
-                              : copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED
-                                                                          : STEP_DONE;
+                step->state = passed_state(step);
         else if (failed->wait.end != WAIT_END_UNPLACED || !may_lack_machine(step) ||
                  (!failed->wait.ends_unplaced && step->service->n_up == 0))
                 fail(step, policy, failed->wait.end);

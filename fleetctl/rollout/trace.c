@@ -393,14 +393,14 @@ static int send_trace(const Buf *body, Diag *diag) {
                                              n_path > 0 && base[n_path - 1] == '/' ? "" : "/",
                                              base + n_path);
         Pairs list = { SETTING_NAME("HEADERS"), SETTING("HEADERS"), .are_headers = true };
-        const char *timeout = SETTING("TIMEOUT");
+        const unsigned long timeout_ms = strtoul(SETTING("TIMEOUT") ?: "0", NULL, 10);
         _cleanup_(strlist_done) StrList headers = { 0 }, secrets = { 0 };
         const Post post = { variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") ?: url,
                             &headers,
                             SETTING("CERTIFICATE"),
                             SETTING("CLIENT_CERTIFICATE"),
                             SETTING("CLIENT_KEY"),
-                            (timeout ? strtoul(timeout, NULL, 10) : 0) ?: TIMEOUT_MS,
+                            timeout_ms ?: TIMEOUT_MS,
                             body };
         _cleanup_(buf_done) Buf answer = xbuf_make();
         int r;
