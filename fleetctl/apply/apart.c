@@ -84,7 +84,9 @@ static Node *find_meant(const Graph *graph, const char *name) {
         for (size_t i = 0;
              !(node && node->file) && (other_name = quadlet_other_name(name, i, &room)); i++)
                 node = find(graph, other_name);
-        return node && node->file ? node : exact ? exact->alias_of : NULL;
+        if (node && node->file)
+                return node;
+        return exact ? exact->alias_of : NULL;
 }
 
 /* --- the units --- */
@@ -436,14 +438,12 @@ static void check_podman_name(Graph *graph, Node *unit, const char *key, Quadlet
             strlist_has(&unit->named, maker->name))
                 return;
         if (kind != QUADLET_CONTAINER) {
+                const char *option = kind == QUADLET_VOLUME ? "Volume=" : "Network=";
+
                 faults_add(
                         graph->warnings, unit->path,
                         "%s= has podman's name for %s, which does not bring that file to its machine: write %s%s",
-                        key, maker->name,
-                        streq(key, "Mount")      ? "source="
-                        : kind == QUADLET_VOLUME ? "Volume="
-                                                 : "Network=",
-                        maker->name);
+                        key, maker->name, streq(key, "Mount") ? "source=" : option, maker->name);
                 return;
         }
         faults_add(graph->warnings, unit->path,

@@ -245,6 +245,7 @@ static void compare(Comparison *comparison, const FolderUnit *wanted, const Unit
         const char *set = wanted->keeps_set ? NULL : comparison->options->set;
         const bool is_same = current && current->options && !current->former &&
                              unit_file_equals(current->options, wanted->file);
+        const ChangeKind kind_if_exists = is_same ? CHANGE_NONE : CHANGE_CONTENT;
         const Change change = {
                 .name = wanted->name,
                 .path = wanted->path,
@@ -252,9 +253,7 @@ static void compare(Comparison *comparison, const FolderUnit *wanted, const Unit
                 .desired = wanted->desired,
                 .is_state_given = wanted->is_state_given,
                 .current = current,
-                .kind = !current  ? CHANGE_CREATE
-                        : is_same ? CHANGE_NONE
-                                  : CHANGE_CONTENT,
+                .kind = current ? kind_if_exists : CHANGE_CREATE,
                 .changes_set = set && !streq(set, current && current->set ? current->set : ""),
         };
 
@@ -372,8 +371,10 @@ static void walk(Comparison *comparison, const Folder *folder) {
         for (size_t i = 0, j = 0; i < folder->n_units || j < units->n_units;) {
                 const FolderUnit *wanted = i < folder->n_units ? &folder->units[i] : NULL;
                 const Unit *current = j < units->n_units ? &units->units[j] : NULL;
-                int order = !wanted ? 1 : !current ? -1 : strcmp(wanted->name, current->name);
+                int order = wanted ? -1 : 1;
 
+                if (wanted && current)
+                        order = strcmp(wanted->name, current->name);
                 if (order > 0)
                         consider_stray(comparison, current);
                 else

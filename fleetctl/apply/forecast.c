@@ -77,9 +77,12 @@ static void take(Sample *sample, const Machine *machine) {
 static void take_machine_of(Sample *sample, const char *name) {
         const Unit *unit = name ? snapshot_unit_meant(sample->part, name) : NULL;
         const UnitState *state = unit ? states_find(&sample->part->states, unit->name, NULL) : NULL;
-        const char *id = state ? state->machine_id : NULL;
-        const Machine *machine = unit ? find_machine(sample, unit->machine_id ?: id) : NULL;
+        const char *reporter = state ? state->machine_id : NULL;
+        const Machine *machine;
 
+        if (!unit)
+                return;
+        machine = find_machine(sample, unit->machine_id ?: reporter);
         if (machine)
                 take(sample, machine);
 }
@@ -237,7 +240,9 @@ static int predict_by_samples(Sample *sample, size_t n_rounds) {
                         return r;
                 r = judge(sample, round > 0);
         }
-        return r == 0 ? SELECTION_E_WHOLE : r < 0 ? r : 0;
+        if (r == 0)
+                return SELECTION_E_WHOLE;
+        return r < 0 ? r : 0;
 }
 
 /* As predict_placement(), where `part` is from scope_read(). Also returns the errors of

@@ -82,16 +82,20 @@ static void warn_of_others(Intent *intent) {
                 cli_warn("%s", warnings.items[i]);
 }
 
+/* `value` is that of --prune: NULL without the flag, and "" if it has no value. */
+static Prune prune_of(const char *value) {
+        if (!value)
+                return PRUNE_NONE;
+        return *value ? PRUNE_ALL : PRUNE_SET;
+}
+
 static int compare(const Cli *cli, Intent *intent) {
         _cleanup_(strlist_done) StrList faults = { 0 };
-        const char *prune = cli->options.prune;
         const ChangesOptions options = {
                 .set = intent->set,
                 .take_from = cli->options.take_from,
                 .takes_all = intent->saved.n_units > 0,
-                .prune = !prune     ? PRUNE_NONE
-                         : prune[0] ? PRUNE_ALL
-                                    : PRUNE_SET,
+                .prune = prune_of(cli->options.prune),
                 .gone = &intent->gone,
                 .has_gates = true,
         };

@@ -231,16 +231,16 @@ static int append_word(Buf *out, const char *prefix, const char *word) {
 
         if (!word)
                 return 0;
-        return buf_append_string(out, prefix)
-                       ?: word[strspn(word, plain)] ? shell_quote(out, word)
-                                                    : buf_append_string(out, word);
+        if (word[strspn(word, plain)])
+                return buf_append_string(out, prefix) ?: shell_quote(out, word);
+        return buf_append_string(out, prefix) ?: buf_append_string(out, word);
 }
 
 static char *make_command(const Options *options, const char *source) {
         _cleanup_(buf_done) Buf text = buf_make(COMMAND_MAX_BYTES);
         const char *prune = options->prune;
-        const int r = buf_append_string(&text, "fleetctl apply")
-                              ?: append_word(&text, prune && *prune ? " --prune=" : " --prune", prune)
+        const char *prune_flag = prune && *prune ? " --prune=" : " --prune";
+        const int r = buf_append_string(&text, "fleetctl apply") ?: append_word(&text, prune_flag, prune)
                               ?: append_word(&text, " --set=", options->set)
                               ?: append_word(&text, " --take-from=", options->take_from)
                               ?: append_word(&text, " ", source);
@@ -268,7 +268,9 @@ static int has_contents(Edit *edit, const Release *release, const Folder *conten
                                               release->number, &stored, &edit->diag)
                               : -ENOENT;
 
-        return r == 0 ? contents_match(&stored, contents, is_strict) : r == -ENOENT ? 0 : r;
+        if (r == 0)
+                return contents_match(&stored, contents, is_strict);
+        return r == -ENOENT ? 0 : r;
 }
 
 /* What an older fleetctl has applied becomes a release, so that there is a way back to it. */
@@ -527,8 +529,12 @@ static int edit_review(Edit *edit) {
                 contents_of_cluster(&cluster, log->set, &present);
                 r = has_split_unit(&cluster, log->set) ? 0 : find_present(edit, &present);
         }
-        if (r != 0 || !complete)
-                return r > 0 ? 0 : r ?: EDIT_NEEDLESS;
+        if (r < 0)
+                return r;
+        if (r > 0)
+                return 0;
+        if (!complete)
+                return EDIT_NEEDLESS;
         return contents_read(log->cli->client, log->set, complete->number, &release, &edit->diag)
                        ?: drop_returned(edit, &release, &present);
 }

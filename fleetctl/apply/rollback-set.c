@@ -21,14 +21,18 @@
 
 /* "Back to WHAT, commit 3f2a1c9, yesterday 14:02, by anna." */
 static void print_destination(const char *what, const Release *release) {
-        _cleanup_(buf_done) Buf commit = xbuf_make();
+        _cleanup_(buf_done) Buf line = xbuf_make();
         char when[DATE_BYTES];
 
-        must(release_append_commit(release, &commit));
-        text_print_line(stdout, "Back to %s%s%s%s%s%s%s.", what, release->commit ? ", commit " : "",
-                        commit.data ?: "", release->at_s > 0 ? ", " : "",
-                        date_format_near(release->at_s, when), release->by ? ", by " : "",
-                        release->by ?: "");
+        xbuf_printf(&line, "Back to %s", what);
+        if (release->commit)
+                xbuf_append_string(&line, ", commit ");
+        must(release_append_commit(release, &line));
+        if (release->at_s > 0)
+                xbuf_printf(&line, ", %s", date_format_near(release->at_s, when));
+        if (release->by)
+                xbuf_printf(&line, ", by %s", release->by);
+        text_print_line(stdout, "%s.", line.data);
 }
 
 void rollback_warn_of_restore(Client *client, uint64_t made_s) {

@@ -114,9 +114,9 @@ static int find_unfinished(Client *client, Candidate *candidate, Diag *diag) {
         is_open = record.outcome != RELEASE_COMPLETE &&
                   strlist_has(&record.services, candidate->service.text);
         candidate->is_applied = is_open && record.command;
-        return is_split && !candidate->is_applied
-                       ? find_released(client, &record, is_open ? record.to : 0, candidate, diag)
-                       : 0;
+        if (!is_split || candidate->is_applied)
+                return 0;
+        return find_released(client, &record, is_open ? record.to : 0, candidate, diag);
 }
 
 static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candidate, Diag *diag) {

@@ -198,7 +198,8 @@ static int find_machines(const Scope *scope, StrList *ret_machines) {
 
         FOREACH_IN_ARRAY (const Unit, unit, snapshot->units.units, snapshot->units.n_units) {
                 const UnitState *state = states_find(&snapshot->states, unit->name, NULL);
-                const char *machine = unit->machine_id ?: state ? state->machine_id : NULL;
+                const char *reporter = state ? state->machine_id : NULL;
+                const char *machine = unit->machine_id ?: reporter;
                 const bool is_pod = quadlet_kind(unit->name) == QUADLET_POD;
                 const FolderUnit *wanted = folder_find(scope->folder, unit->name);
 

@@ -237,10 +237,10 @@ int secret_update(const Cli *cli, const char *name, const Buf *value) {
                 r = secrets_set(cli->client, name, value, cli->options.by, &entry, &diag);
         if (r < 0)
                 return cli_fail_because("Error setting the secret", r, &diag);
-        (void)printf("Secret %s %s\n", name,
-                     entry.is_unchanged     ? "has this value already"
-                     : entry.current.former ? "updated"
-                                            : "created");
+        if (entry.is_unchanged)
+                (void)printf("Secret %s has this value already\n", name);
+        else
+                (void)printf("Secret %s %s\n", name, entry.current.former ? "updated" : "created");
         (void)fflush(stdout);
 
         interrupt_catch("Not all units have the new value yet. The same command again continues.");

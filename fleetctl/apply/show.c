@@ -129,10 +129,12 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
         if (change->workload == WORKLOAD_JOB)
                 return "changed, run";
         if (change->desired == JOB_STATE_LOADED &&
-            (change->former_workload != WORKLOAD_ON_DEMAND || !change->runs))
-                return !change->runs             ? "changed"
-                       : !change->is_state_given ? "changed, stopped: another unit starts it"
-                                                 : "changed, stopped";
+            (change->former_workload != WORKLOAD_ON_DEMAND || !change->runs)) {
+                if (!change->runs)
+                        return "changed";
+                return change->is_state_given ? "changed, stopped"
+                                              : "changed, stopped: another unit starts it";
+        }
         if (!change->runs)
                 return "changed, started";
         if (change->current->former)
@@ -163,10 +165,11 @@ static const char *describe_state(const Change *change) {
         if (change->desired == JOB_STATE_INACTIVE)
                 return "to be unloaded";
         if (change->desired == JOB_STATE_LOADED &&
-            unit_desired(change->current) != JOB_STATE_LOADED)
-                return !change->runs || change_keeps_running(change, true) ? "loaded"
-                       : !change->is_state_given ? "stopped: another unit starts it"
-                                                 : "stopped";
+            unit_desired(change->current) != JOB_STATE_LOADED) {
+                if (!change->runs || change_keeps_running(change, true))
+                        return "loaded";
+                return change->is_state_given ? "stopped" : "stopped: another unit starts it";
+        }
         if (change_only_differs(change))
                 return describe_differing(change);
         if (unit_desired(change->current) != change->desired)
@@ -224,7 +227,9 @@ static void describe(const Change *change, size_t n_units, const ShowOptions *op
 }
 
 static char mark_of(const Change *change) {
-        return change->kind == CHANGE_CREATE ? '+' : change->kind == CHANGE_PRUNE ? '-' : '~';
+        if (change->kind == CHANGE_CREATE)
+                return '+';
+        return change->kind == CHANGE_PRUNE ? '-' : '~';
 }
 
 /* --- text --- */
