@@ -78,6 +78,25 @@ typedef struct ReleasesRecord {
 } ReleasesRecord;
 DECLARE_RECORD(ReleasesRecord, releases_record)
 
+/* A unit whose content was replaced. */
+typedef struct SetChange {
+        const char *unit;
+        char former[UNIT_HASH_BYTES]; /* hash of the content that it had before */
+} SetChange;
+
+/* set/<name>: what the last apply that changed the set did, for rollbacks without releases. Written by
+ * the API for fleetctl. All units have valid names. */
+typedef struct SetRecord {
+        const char *by;               /* who applied it, at most VERSION_BY_MAX_BYTES; or NULL */
+        uint64_t at_s;                /* when, in seconds since the epoch; 0 = not known */
+        char folder[UNIT_HASH_BYTES]; /* digest of what was applied, made by fleetctl; or empty */
+        SetChange *changed;           /* owned array */
+        size_t n_changed;
+        StrList created, pruned; /* names of units */
+        uint64_t release;        /* the newest one then; 0 = the apply has recorded none */
+} SetRecord;
+DECLARE_RECORD(SetRecord, set_record)
+
 /* The outcome of the latest update as of `now_s`. */
 ReleaseOutcome releases_outcome(const ReleasesRecord *record, uint64_t now_s);
 
