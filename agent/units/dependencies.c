@@ -328,6 +328,8 @@ static void dependencies_request_done(AgentUnit *other) {
                         continue;
                 needs->is_to_return = false;
                 agent_mark_state(needs->unit);
+                /* Those that need it in turn would wait for a start that is not ours. */
+                needs_started(needs->unit);
         }
 }
 

@@ -14,16 +14,17 @@
 typedef enum OnceRun {
         ONCE_NONE,
         ONCE_BEGUN,
+        ONCE_PULLED, /* the start of another unit has begun it */
         ONCE_SUCCEEDED,
         ONCE_SKIPPED, /* ...and systemd does not start it now */
 } OnceRun;
 
 /* Times are values of Skipping.n_runs. */
 typedef struct Once {
-        uint32_t requested; /* when its request came */
+        uint32_t requested; /* when its request came, or its start got under way */
         uint32_t since;     /* the jobs that have succeeded later count as run for it */
         uint32_t succeeded; /* of a job */
-        OnceRun run : 2;
+        OnceRun run : 3;
         bool is_starting : 1; /* systemd may have yet to start the units that it requires */
 } Once;
 
@@ -62,6 +63,7 @@ static void end_start(AgentUnit *unit) {
         if (!once_of(unit)->is_starting)
                 return;
         once_of(unit)->is_starting = false;
+        once_of(unit)->requested = skipping_of(unit->agent)->n_runs;
         if (--skipping_of(unit->agent)->n_starting == 0)
                 decide_on_jobs(unit->agent);
 }
@@ -88,17 +90,33 @@ static int once_begin(AgentOp *op) {
         return 0;
 }
 
-static void once_request_done(AgentUnit *unit) {
-        end_start(unit);
-        if (once_of(unit)->run != ONCE_BEGUN || unit->why)
-                return;
-        once_of(unit)->succeeded = ++skipping_of(unit->agent)->n_runs;
-        decide_on_job(unit);
+static void note_success(const AgentUnit *job) {
+        once_of(job)->succeeded = ++skipping_of(job->agent)->n_runs;
+        decide_on_job(job);
 }
 
+static void once_request_done(AgentUnit *unit) {
+        end_start(unit);
+        if (once_of(unit)->run == ONCE_BEGUN && !unit->why)
+                note_success(unit);
+}
+
+/* After a move or a boot, a finished job runs only because a unit requires it. That run counts for the
+ * other units that have arrived, too. */
 static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
-        if (streq(host_unit->active, "activating"))
+        const OnceRun run = once_of(unit)->run;
+
+        if (streq(host_unit->active, "activating")) {
                 end_start(unit);
+                if (unit->job_kind != AGENT_JOB_NONE && agent_unit_is_to_run(unit) &&
+                    run != ONCE_BEGUN)
+                        set_run(unit, ONCE_PULLED);
+        } else if (run == ONCE_PULLED && !agent_unit_is_running(unit)) {
+                if (streq(host_unit->active, "inactive") && !host_unit->was_interrupted)
+                        note_success(unit);
+                else
+                        set_run(unit, ONCE_NONE);
+        }
 }
 
 static void once_clear(AgentUnit *unit) {

@@ -233,6 +233,14 @@ class Updates(DependencyTest):
         self.assert_runs("vpn", 1)
         self.assert_runs("client", 1)
 
+    def test_a_quick_revert_does_not_lose_track_of_a_chain(self):
+        self.put(web=server(stop_s=0, start_s=0), cache=server("PartOf=web.service"), auth=server(*needs("cache"), stop_s=2))
+        self.apply().ok()
+        self.edit("[Service]\n", "[Service]\nExecStartPre=/bin/false\n", "web")
+        result = self.run_to_end("apply", "--block-attempts=10", FOLDER)
+        self.assertEqual(result.rc, 1)
+        self.assertIn("Unit auth.service launched", result.out)
+
     def test_a_unit_behind_a_cycle_does_not_begin_first(self):
         self.put(target="Requires=queue.service", edge=server("PartOf=app.target"), queue=server("After=edge.service"), db=server("After=queue.service"))
         self.apply().ok()
