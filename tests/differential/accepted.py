@@ -5,31 +5,20 @@ None of them concerns the exit code, the units that run in the end, or their ver
 
 from itertools import combinations
 
+from draw import needed_by, reachable
+
 ORDERS = ("start-order", "stop-order")
 
 
-def _reachable(unit, neighbours):
-    """Return the unit, and all that it depends on through others."""
-    found, rest = set(), [unit]
-    while rest:
-        found.add(current := rest.pop())
-        rest += [other for other in neighbours(current) if other not in found]
-    return found
-
-
-def _needed(unit):
-    return _reachable(unit, lambda each: each.needs)
-
-
 def _earlier(unit):
-    return _reachable(unit, lambda each: each.needs + each.after)
+    return reachable(unit, lambda each: each.needs + each.after)
 
 
 def _causes(difference):
     """Return the units of the step that start those of the difference: they are named, systemd takes them along, or they are jobs that are pulled in."""
     def starts(named, unit):
-        taken_along = [other for other in difference.story.units if named in _needed(other)]
-        return unit in taken_along or (unit.kind == "job" and any(unit in _reachable(other, lambda each: each.pulls) for other in taken_along))
+        taken_along = [other for other in difference.story.units if named in needed_by(other)]
+        return unit in taken_along or (unit.kind == "job" and any(unit in reachable(other, lambda each: each.pulls) for other in taken_along))
 
     return [named for named in difference.step.units if any(starts(named, unit) for unit in difference.units)]
 
@@ -46,7 +35,7 @@ def _is_of_turns(difference):
 def _job_stops_nothing(difference):
     jobs = [unit for unit in difference.step.units if unit.kind == "job"]
     if difference.kind == "starts" and not difference.found:
-        return any(job in _needed(difference.units[0]) for job in jobs)
+        return any(job in needed_by(difference.units[0]) for job in jobs)
     return difference.step.verb == "change" and _is_of_turns(difference) and any(job in _earlier(cause) for job in jobs for cause in _causes(difference))
 
 
@@ -73,8 +62,9 @@ def _drop_in_misses_a_late_unit(difference):
             any(section == "machine" and name in (other.name for other in between) for unit in between for section, _, name in unit.lines))
 
 
-def _unneeded_unit_starts_alone(difference):
-    return _only_starts_more(difference) and ("Unit", "StopWhenUnneeded", "yes") in difference.units[0].lines
+def _unneeded_unit_stops_early(difference):
+    stops_early = difference.kind == "stop-order" and difference.step.verb == "drain"
+    return (stops_early or _only_starts_more(difference)) and ("Unit", "StopWhenUnneeded", "yes") in difference.units[0].lines
 
 
 def _starts_once(difference):
@@ -86,7 +76,7 @@ ACCEPTED = {
     "a container passes before the units after it change": _container_passes_first,
     "restart takes jobs and unrelated units in turns": _restart_takes_turns,
     "a drop-in of the machine does not wait for a unit that fleet delays": _drop_in_misses_a_late_unit,
-    "a unit with StopWhenUnneeded= is started before it is needed": _unneeded_unit_starts_alone,
+    "a unit with StopWhenUnneeded= stops between the turns of others": _unneeded_unit_stops_early,
     "a unit starts once where systemctl starts it twice": _starts_once,
 }
 

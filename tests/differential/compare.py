@@ -38,7 +38,7 @@ def _facts(story, step, outcome):
         facts["version", (unit,)] = outcome.running.get(unit.name)
         if unit.kind in LOGGING and step.fault != CRASHES:  # what starts before a crash depends on the time that it has
             facts["starts", (unit,)] = _versions_started(outcome, unit)
-    for pair in story.orderings():
+    for pair in story.orderings(step):
         facts["start-order", pair] = _start_in_order(outcome, *pair)
         facts["stop-order", pair] = _stop_in_order(outcome, *pair)
     return facts

@@ -162,13 +162,31 @@ class Story:
                 steps.append(Step(verb))
         return steps
 
-    def orderings(self):
-        """Return the pairs (earlier, later) of units that write to the log and are ordered: directly, or through units that write nothing."""
+    def orderings(self, step):
+        """Return the pairs (earlier, later) of units that write to the log and are ordered: directly, or through units that write nothing.
+        systemd orders only jobs, so such a unit counts only if the step gives it one."""
         def predecessors(unit):
             for earlier in unit.after:
-                yield from [earlier] if earlier.kind in LOGGING else predecessors(earlier)
+                if earlier.kind in LOGGING:
+                    yield earlier
+                elif step.verb not in ("change", "restart", "broken") or set(step.units) & needed_by(earlier):
+                    yield from predecessors(earlier)
 
         return list(dict.fromkeys((earlier, later) for later in self.of_kind(*LOGGING) for earlier in predecessors(later)))
+
+
+def reachable(unit, neighbours):
+    """Return the unit, and all that it depends on through others."""
+    found, rest = set(), [unit]
+    while rest:
+        found.add(current := rest.pop())
+        rest += [other for other in neighbours(current) if other not in found]
+    return found
+
+
+def needed_by(unit):
+    """Return the unit, and those whose restart takes it along."""
+    return reachable(unit, lambda each: each.needs)
 
 
 def describe(step):
