@@ -7,6 +7,8 @@
  * unit whose request says that it follows a job, systemd skips the jobs that have succeeded here
  * since that unit's previous request. Any other job that the unit requires runs as usual. */
 
+#include <sys/param.h>
+
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
 
@@ -32,6 +34,7 @@ typedef struct Skipping {
         uint32_t n_runs; /* of jobs, that have succeeded */
         size_t n_starting;
         uint32_t since; /* the earliest of those units */
+        uint32_t began; /* when the latest command requested its first job */
 } Skipping;
 
 DEFINE_UNIT_STATE(once_of, Once, job_once_feature)
@@ -81,6 +84,8 @@ static int once_begin(AgentOp *op) {
 
         set_run(unit, agent_step_starts(op->step) && unit->job_kind != AGENT_JOB_NONE ? ONCE_BEGUN
                                                                                       : ONCE_NONE);
+        if (once->run == ONCE_BEGUN && !unit->assignment.follows_job)
+                skipping->began = once->requested;
         skipping->n_starting += !once->is_starting;
         once->is_starting = true;
         if (is_earliest) {
@@ -132,7 +137,9 @@ static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         if (former->generation == unit->assignment.generation)
                 return;
         once_clear(unit);
-        once->since = unit->assignment.follows_job ? once->requested : now;
+        once->since = unit->assignment.follows_job
+                              ? MAX(once->requested, skipping_of(unit->agent)->began)
+                              : now;
         once->requested = now;
 }
 

@@ -62,6 +62,9 @@ def compare(story, outcomes, first, second):
     for number, (step, outcome, one, other) in enumerate(zip(story.steps, outcomes, first, second), 1):
         if one.running is None or other.running is None:
             break
+        # podman cannot replace a crashed container while another one still uses its network. Such a run is no reference for a revert.
+        if step.verb == "broken" and any(run[number - 1].running != run[number - 2].running for run in (first, second)):
+            break
         n_compared = number
         if outcome.running is None:
             differences.append(Difference(story, "hang", number, step, (), outcome.output.splitlines()[0], None))

@@ -338,6 +338,15 @@ class Updates(DependencyTest):
         self.update("web", version=4).ok()
         self.assert_started_in_turn("migrate", "web")
 
+    def test_a_job_of_an_earlier_apply_runs_again_beside_one_of_this_apply(self):
+        self.put(migrate=job(), prepare=job(), web=server(*needs("migrate"), *needs("prepare")))
+        self.apply().ok()
+        self.edit("sleep 0.5", "sleep 0.4", "prepare")
+        self.apply().ok()
+        self.edit("sleep 0.5", "sleep 0.4", "migrate")
+        self.update("web").ok()
+        self.assert_started_in_turn("migrate", "prepare", "web")
+
 
 class FirstStarts(DependencyTest):
     def test_a_target_starts_nothing_that_waits_for_a_job(self):
