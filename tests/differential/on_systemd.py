@@ -69,11 +69,17 @@ class OnSystemd(Player):
         return self.systemctl("start", self.lasting)
 
     def reboot(self, step):
+        """Containers leave something behind in a power cut. Without them, a stop does the same and is faster."""
+        if not self.story.of_kind("container"):
+            return self.failover(step)
+        self.home.power_off()
+        self.home.power_on()
+        self.systemctl("start", self.lasting)
+
+    def failover(self, step):
         self.stop_all(self.home)
         self.log.write_text("")  # after a power cut, no stop is logged
         self.systemctl("start", self.lasting)
-
-    failover = reboot
 
     def clear(self):
         self.stop_all(self.home)
