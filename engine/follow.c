@@ -8,7 +8,7 @@
  * case a watch missed an event (etcd before 3.4.36), and whenever a watch has lost its position.
  *
  * The leader keeps its view during such a read. Planning waits only for the short lists (machines,
- * files, locks); units, placements and assignments are compared while planning goes on
+ * files, locks); units, placements and assignments are compared while planning continues
  * (engine/reread.h). The view is built from scratch only by a new leader, after memory ran out, and
  * by a leader that polls.
  */

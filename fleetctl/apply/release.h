@@ -50,7 +50,7 @@ const UnitFile *contents_get(const Folder *release, const char *name);
  * different only if `is_strict`. */
 bool contents_match(const Folder *release, const Folder *units, bool is_strict);
 
-/* --- release-log.c. What cannot be recorded is a warning, and the update goes on. */
+/* --- release-log.c. What cannot be recorded is a warning, and the update continues. */
 
 /* One update. Set the first four members, and zero the rest. */
 typedef struct ReleaseLog {

@@ -108,7 +108,7 @@ static int check_flags(const Options *options, Diag *diag) {
         return rollout_check_flags(options, diag);
 }
 
-/* `*resumes` is as in ReleaseLog. It is not 0 afterwards if the apply must begin anew. */
+/* `*resumes` is as in ReleaseLog. It is not 0 afterwards if the apply must start again. */
 static int carry_out(const Cli *cli, const Intent *intent, uint64_t *resumes) {
         _cleanup_(release_log_done) ReleaseLog release = { cli, intent->set, intent, *resumes };
         _cleanup_(rollout_result_done) RolloutResult result = { .has_passed = true };

@@ -51,9 +51,9 @@ int run_observe(Run *run, Diag *diag);
 /* Ask which machines are to run the step's global unit. Returns as run_send(). */
 int run_locate(Run *run, Step *step, Diag *diag);
 
-/* room.c: call this before a step gets its former content back. It unloads the units that this
- * rollout has started in the room that the former content needs. If the cluster cannot be read, it
- * unloads none. */
+/* room.c: call this before a step gets its former content back. It sets Step.gave_way_to for
+ * the units that this rollout has started and that are in that content's way, so that they are
+ * unloaded. If the cluster cannot be read, it sets none. */
 void run_make_room(Run *run, const Step *step);
 
 /* --- trace.c: exports a command as an OpenTelemetry trace: OTLP as JSON over HTTP

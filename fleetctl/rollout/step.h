@@ -136,8 +136,8 @@ struct Step {
         Health health;    /* when it was last seen untouched */
         WaitEnd failure;  /* how it has failed by itself; WAIT_END_NONE = it has not */
         UnitFile *former; /* borrowed: the content to revert to */
-        const Step
-                *gave_way_to; /* it is unloaded, so that this step's former content fits; or NULL */
+        /* The step for whose former content this one is unloaded, or NULL. */
+        const Step *gave_way_to;
         UnitVersions versions; /* owned: read if it had the new content before this command */
         char former_hash[UNIT_HASH_BYTES]; /* or "none" */
         uint32_t healthy_ms;

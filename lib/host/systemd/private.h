@@ -140,7 +140,7 @@ struct SystemdOp {
         SystemdOnStage on_stage;
         SystemdOnJob on_job;
         SystemdThen on_queued; /* systemd has the job, which has not ended; or NULL */
-        SystemdThen then;      /* after probe.c, after.c or the wait for its batch */
+        SystemdThen then;      /* after probe.c, forget.c, slices.c or barrier.c */
         SystemdBatch *batch;   /* shared; until systemd has the job (barrier.c), or NULL */
         /* Called when the unit's states were read; NULL = not waiting for them. */
         void (*on_refreshed)(SystemdOp *op, const sd_bus_error *error);
