@@ -31,6 +31,10 @@
  * longer. */
 enum { TEXT_MAX_BYTES = 2 * UNIT_FILE_MAX_BYTES };
 
+static int refuse_size(Diag *diag) {
+        return diag_set(diag, -EFBIG, "the unit file is larger than %d bytes", UNIT_FILE_MAX_BYTES);
+}
+
 static int check_requirements(UnitWrite *change, const UnitFile *file, Diag *diag) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         int r = requirements_new(&requirements, file, NULL);
@@ -62,8 +66,7 @@ static int check_text(UnitWrite *change, Diag *diag) {
         int r = unit_outline_parse(change->text.data, change->text.n_bytes, &outline, diag);
 
         if (r == -EFBIG)
-                return diag_set(diag, r, "the unit file is larger than %d bytes",
-                                UNIT_FILE_MAX_BYTES);
+                return refuse_size(diag);
         if (r < 0)
                 return r;
         if (outline.file.ignored_line > 0)
@@ -83,7 +86,12 @@ int unit_write_prepare(UnitWrite *change) {
         if (!change->asked.options || change->asked.options->n_options == 0)
                 return 0;
 
-        r = unit_file_print(change->asked.options, &change->text) ?: check_text(change, &diag);
+        r = unit_file_print(change->asked.options, &change->text);
+        /* The decision needs some text, or it would take the request for one without options. */
+        if (r == -ENOBUFS)
+                r = buf_append_string(&change->text, "\n") ?: refuse_size(&diag);
+        else if (r == 0)
+                r = check_text(change, &diag);
         if (r == -ENOMEM)
                 return r;
         /* Only empty sections or the like: treat it as no options at all. */

@@ -96,6 +96,7 @@ def refused_requests(n_bytes):
     yield "a conflict", "PUT", "/units/a.service", f'{{"replaces":"none","options":[{lines}]}}', "created it meanwhile"
     yield "a bad line", "PUT", "/units/b.service", f'{{"options":[{lines},{bad_line}]}}', "end of section"
     yield "too large", "PUT", "/units/b.service", f'{{"options":[{too_large}]}}', "larger than"
+    yield "too large to print", "PUT", "/units/a.service", f'{{"desiredState":"inactive","options":[{repeated("A", "", "x", 3 << 20)}]}}', "larger than"
     yield "a wait", "POST", "/wait", f'{{"state":"gone","units":[{small_units(4095)},{{"name":"a"}}]}}', "must contain"
     release = '{"outcome":"failed","serial":2,"releases":[{"number":1,"outcome":"failed"}],"contents":['
     yield "a release", "PUT", "/releases/a", fill(n_bytes, release, '{"options":[{}]}'.ljust(47), "]}"), "have changed"
