@@ -14,6 +14,7 @@ typedef struct Leaving {
         ListNode node; /* in leaving_units_of() */
         AgentUnit *unit;
         const struct Leaving *later; /* whose stop it waits for, or NULL */
+        bool is_taken_along;         /* scratch of must_precede() */
 } Leaving;
 
 DEFINE_AGENT_STATE(leaving_units_of, List, stop_order_feature)
@@ -44,17 +45,40 @@ static void leaving_new(AgentUnit *unit) {
         *leaving_slot(unit) = leaving;
 }
 
-static bool starts_after(const AgentUnit *later, const AgentUnit *earlier) {
-        return text_has_word(host_unit_related(agent_host_unit(later), HOST_AFTER),
-                             earlier->name) ||
-               text_has_word(host_unit_related(agent_host_unit(earlier), HOST_BEFORE), later->name);
+static bool is_related(const Leaving *leaving, HostRelation relation, const Leaving *other) {
+        return text_has_word(host_unit_related(agent_host_unit(leaving->unit), relation),
+                             other->unit->name);
 }
 
-/* The stop of a unit takes along those that need it, before their own turn. */
-static bool stops_first(const AgentUnit *unit, const AgentUnit *other) {
-        return starts_after(unit, other) ||
-               (text_has_word(host_unit_related(agent_host_unit(unit), HOST_NEEDS), other->name) &&
-                !starts_after(other, unit));
+static void mark_taken_along(Leaving *stopped) {
+        stopped->is_taken_along = true;
+        FOREACH_IN_LIST (Leaving, other, leaving_units_of(stopped->unit->agent), node)
+                if (!other->is_taken_along && is_related(other, HOST_NEEDS, stopped))
+                        mark_taken_along(other);
+}
+
+/* The stop of a unit takes along the units that need it, and systemd orders these stops. Is `first`
+ * not among them, and must it be down before one of them stops? */
+static bool must_precede(const Leaving *first, Leaving *stopped) {
+        const List *all = leaving_units_of(stopped->unit->agent);
+
+        FOREACH_IN_LIST (Leaving, other, all, node)
+                other->is_taken_along = false;
+        mark_taken_along(stopped);
+        if (first->is_taken_along)
+                return false;
+        FOREACH_IN_LIST (const Leaving, other, all, node)
+                if (other->is_taken_along && (is_related(first, HOST_AFTER, other) ||
+                                              is_related(other, HOST_BEFORE, first) ||
+                                              is_related(first, HOST_UPHOLDS, other)))
+                        return true;
+        return false;
+}
+
+/* A unit that would be taken along stops by itself if it can, so that it is withdrawn first. */
+static bool stops_first(Leaving *first, Leaving *other) {
+        return must_precede(first, other) ||
+               (is_related(first, HOST_NEEDS, other) && !must_precede(other, first));
 }
 
 /* In a cycle, one of them has to stop first. */
@@ -70,9 +94,8 @@ const AgentUnit *agent_await_later_stop(const AgentUnit *unit) {
         if (!own)
                 return NULL;
         own->later = NULL;
-        FOREACH_IN_LIST (const Leaving, other, leaving_units_of(unit->agent), node)
-                if (stops_first(other->unit, unit) && !other->unit->is_stuck &&
-                    !waits_for(other, own)) {
+        FOREACH_IN_LIST (Leaving, other, leaving_units_of(unit->agent), node)
+                if (stops_first(other, own) && !other->unit->is_stuck && !waits_for(other, own)) {
                         own->later = other;
                         return other->unit;
                 }

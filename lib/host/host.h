@@ -66,9 +66,10 @@ typedef enum HostCheck {
 
 /* How a unit depends on other units of the host, according to the service manager. */
 typedef enum HostRelation {
-        HOST_NEEDS,  /* their stop or restart takes it along */
-        HOST_AFTER,  /* it starts after them, and stops before them */
-        HOST_BEFORE, /* the reverse */
+        HOST_NEEDS,   /* their stop or restart takes it along */
+        HOST_AFTER,   /* it starts after them, and stops before them */
+        HOST_BEFORE,  /* the reverse */
+        HOST_UPHOLDS, /* while it runs, they are started again whenever they stop */
         _HOST_RELATION_MAX,
 } HostRelation;
 

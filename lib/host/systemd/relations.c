@@ -21,8 +21,9 @@ static const struct {
         char name[10];
         HostRelation relation;
 } properties[] = {
-        { "Requires", HOST_NEEDS }, { "Requisite", HOST_NEEDS }, { "BindsTo", HOST_NEEDS },
-        { "PartOf", HOST_NEEDS },   { "After", HOST_AFTER },     { "Before", HOST_BEFORE },
+        { "Requires", HOST_NEEDS },  { "Requisite", HOST_NEEDS }, { "BindsTo", HOST_NEEDS },
+        { "PartOf", HOST_NEEDS },    { "After", HOST_AFTER },     { "Before", HOST_BEFORE },
+        { "Upholds", HOST_UPHOLDS },
 };
 
 struct SystemdReading {
@@ -95,7 +96,8 @@ static void on_property(HostSystemd *host, sd_bus_message *reply) {
                 if (host_entry_find(&host->base, name))
                         (void)strlist_add(found, origin ? origin->unit.name : name);
         }
-        if (!has_names)
+        /* systemd knows Upholds= since version 249. */
+        if (!has_names && properties[reading->i_property].relation != HOST_UPHOLDS)
                 forget_unit(reading);
         else if (++reading->i_property == ELEMENTSOF(properties))
                 end_unit(host);

@@ -290,7 +290,8 @@ bool fake_manager_answer_relation(FakeSystemd *systemd, sd_bus_message *call) {
         if (streq(sd_bus_message_get_member(call), "Get"))
                 ck_assert_int_gt(sd_bus_message_read(call, "ss", NULL, &key), 0);
         ck_assert_int_ge(sd_bus_message_rewind(call, true), 0);
-        if (!STREQ_ANY(key, "Requires", "Requisite", "BindsTo", "PartOf", "After", "Before"))
+        if (!STREQ_ANY(key, "Requires", "Requisite", "BindsTo", "PartOf", "After", "Before",
+                       "Upholds"))
                 return false;
 
         ck_assert_int_gt(sd_bus_path_decode(sd_bus_message_get_path(call),
