@@ -77,7 +77,12 @@ static void unit_take_assignment(AgentUnit *unit, ScheduleRecord assignment) {
                 unit->may_run_old = assignment.starts_once &&
                                     unit->done_generation != assignment.generation;
         }
-        unit->was_stopped &= assignment.generation == unit->assignment.generation;
+        if (assignment.generation != unit->assignment.generation) {
+                unit->was_stopped = false;
+                unit->is_restarted_here = unit->assignment.generation > 0 &&
+                                          assignment.restart > unit->assignment.generation &&
+                                          !agent_unit_is_running(unit);
+        }
         unit_keep_start(unit, &assignment);
         unit->assignment = assignment;
 }

@@ -54,10 +54,11 @@ enum {
         STATE_BUSY_UNITS = 40,
         STATE_MORE_MAX = 6,
 
-        /* Limits for unsolicited reports of one unit: their interval, and the burst after a
-         * pause. */
+        /* Limits for unsolicited reports of one unit: their interval, and the burst after a pause.
+         * systemd restarts a unit with the units that it needs, which takes three reports. The burst
+         * covers several such restarts, so that the next command does not read an old state. */
         STATE_UNIT_INTERVAL_US = US_PER_S,
-        STATE_UNIT_BURST = 4,
+        STATE_UNIT_BURST = 12,
 
         STATE_FACTS_US = 4 * US_PER_S, /* how long new facts wait for a change of state */
         DIGEST_FACTS_BITS = 24,        /* the low bits of a digest are those of the facts */

@@ -135,6 +135,7 @@ struct AgentUnit {
         bool is_unprepared : 1; /* that step has failed, and `why` is its reason */
         bool must_restart : 1;  /* its content needs a restart: a reload is not enough */
         bool was_stopped : 1;   /* the unit was stopped for its generation */
+        bool is_restarted_here : 1; /* its restart was requested while it was down on this machine */
 
         /* About the unit on the host */
         bool knows_runs : 1;    /* no earlier run of the daemon can have started it unnoticed */

@@ -21,6 +21,7 @@ typedef struct After {
         AgentUnit *unit;
         const AgentUnit *earlier; /* what holds it up, or NULL */
         LoopTimer limit;          /* set as long as it may wait */
+        StrList later;            /* its Before=, once it has waited */
         char text[AGENT_WAIT_TEXT_BYTES];
 } After;
 
@@ -46,7 +47,12 @@ static const AgentUnit *find_earlier(const AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
 
-        if (agent_unit_read(unit, &file) < 0 || unit_needs_after(file, unit->name, &names) < 0)
+        FOREACH_IN_LIST (const After, other, waiting_of(unit->agent), node)
+                if (unit_is_among(&other->later, unit->name) && !waits_for(other->unit, unit))
+                        return other->unit;
+        /* Requisite= does not pull its unit in, so it fails unless systemd has that start. */
+        if (agent_unit_read(unit, &file) < 0 || unit_needs_after(file, unit->name, &names) < 0 ||
+            unit_read_words(file, "Unit", "Requisite", unit->name, &names) < 0)
                 return NULL;
         for (size_t i = 0; i < names.n_items; i++) {
                 _cleanup_(freep) char *owner = host_resolve_alias(unit->agent->host,
@@ -88,6 +94,7 @@ static void after_clear(AgentUnit *unit) {
                 return;
         list_remove(&after_of(unit)->node);
         timer_clear(&after_of(unit)->limit);
+        strlist_done(&after_of(unit)->later);
         free(TAKE(*after_slot(unit)));
 }
 
@@ -97,7 +104,18 @@ static void after_planned(AgentUnit *unit, AgentStep step) {
                 end_wait(after_of(unit));
 }
 
-/* Without memory, the unit starts. */
+/* Without memory, the unit starts, or no unit waits for it. */
+static void begin_waiting(AgentUnit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        After *after = after_new(unit);
+
+        if (!after)
+                return;
+        timer_set_in(unit->agent->loop, &after->limit, WAIT_FOR_LIMIT_S * (uint64_t)US_PER_S);
+        if (agent_unit_read(unit, &file) == 0)
+                (void)unit_needs_before(file, unit->name, &after->later);
+}
+
 static AgentStep after_filter(AgentUnit *unit, AgentStep step) {
         After *after = after_of(unit);
         const AgentUnit *earlier;
@@ -105,9 +123,9 @@ static AgentStep after_filter(AgentUnit *unit, AgentStep step) {
         if (step != AGENT_STEP_START || (after && !timer_is_set(&after->limit)))
                 return step;
         earlier = find_earlier(unit);
-        if (earlier && !after && (after = after_new(unit)))
-                timer_set_in(unit->agent->loop, &after->limit,
-                             WAIT_FOR_LIMIT_S * (uint64_t)US_PER_S);
+        if (earlier && !after)
+                begin_waiting(unit);
+        after = after_of(unit);
         if (!earlier || !after)
                 return step;
 

@@ -305,17 +305,18 @@ static bool is_returning(const AgentUnit *unit) {
         return is_up(unit) || (agent_host_unit(unit) && agent_host_unit(unit)->has_job);
 }
 
-/* `other` was started: starts the units again that stopped with it. */
-static void needs_started(const AgentUnit *other) {
+/* `other` was started: starts the units again that stopped with it. Without `may_start`, they stay
+ * down. */
+static void needs_started(const AgentUnit *other, bool may_start) {
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
                 if (!needs->is_to_return || !unit_needs_stop_with(&needs->names, other->name))
                         continue;
                 needs->is_to_return = false;
-                if (agent_unit_is_to_run(needs->unit) &&
+                if (may_start && agent_unit_is_to_run(needs->unit) &&
                     (!is_returning(needs->unit) || needs->unit->why))
                         needs_begin_again(needs);
                 else
-                        needs_started(needs->unit);
+                        needs_started(needs->unit, may_start);
                 agent_mark_state(needs->unit);
         }
 }
@@ -328,8 +329,9 @@ static void dependencies_request_done(AgentUnit *other) {
                         continue;
                 needs->is_to_return = false;
                 agent_mark_state(needs->unit);
-                /* Those that need it in turn would wait for a start that is not ours. */
-                needs_started(needs->unit);
+                /* Those that need it in turn would wait for a start that is not ours. After a failure,
+                 * their start would pull in the failed unit again. */
+                needs_started(needs->unit, !other->why);
         }
 }
 
@@ -432,7 +434,7 @@ static bool dependencies_ended(AgentUnit *unit, AgentStep step, AgentOutcome out
         else if (step == AGENT_STEP_FORGET)
                 needs_free(unit);
         else if (agent_step_starts(step) && outcome == AGENT_SUCCEEDED)
-                needs_started(unit);
+                needs_started(unit, true);
         return step == AGENT_STEP_START && unit->op->status == HOST_E_LOAD && await_alias(unit);
 }
 

@@ -46,12 +46,15 @@ static void set_run(const AgentUnit *job, OnceRun run) {
         once_of(job)->run = run;
 }
 
+/* Without After=, a unit starts while the start of its job is still in systemd's queue. */
 static void decide_on_job(const AgentUnit *job) {
         const Skipping *skipping = skipping_of(job->agent);
-        const bool is_skipped = skipping->n_starting > 0 &&
-                                once_of(job)->succeeded > skipping->since;
+        const HostUnit *host_unit = agent_host_unit(job);
+        const bool is_queued = once_of(job)->run == ONCE_SKIPPED && host_unit && host_unit->has_job;
+        const bool is_pulled = skipping->n_starting > 0 &&
+                               once_of(job)->succeeded > skipping->since;
 
-        set_run(job, is_skipped ? ONCE_SKIPPED : ONCE_SUCCEEDED);
+        set_run(job, is_queued || is_pulled ? ONCE_SKIPPED : ONCE_SUCCEEDED);
 }
 
 static void decide_on_jobs(const Agent *agent) {
@@ -100,8 +103,11 @@ static void note_success(const AgentUnit *job) {
         decide_on_job(job);
 }
 
+/* If the agent starts the unit again without a new request, no job counts as run. */
 static void once_request_done(AgentUnit *unit) {
         end_start(unit);
+        if (agent_unit_is_done(unit))
+                once_of(unit)->since = UINT32_MAX;
         if (once_of(unit)->run == ONCE_BEGUN && !unit->why)
                 note_success(unit);
 }
@@ -121,7 +127,8 @@ static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
                         note_success(unit);
                 else
                         set_run(unit, ONCE_NONE);
-        }
+        } else if (run == ONCE_SKIPPED)
+                decide_on_job(unit);
 }
 
 static void once_clear(AgentUnit *unit) {

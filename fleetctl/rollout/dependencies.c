@@ -145,7 +145,7 @@ static bool may_be_delayed(const Change *change) {
  * that it has, so the earlier unit's job must not arrive later. A unit that is down and gets new
  * content has its job only after the load, and another unit's stop does not wait long for that. */
 static bool keeps_order(const Step *step, const Step *earlier) {
-        const bool is_late = !health_is_up(earlier->health) &&
+        const bool is_late = !health_is_up(earlier->health) && earlier->health != HEALTH_STARTING &&
                              earlier->change->kind == CHANGE_CONTENT;
 
         return start_on_one_machine(step, earlier) && !may_be_delayed(earlier->change) &&
@@ -157,6 +157,8 @@ static bool keeps_order(const Step *step, const Step *earlier) {
 static void add_reported(const Rollout *rollout, Step *step, const char *name, bool is_needed) {
         Step *other = rollout_find_step(rollout, name);
 
+        if (is_needed && other && health_is_up(step->health))
+                other->has_running_users = true;
         if (is_needed && start_on_one_machine(step, other))
                 add(step, (Dependency){ other, .must_succeed = true });
         else if (other && !other->change->is_global && !leads_to(rollout, other, step))

@@ -109,6 +109,12 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
 
         if (change->kind != CHANGE_SET && !unit.restart)
                 unit.desired_state = job_state_to_string(change->desired);
+        /* A start would not take those users along, and podman cannot replace a container while
+         * another one is in its network. */
+        if (change->kind == CHANGE_CONTENT && step->has_running_users &&
+            health_is_failing(health) && change->workload == WORKLOAD_SERVICE &&
+            change->desired == JOB_STATE_LAUNCHED && !change->is_global)
+                unit.restart = true;
         if (policy->order == ROLLOUT_BY_DEPENDENCIES)
                 unit.replaces = change->kind == CHANGE_CREATE && !has_content ? change->becomes
                                                                               : change->replaces;

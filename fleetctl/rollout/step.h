@@ -149,14 +149,15 @@ struct Step {
         bool is_staged;     /* it is new, and only loaded until its turn comes */
         bool is_beginning;  /* its change is to go into the request that is being made */
         bool has_ties;      /* other steps are tied to it, and may begin with it */
-        bool went_along;    /* it began together with a step that it is tied to */
-        bool is_visited;    /* scratch of a search */
-        bool is_requested;  /* the cluster has been asked for its change, or for its loading */
-        bool is_accepted;   /* it has accepted one of its requests, even one for a predecessor */
-        bool was_reverted;  /* a revert has been tried */
-        bool is_overruled;  /* another command has changed its desired state */
-        bool is_announced;  /* its start has been printed */
-        bool has_verdict;   /* its result has been recorded in the cluster */
+        bool has_running_users; /* units of other steps need it, and are up */
+        bool went_along;        /* it began together with a step that it is tied to */
+        bool is_visited;        /* scratch of a search */
+        bool is_requested;      /* the cluster has been asked for its change, or for its loading */
+        bool is_accepted;  /* it has accepted one of its requests, even one for a predecessor */
+        bool was_reverted; /* a revert has been tried */
+        bool is_overruled; /* another command has changed its desired state */
+        bool is_announced; /* its start has been printed */
+        bool has_verdict;  /* its result has been recorded in the cluster */
 };
 
 /* A unit waits until those of earlier ranks in its service have ended. */

@@ -35,7 +35,9 @@ def _is_of_turns(difference):
 def _job_stops_nothing(difference):
     jobs = [unit for unit in difference.step.units if unit.kind == "job"]
     if difference.kind == "starts" and not difference.found:
-        return any(job in needed_by(difference.units[0]) for job in jobs)
+        spared = [unit for unit in difference.story.units if any(job in needed_by(unit) for job in jobs)]
+        unit = difference.units[0]
+        return unit in spared or (unit.kind == "job" and any(unit in reachable(other, lambda each: each.pulls) for other in spared))
     return difference.step.verb == "change" and _is_of_turns(difference) and any(job in _earlier(cause) for job in jobs for cause in _causes(difference))
 
 
@@ -67,6 +69,10 @@ def _unneeded_unit_stops_early(difference):
     return (stops_early or _only_starts_more(difference)) and ("Unit", "StopWhenUnneeded", "yes") in difference.units[0].lines
 
 
+def _revert_does_not_wait(difference):
+    return difference.step.verb == "broken" and difference.kind == "start-order" and difference.units[1].kind == "job"
+
+
 def _starts_once(difference):
     return difference.kind == "starts" and 0 < len(difference.found) < len(difference.expected) and set(difference.found) == set(difference.expected)
 
@@ -77,6 +83,7 @@ ACCEPTED = {
     "restart takes jobs and unrelated units in turns": _restart_takes_turns,
     "a drop-in of the machine does not wait for a unit that fleet delays": _drop_in_misses_a_late_unit,
     "a unit with StopWhenUnneeded= stops between the turns of others": _unneeded_unit_stops_early,
+    "a revert does not wait for a job that the failed start has pulled in": _revert_does_not_wait,
     "a unit starts once where systemctl starts it twice": _starts_once,
 }
 

@@ -135,6 +135,14 @@ class Updates(DependencyTest):
         self.assert_started_in_turn("db", "web")
         result.ok()
 
+    def test_a_restart_of_a_crashed_unit_takes_its_users_along(self):
+        self.put(db=server(), web=server(*needs("db")))
+        self.apply().ok()
+        self.home.exec("systemctl", "kill", "--signal=KILL", "db").ok()
+        wait_for(lambda: "failed" in self.home.fleetctl("list-units").ok(), what="db has failed")
+        self.run_to_end("restart", "--healthy-for=0", "db.service").ok()
+        self.assert_started_in_turn("db", "web")
+
     def test_a_restart_follows_what_only_systemd_knows(self):
         self.add_drop_in("api", *needs("db"))
         self.put(db=server(), api=server(), web=server(*needs("api")))
@@ -349,6 +357,11 @@ class Updates(DependencyTest):
 
 
 class FirstStarts(DependencyTest):
+    def test_a_job_runs_once_although_its_user_starts_before_it(self):
+        self.put(store=active_early(), fill=job("After=store.service"), web=server("Requires=fill.service"))
+        self.apply().ok()
+        self.assertEqual(self.events("starting fill"), ["starting fill"])
+
     def test_a_target_starts_nothing_that_waits_for_a_job(self):
         self.put(target="Wants=db.service web.service", db=server(), migrate=job(*needs("db"), status=1),
                  web=server("After=migrate.service", "PartOf=app.target"))
@@ -400,23 +413,36 @@ class FirstStarts(DependencyTest):
 class Moves(DependencyTest):
     n_machines = 2
 
-    def test_a_drain_stops_a_sidecar_last(self):
+    def apply_and_drain(self):
         other = self.machines[0]
-        self.put(proxy=server(), main=server("Wants=proxy.service", start_s=0.5, fleet=["MachineOf=proxy.service"]))
-        self.add_drop_in("main", "After=proxy.service")
         self.home.fleetctl("drain", other.name).ok()
         self.apply().ok()
         self.home.fleetctl("undrain", other.name).ok()
         self.addCleanup(self.home.fleetctl, "undrain", self.home.name)
         self.run_to_end("drain", "--wait", self.home.name).ok()
+
+    def put_target(self):
+        (self.folder / "app.target").write_text(unit_file(["Wants=web.service"], fleet=["MachineOf=web.service"]))
+
+    def test_a_drain_stops_a_sidecar_last(self):
+        self.put(proxy=server(), main=server("Wants=proxy.service", start_s=0.5, fleet=["MachineOf=proxy.service"]))
+        self.add_drop_in("main", "After=proxy.service")
+        self.apply_and_drain()
         self.assertEqual(self.events("stop"), ["stopping main", "stopped main", "stopping proxy", "stopped proxy"])
 
     def test_a_drain_moves_a_service_that_is_part_of_its_target(self):
         self.put(web=server("PartOf=app.target", fleet=["HealthyFor=3"]))  # so the target may go first
-        (self.folder / "app.target").write_text(unit_file(["Wants=web.service"], fleet=["MachineOf=web.service"]))
-        self.home.fleetctl("drain", self.machines[0].name).ok()
-        self.apply().ok()
-        self.home.fleetctl("undrain", self.machines[0].name).ok()
-        self.addCleanup(self.home.fleetctl, "undrain", self.home.name)
-        self.run_to_end("drain", "--wait", self.home.name).ok()
+        self.put_target()
+        self.apply_and_drain()
         self.assertFalse(self.home.is_active("web"))
+
+    def test_a_target_takes_nothing_along_before_its_turn(self):
+        self.put(web=server("PartOf=app.target"), proxy=server("After=web.service", fleet=["MachineOf=web.service", "HealthyFor=3"]))
+        self.put_target()
+        self.apply_and_drain()
+        self.assertEqual(self.events("stop"), ["stopping proxy", "stopped proxy", "stopping web", "stopped web"])
+
+    def test_a_drain_does_not_start_an_upheld_unit_again(self):
+        self.put(db=server(), web=server("Upholds=db.service", fleet=["MachineOf=db.service", "HealthyFor=3"]))
+        self.apply_and_drain()
+        self.assertEqual(self.events("st"), ["stopping web", "stopped web", "stopping db", "stopped db"])

@@ -23,6 +23,8 @@ static const char properties_interface[] = "org.freedesktop.DBus.Properties";
 
 static const char *const match_rules[] = {
         "type='signal',sender='org.freedesktop.systemd1',path='/org/freedesktop/systemd1',"
+        "interface='org.freedesktop.systemd1.Manager',member='JobNew'",
+        "type='signal',sender='org.freedesktop.systemd1',path='/org/freedesktop/systemd1',"
         "interface='org.freedesktop.systemd1.Manager',member='JobRemoved'",
         "type='signal',sender='org.freedesktop.systemd1',path='/org/freedesktop/systemd1',"
         "interface='org.freedesktop.systemd1.Manager',member='Reloading'",
@@ -114,6 +116,14 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
                 systemd_stop_on_down(host, name);
 }
 
+/* If systemd has to load a unit for a job, it sends no properties before that job runs. */
+static void on_job_new(HostSystemd *host, const char *name) {
+        HostEntry *entry = host_entry_find(&host->base, name);
+
+        if (entry && streq(entry->unit.active, "inactive") && !systemd_op_find(host, name))
+                systemd_note_job(host, entry, true);
+}
+
 static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {
         const char *member = sd_bus_message_get_member(signal), *unit, *result;
         uint32_t id;
@@ -122,7 +132,10 @@ static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {
         if (!member)
                 return;
 
-        if (streq(member, "JobRemoved")) {
+        if (streq(member, "JobNew")) {
+                if (sd_bus_message_read(signal, "uos", &id, NULL, &unit) >= 0)
+                        on_job_new(host, unit);
+        } else if (streq(member, "JobRemoved")) {
                 if (sd_bus_message_read(signal, "uoss", &id, NULL, &unit, &result) < 0)
                         return;
                 systemd_names_on_job(host, unit, result);
