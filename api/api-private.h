@@ -174,6 +174,15 @@ typedef struct ApiScan {
         bool is_stopped; /* `take` may set it: no more records are wanted */
 } ApiScan;
 
+/* The stored update for which a request is made; zeroed if there is none. */
+typedef struct ApiOwner {
+        uint32_t update; /* its number */
+        uint64_t term;
+        int64_t revision; /* of its record */
+        const char *by;   /* owned: who has begun it, if a leader has taken over; else NULL */
+        ApiStep then;
+} ApiOwner;
+
 /* One request of a client. Embed it first in the object of its kind. */
 struct ApiCall {
         Api *api;                  /* borrowed */
@@ -196,6 +205,7 @@ struct ApiCall {
         ApiFetch fetch;
         LevelCheck *level_check; /* owned, or NULL (level-check.c) */
         MembersCheck *members;   /* owned, or NULL (maintenance/members.h) */
+        ApiOwner owner;
         RegistryWrite write;
         ApiWriteStep write_then;
         ApiStep save_then;
@@ -304,7 +314,8 @@ int api_call_status(ApiCall *call, ApiStatusStep then);
  *
  * Run the first of up to API_ATTEMPTS_MAX attempts. */
 int api_call_attempt(ApiCall *call);
-/* Begin call->write, on the condition that the store is not closed. Not a step. */
+/* Begin call->write, on the condition that the store is not closed, and that a checked owner still is
+ * one. Not a step. */
 void api_call_begin_write(ApiCall *call);
 /* Commit call->write, and run `then` if that succeeds; or retry. */
 int api_call_save(ApiCall *call, ApiStep then);
@@ -386,6 +397,15 @@ typedef struct LevelNeed {
 /* A step: run `then` if the machines have the level, at once for FEATURE_NONE. Otherwise answer 409
  * with the machines to upgrade, and end the call. Records that cannot be read do not count. */
 int api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then);
+
+/* units/updates.c: fences the former owners of an update */
+
+/* A step, the first of an attempt: if the query names an update and a term that has ended, answer 410.
+ * Otherwise set call->owner, and run `then`. */
+int api_call_check_owner(ApiCall *call, ApiStep then);
+
+/* Have call->write compare that the owner, if there is one, has not changed since. */
+void api_call_compare_owner(ApiCall *call);
 
 /* state/local.c: what this machine knows of its units without the store */
 

@@ -219,6 +219,7 @@ void api_call_end(ApiCall *call) {
                         call->api->doctors[i] = NULL;
         free(call->fetch.slots);
         free(call->level_check);
+        free_text(call->owner.by);
         strlist_done(&call->machines);
         members_check_free(call->members);
         registry_write_clear(&call->write);
@@ -453,6 +454,7 @@ int api_call_attempt(ApiCall *call) {
 void api_call_begin_write(ApiCall *call) {
         registry_write_begin(&call->write, call->api->registry);
         registry_write_if_open(&call->write);
+        api_call_compare_owner(call);
 }
 
 static int on_saved(ApiCall *call, int status) {

@@ -56,6 +56,7 @@ api = static_library('api', [
     'units/rollout.c',
     'units/selection.c',
     'units/sets.c',
+    'units/updates.c',
     'units/versions.c',
     'units/write-check.c',
     'units/write-commit.c',

@@ -89,7 +89,7 @@ ROUTE("/redemptions", "", HTTP_POST, ROLE_ADMIN, api_redeem, API_CLASS_ACCESS, R
 ROUTE("/releases/", "{name}", HTTP_GET, ROLE_VIEW, api_releases_get, API_CLASS_SETS, 0, "listReleases",
       "List the releases of a set", "200", "contents", .reply = { &releases_record_schema })
 ROUTE("/releases/", "{name}", HTTP_PUT, ROLE_ADMIN, api_releases_put, API_CLASS_SETS, 0, "putReleases",
-      "Replace that list, if it has the serial before", "204", .request = { &releases_record_schema })
+      "Replace that list, if it has the serial before", "204", "update term", .request = { &releases_record_schema })
 ROUTE("/removals/", "{machine}", HTTP_GET, ROLE_ADMIN, api_removal, API_CLASS_OPERATIONS, 0, "checkRemoval",
       "Show what the cluster would lose with a machine", "200", .reply = { &removal_schema })
 ROUTE("/removals/", "{machine}", HTTP_DELETE, ROLE_ADMIN, api_removal, API_CLASS_OPERATIONS, 0, "forgetMachine",
@@ -140,13 +140,20 @@ ROUTE("/units", "", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNITS, 0, "lis
       "List units", "200", "nextPageToken unitPrefix machinePrefix pages states sets generations",
       .reply = { &page_schema })
 ROUTE("/units", "", HTTP_POST, ROLE_OPERATE, api_units_write, API_CLASS_UNITS, 0, "putUnits",
-      "Create or change several units: all or none", "204", .request = { &page_schema })
+      "Create or change several units: all or none", "204", "update term", .request = { &page_schema })
 ROUTE("/units/", "{name}", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNIT, 0, "getUnit",
       "Show a unit", "200", "sets generations", .reply = { &unit_schema })
 ROUTE("/units/", "{name}", HTTP_PUT, ROLE_OPERATE, api_units_write, API_CLASS_UNIT, 0, "putUnit",
       "Create, change or restart a unit", "201 204", .request = { &unit_schema })
 ROUTE("/units/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_unit_delete, API_CLASS_UNIT, 0, "destroyUnit",
-      "Destroy a unit", "204", "replaces")
+      "Destroy a unit", "204", "replaces update term")
+ROUTE("/updates", "", HTTP_GET, ROLE_VIEW, api_updates_list, API_CLASS_SETS, 0, "listUpdates",
+      "List the updates that are under way, and the latest others", "200", .reply = { &update_list_schema })
+ROUTE("/updates", "", HTTP_POST, ROLE_ADMIN, api_updates_begin, API_CLASS_SETS, 0, "beginUpdate",
+      "Begin or join an update, and stop those in its way", "200", .request = { &update_record_schema },
+      .reply = { &update_record_schema })
+ROUTE("/updates/", "{number}", HTTP_PUT, ROLE_ADMIN, api_update_put, API_CLASS_SETS, 0, "putUpdate",
+      "Store the progress of an update, if its term has not ended", "204", .request = { &update_record_schema })
 ROUTE("/users/", "{name}", HTTP_PUT, ROLE_ADMIN, api_user_put, API_CLASS_ACCESS, 0, "setRole",
       "Give a person a role", "200", .request = { &role_request_schema }, .reply = { &key_list_schema })
 ROUTE("/versions/", "{name}", HTTP_GET, ROLE_VIEW, api_versions_get, API_CLASS_VERSIONS, 0, "listVersions",

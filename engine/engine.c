@@ -69,6 +69,7 @@ static void engine_end(Engine *engine) {
         registry_write_cancel(&engine->commit);
         stopped_copies_stop(&engine->stopped);
         locks_end(&engine->locks);
+        takeovers_end(&engine->takeovers);
         pause_end(&engine->pause);
         set_index_end(engine->sets);
         unused_blobs_end(&engine->blobs);
@@ -134,6 +135,8 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
         unused_blobs_init(&engine->blobs, &engine->term, &engine->list);
         unused_secrets_init(&engine->secrets, &engine->term);
         compactor_init(&engine->compactor, &engine->term);
+        takeovers_init(&engine->takeovers, &engine->term, &engine->cluster, engine->machine,
+                       options->on_takeover, options->userdata);
         engine->ttl.n_small = options->n_small ?: CLUSTER_TTL_SMALL_MACHINES;
         engine->n_standby_units = options->n_standby_units ?: STANDBY_UNITS;
         engine_set_evictions(engine, options->eviction_limit, options->ttl_us);
@@ -167,6 +170,11 @@ void engine_set_lease(Engine *engine, int64_t lease) {
 
 void engine_await_machines(Engine *engine, uint64_t ttl_us) {
         pause_await_machines(&engine->pause, ttl_us);
+        takeovers_note_restore(&engine->takeovers);
+}
+
+void engine_takeover_failed(Engine *engine, uint32_t number, uint64_t term, const char *why) {
+        takeovers_note_failure(&engine->takeovers, number, term, why);
 }
 
 uint32_t engine_cluster_ttl_s(const Engine *engine) {
@@ -246,6 +254,7 @@ Engine *engine_free(Engine *engine) {
         unused_secrets_done(&engine->secrets);
         registry_write_clear(&engine->commit);
         locks_done(&engine->locks);
+        takeovers_done(&engine->takeovers);
         free(engine);
         return NULL;
 }

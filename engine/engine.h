@@ -18,6 +18,10 @@
 
 typedef struct Engine Engine;
 
+/* The leader has taken over a stored update: run `fleetctl resume-update NUMBER TERM`, in place of any
+ * earlier run for this update. */
+typedef void (*EngineOnTakeover)(uint32_t number, uint64_t term, void *userdata);
+
 /* Options. Strings are copied. */
 typedef struct EngineOptions {
         const char *machine;      /* machine ID */
@@ -26,7 +30,9 @@ typedef struct EngineOptions {
         uint64_t ttl_us; /* agent_ttl, 0 for auto; "at once" means within twice this time, or twice
                                      the longest TTL that a machine has */
         size_t n_small;  /* for tests: in place of CLUSTER_TTL_SMALL_MACHINES, unless 0 */
-        size_t n_standby_units; /* likewise, of STANDBY_UNITS */
+        size_t n_standby_units;       /* likewise, of STANDBY_UNITS */
+        EngineOnTakeover on_takeover; /* NULL = this machine takes over no updates */
+        void *userdata;               /* for that */
 } EngineOptions;
 
 /* Numbers for /metrics. */
@@ -81,8 +87,12 @@ void engine_set_history(Engine *engine, bool keeps_history);
 void engine_set_lease(Engine *engine, int64_t lease);
 
 /* The daemons are being restarted after a restore of the store: for `ttl_us` from the first call,
- * missing machines keep their units. */
+ * missing machines keep their units. The updates in that store are paused. */
 void engine_await_machines(Engine *engine, uint64_t ttl_us);
+
+/* Such a run has failed. If the update is still in that term, the leader soon tries again, and stores a
+ * copy of `why`. */
+void engine_takeover_failed(Engine *engine, uint32_t number, uint64_t term, const char *why);
 
 /* The cluster's TTL (lib/model/cluster-ttl.h) as a leader last published it; 0 if none has. */
 uint32_t engine_cluster_ttl_s(const Engine *engine);

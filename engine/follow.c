@@ -101,6 +101,7 @@ static void on_reset(RegistryFollow *follow) {
                 engine->view = VIEW_INCOMPLETE;
         operations_reset(&engine->operations);
         locks_reset(&engine->locks);
+        takeovers_reset(&engine->takeovers);
         pause_on_reset(&engine->pause);
         if (engine->view != VIEW_REFRESHING) {
                 engine_give_up_view(engine);
@@ -155,6 +156,11 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         int r;
 
         catch_up_on_record(&engine->catch_up, record);
+        if (record->key.kind == RECORD_UPDATE) {
+                if (takeovers_apply(&engine->takeovers, record) < 0)
+                        engine_rebuild(engine);
+                return;
+        }
         if (engine->role != ENGINE_LEADER) {
                 if (engine_apply(engine, record) < 0)
                         engine_rebuild(engine);
@@ -198,6 +204,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         const uint64_t age_us = loop_now_us(engine->loop) - follow->read_us;
         const RegistryFollowScope scope = registry_follow_scope(follow);
 
+        takeovers_synced(&engine->takeovers);
         /* The list may lack the commit that was in flight: read again. While it is still in flight,
          * on_committed() does that. */
         if (engine->view == VIEW_TAINTED) {
@@ -262,6 +269,7 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_MACHINE } },
         { .key = { .kind = RECORD_METADATA } },
         { .key = { .kind = RECORD_OPERATION } },
+        { .key = { .kind = RECORD_UPDATE } },
         { .key = { .kind = RECORD_UNIT }, .is_long = true },
         { .key = { .kind = RECORD_PLACEMENT }, .is_long = true, .is_noticed = true },
         { .key = { .kind = RECORD_SCHEDULE }, .is_long = true, .is_noticed = true },

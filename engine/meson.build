@@ -45,6 +45,7 @@ engine = static_library('engine', [
     'failure/lease-probe.c',
     'failure/locks.c',
     'failure/missing-machines.c',
+    'failure/takeover.c',
     'failure/ttl-choice.c',
     'gc/compact.c',
     'gc/stopped-copies.c',

@@ -24,6 +24,7 @@
 #include "engine/failure/lease-probe.h"
 #include "engine/failure/locks.h"
 #include "engine/failure/missing-machines.h"
+#include "engine/failure/takeover.h"
 #include "engine/gc/gc.h"
 #include "engine/history/recorder.h"
 #include "engine/reread.h"
@@ -69,6 +70,7 @@ struct Engine {
         CatchUp catch_up;
         LeaseScan scan;
         Failover failover;
+        Takeovers takeovers;
         UnusedBlobs blobs;
         UnusedSecrets secrets;
         Compactor compactor;

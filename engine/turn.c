@@ -239,8 +239,8 @@ static void on_turn(LoopHook *hook) {
                          ttl_choose(&engine->ttl, &engine->pause.missing_set,
                                     engine->election.ttl_s, loop_now_us(engine->loop)));
         engine_choose_standby(engine);
-        failover_turn(&engine->failover, engine->loop, &engine->pause.missing_set,
-                      &engine->cluster);
+        failover_turn(&engine->failover, takeovers_are_possible(&engine->takeovers), engine->loop,
+                      &engine->pause.missing_set, &engine->cluster);
         plans = !list_is_empty(&engine->cluster.dirty);
         begin_us = env_now_us(env);
         if (plans)

@@ -70,6 +70,7 @@ const Command *const commands[] = {
         &cmd_help,
         &cmd_version,
         &cmd_fd_forward,
+        &cmd_resume_update,
 };
 const size_t n_commands = ELEMENTSOF(commands);
 
@@ -103,10 +104,10 @@ void command_print_example(FILE *out, const Command *command, const CommandExamp
 
 bool command_does_harm(const Command *command) {
         static const Command *const harmful[] = {
-                &cmd_load,   &cmd_stop,      &cmd_unload,       &cmd_restart,
-                &cmd_scale,  &cmd_destroy,   &cmd_apply,        &cmd_rollback,
-                &cmd_drain,  &cmd_rebalance, &cmd_reboot,       &cmd_evict,
-                &cmd_remove, &cmd_revoke,    &cmd_revoke_token, &cmd_logout,
+                &cmd_load,    &cmd_stop,          &cmd_unload,   &cmd_restart, &cmd_scale,
+                &cmd_destroy, &cmd_apply,         &cmd_rollback, &cmd_drain,   &cmd_rebalance,
+                &cmd_reboot,  &cmd_evict,         &cmd_remove,   &cmd_revoke,  &cmd_revoke_token,
+                &cmd_logout,  &cmd_resume_update,
         };
 
         for (size_t i = 0; i < ELEMENTSOF(harmful); i++)

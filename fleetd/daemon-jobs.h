@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The work for which the daemon runs fleet-admin, in a section for each file. */
+/* The work for which the daemon runs fleet-admin or fleetctl, in a section for each file. */
 
 #include "api/api.h"
 #include "fleetd/daemon.h"
@@ -71,3 +71,11 @@ int daemon_start_epoch(Daemon *daemon);
 /* Ask whether this machine's store was restored elsewhere, if that is due. Cheap. Stop asking. */
 void daemon_check_succession(Daemon *daemon);
 void daemon_stop_succession(Daemon *daemon);
+
+/* ---- jobs/updates.c */
+
+/* EngineOptions.on_takeover, with the daemon as its userdata. */
+void daemon_on_takeover(uint32_t number, uint64_t term, void *userdata);
+
+/* End the runs of fleetctl. The next leader takes their updates over. */
+void daemon_stop_updates(Daemon *daemon);

@@ -65,6 +65,7 @@ struct Daemon {
         struct StoreSearch *search; /* NULL unless the store is away */
         Backups *backups;       /* NULL unless this machine makes automatic backups, or has some */
         Succession *succession; /* NULL unless the store and the authorities are here */
+        List updates;           /* that this machine has taken over */
 
         /* The daemon's own state, by concern */
         DaemonBackend backend;

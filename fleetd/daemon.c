@@ -111,6 +111,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon_stop_succession(daemon);
         daemon_stop_backups(daemon);
         daemon_stop_search(daemon);
+        daemon_stop_updates(daemon);
         daemon->answers = answers_free(daemon->answers);
         timer_set_in(daemon->loop, &daemon->deadline,
                      store_is_connected(daemon->store) ? DAEMON_END_US : DAEMON_END_CUT_OFF_US);
@@ -305,7 +306,9 @@ static int daemon_start(Daemon *daemon) {
         const EngineOptions engine_options = { .machine = daemon->identity->machine,
                                                .is_disabled = daemon->config->disable_engine,
                                                .eviction_limit = daemon->config->eviction_limit,
-                                               .ttl_us = daemon->config->agent_ttl_us };
+                                               .ttl_us = daemon->config->agent_ttl_us,
+                                               .on_takeover = daemon_on_takeover,
+                                               .userdata = daemon };
         int r = engine_new(&daemon->engine, daemon->registry, &engine_options);
 
         r = r ?: daemon_start_epoch(daemon);

@@ -240,6 +240,15 @@ static bool job_is_superseded(const AgentJob *job, JobPast past) {
                past != PAST_ENDED;
 }
 
+/* A rollback asks for that. A global job still runs after a boot. */
+static bool job_counts_as_run(const AgentJob *job, JobPast past) {
+        const AgentUnit *unit = job->unit;
+
+        return unit->assignment.has_run && past == PAST_NONE &&
+               (unit->job_kind == AGENT_JOB_SINGLE ||
+                unit->assignment_revision > unit->agent->first_revision);
+}
+
 static void job_on_record(JobRuns *runs) {
         AgentJob *job = container_of(runs, AgentJob, runs);
         JobPast past = job_past(&job->runs.record, job->unit->agent->machine, job->generation);
@@ -258,7 +267,7 @@ static void job_on_record(JobRuns *runs) {
                 job_stay_failed(
                         job,
                         "its last run has failed or was missed, and new content alone does not start it; to run it: fleetctl start");
-        else if (job_is_superseded(job, past))
+        else if (job_is_superseded(job, past) || job_counts_as_run(job, past))
                 job_end(job, JOB_END_SUCCEEDED);
         else if (past == PAST_NONE || past == PAST_FAILED)
                 job_write(job, JOB_CLAIMING);
@@ -367,6 +376,10 @@ static AgentStep job_step(AgentJob *job, AgentStep step) {
                 job_begin(job, agent_request(&job->unit->assignment));
                 return AGENT_STEP_NONE;
         }
+        /* systemd forgets the failure of the run before only when the unit is unloaded. */
+        if (job->phase == JOB_ENDED && job->unit->assignment.has_run &&
+            streq(agent_unit_active(job->unit), "failed"))
+                return AGENT_STEP_UNLOAD;
         if (job->phase == JOB_ENDED) {
                 job_free(job->unit);
                 return AGENT_STEP_DONE;

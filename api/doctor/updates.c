@@ -86,4 +86,7 @@ void check_updates(Findings *findings, const DoctorView *view, HashNode *const *
         }
         for (size_t i = 0; i < view->updates.n_items; i++)
                 findings_add(findings, NULL, NULL, "%s", view->updates.items[i]);
+        for (size_t i = 0; i < view->abandoned.n_items; i++)
+                findings_add(findings, NULL, "repeat the command to finish it", "%s",
+                             view->abandoned.items[i]);
 }

@@ -92,6 +92,7 @@ void doctor_view_done(DoctorView *view) {
         free(view->assignments);
         free(view->strays);
         strlist_done(&view->updates);
+        strlist_done(&view->abandoned);
         strlist_done(&view->revoked);
         strlist_done(&view->admitted);
         free_text(view->leader);
@@ -443,6 +444,16 @@ static int apply_releases(DoctorView *view, const Record *record) {
         return 0;
 }
 
+static int apply_update(DoctorView *view, const Record *record) {
+        _cleanup_(buf_done) Buf text = buf_make(RECORD_MAX_BYTES);
+        const UpdateRecord *update = &record->update;
+
+        if (update->state != UPDATE_ABANDONED || !update_is_notable(update) ||
+            view->abandoned.n_items >= DOCTOR_FINDINGS_MAX)
+                return 0;
+        return update_append_status(update, &text) ?: strlist_add(&view->abandoned, text.data);
+}
+
 /* An instance is "ahead" if another instance of its service still has one of its former contents.
  * That is no finding if a release of the set made the change: it is then intended, and an
  * unfinished release is reported separately. */
@@ -491,6 +502,7 @@ static const struct {
         { RECORD_METADATA, apply_metadata },   { RECORD_ENDPOINT, apply_endpoint },
         { RECORD_AWAITED, apply_awaited },     { RECORD_RELEASES, apply_releases },
         { RECORD_VERSIONS, apply_versions },   { RECORD_KEY, apply_key },
+        { RECORD_UPDATE, apply_update },
 };
 
 /* The index of a kind in `readers`, or their number if it has none. */

@@ -84,6 +84,7 @@ static const NamedSchema openapi_schemas[] = {
         { "Token", &token_entry_schema },
         { "Unit", &unit_schema },
         { "UnitState", &unit_state_schema },
+        { "Update", &update_record_schema },
         { 0 },
 };
 
@@ -129,6 +130,8 @@ static const OpenApiParameter openapi_parameters[] = {
         { "since", "string", "journalctl's --since" },
         { "sinceMs", "integer", "Nothing before this time, in milliseconds since the epoch" },
         { "states", "boolean", "false: leave out what machines report" },
+        { "term", "integer", "With update: the client's term as its owner" },
+        { "update", "integer", "Only while the client owns the stored update with this number" },
         { "terse", "boolean", "Leave out members that are as in the previous state" },
         { "unit", "string", "Only units that match this name or pattern" },
         { "to", "integer", "With previous: end here, in milliseconds since the epoch" },

@@ -47,9 +47,9 @@ static int on_unit(ApiCall *call, const Record *record) {
 
         api_call_begin_write(call);
         registry_write_if_modified_at(&call->write, key, record->mod_revision);
-        registry_write_delete_unit(
-                &call->write, call->name,
-                &(RemovedRecord){ .by = delete->author, .at_s = api_call_wall_s(call) });
+        registry_write_delete_unit(&call->write, call->name,
+                                   &(RemovedRecord){ .by = call->owner.by ?: delete->author,
+                                                     .at_s = api_call_wall_s(call) });
         if (call->api->has_set_index)
                 return api_call_get(call, (RecordKey){ RECORD_VERSIONS, .unit = call->name },
                                     on_versions);
@@ -58,6 +58,10 @@ static int on_unit(ApiCall *call, const Record *record) {
 
 static int delete_read(ApiCall *call) {
         return api_call_get(call, (RecordKey){ RECORD_UNIT, .unit = call->name }, on_unit);
+}
+
+static int delete_attempt(ApiCall *call) {
+        return api_call_check_owner(call, delete_read);
 }
 
 static int delete_start(ApiCall *call) {
@@ -74,5 +78,5 @@ static int delete_start(ApiCall *call) {
         return api_call_attempt(call);
 }
 
-const ApiHandler api_unit_delete = { delete_start, sizeof(DeleteCall), .attempt = delete_read,
+const ApiHandler api_unit_delete = { delete_start, sizeof(DeleteCall), .attempt = delete_attempt,
                                      .done = delete_done };

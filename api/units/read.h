@@ -29,6 +29,7 @@ typedef struct UnitsItem {
         JobState current;
         uint32_t healthy_ms; /* only with wants_sets, like `set` and `has_failed` */
         uint64_t generation; /* only with wants_generations */
+        uint32_t update;     /* likewise */
         bool has_failed;
 } UnitsItem;
 

@@ -214,6 +214,10 @@ static int read_stored(ApiCall *call) {
         return api_call_get(call, list_key(releases_of(call)), on_stored);
 }
 
+static int put_attempt(ApiCall *call) {
+        return api_call_check_owner(call, read_stored);
+}
+
 static bool has_whole_contents(const ReleasesRecord *record) {
         for (size_t i = 0; i < record->of_one.n_contents; i++)
                 if (!record->of_one.contents[i].options || record->n_releases == 0)
@@ -246,5 +250,5 @@ static int put_start(ApiCall *call) {
         return api_call_attempt(call);
 }
 
-const ApiHandler api_releases_put = { put_start, sizeof(ReleasesCall), .attempt = read_stored,
+const ApiHandler api_releases_put = { put_start, sizeof(ReleasesCall), .attempt = put_attempt,
                                       .done = releases_done };

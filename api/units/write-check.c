@@ -179,6 +179,8 @@ static int check_origin(const Unit *asked, Diag *diag) {
                         UNIT_SET_MAX_BYTES);
         if (asked->by && strlen(asked->by) > VERSION_BY_MAX_BYTES)
                 return diag_set(diag, 400, "\"by\" is longer than %d bytes", VERSION_BY_MAX_BYTES);
+        if (asked->home && !record_machine_id_is_valid(asked->home))
+                return diag_set(diag, 400, "\"home\" must be the ID of a machine");
         if (asked->replaces && !streq(asked->replaces, "none") &&
             !unit_hash_is_valid(asked->replaces))
                 return diag_set(diag, 400, "\"replaces\" must be a hash or \"none\"");
@@ -218,6 +220,8 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         record->healthy_ms = asked->healthy_ms;
         record->starts_once = asked->starts_once && record->desired == JOB_STATE_LOADED;
         record->follows_job = asked->follows_job;
+        record->has_run = asked->has_run;
+        record->update = asked->update;
         record->is_judged = false;
         record->keeps = 0;
         /* A unit that is launched only now has nothing to keep. */
@@ -250,6 +254,17 @@ static int check_generation(const UnitWrite *change, const UnitRecord *stored, D
         return diag_set(diag, 409, "somebody else has started or stopped it meanwhile");
 }
 
+/* The latest request wins: an update must not undo what somebody has changed or stopped since it began.
+ * An earlier update may have written the unit just before it was stopped. Returns 0 or an HTTP status. */
+static int check_later(const Unit *asked, const UnitRecord *stored, Diag *diag) {
+        if (asked->seen_generation == 0 || !stored ||
+            asked->seen_generation == stored->generation || stored->edit == UNIT_EDIT_NONE ||
+            (stored->update > 0 && stored->update <= asked->update))
+                return 0;
+        return diag_set(diag, 409, "%s has %s it meanwhile", stored->by ?: "somebody else",
+                        unit_edit_to_string(stored->edit));
+}
+
 /* Change a unit that has a valid record. Returns 0 or an HTTP status. */
 static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag) {
         bool has_content = change->text.n_bytes > 0;
@@ -261,6 +276,7 @@ static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag
 
         if (has_content && !streq(change->hash, stored->file)) {
                 memcpy(change->former, stored->file, sizeof(change->former));
+                free_text(TAKE(change->record.home));
                 return decide_content(change, otherwise, diag);
         }
 
@@ -307,6 +323,7 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
                 r = check_replaced(change, stored, diag);
         if (r == 0)
                 r = check_generation(change, stored, diag);
+        r = r ?: check_later(&change->asked, stored, diag);
         if (r == 0)
                 r = unit_rollout_check(change, stored, diag);
         if (r == 0 && change->asked.restart)
@@ -317,7 +334,7 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
                 r = decide_creation(change, record, revision, diag);
                 decide_manner(change, NULL);
                 change->record.edit = UNIT_EDIT_CREATED;
-                return r;
+                return r ?: text_copy(change->asked.home, &change->record.home);
         }
 
         r = unit_record_copy_request(stored, &change->record);

@@ -12,6 +12,7 @@
 #include "api/units/write.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "api/api-private.h"
 #include "lib/base/collections/foreach.h"
@@ -112,7 +113,9 @@ static LevelNeed write_level_need(const WriteCall *write) {
                                           ? feature_of_content(change->asked.options)
                                           : FEATURE_NONE;
 
-                /* An agent of 2.0.0 would refuse to load it. */
+                if (change->asked.has_run || change->asked.home)
+                        feature = FEATURE_UPDATES;
+                /* An older agent would refuse to load it, or run the job. */
                 if (feature != FEATURE_NONE)
                         return (LevelNeed){ feature, LEVEL_OF_ALL, subject };
                 feature = feature_of_name(change->asked.name);
@@ -240,6 +243,28 @@ static int write_read(ApiCall *call) {
         return api_call_read(&write->call, &range, write_fetch_all);
 }
 
+/* The leader's fleetctl acts for whoever has begun the update. */
+static int on_owner(ApiCall *call) {
+        WriteCall *write = write_of(call);
+        const char *by = call->owner.by;
+
+        if (by)
+                (void)snprintf(write->author, sizeof(write->author), "%s", by);
+        FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
+                change->asked.update = call->owner.update;
+                if (!by)
+                        continue;
+                free_text(change->asked.by);
+                if (text_copy(by, &change->asked.by) < 0)
+                        return -ENOMEM;
+        }
+        return write_read(call);
+}
+
+static int write_attempt(ApiCall *call) {
+        return api_call_check_owner(call, on_owner);
+}
+
 /* The request */
 
 static int compare_names(const void *a, const void *b) {
@@ -337,7 +362,7 @@ static int write_start(ApiCall *call) {
 
 const ApiHandler api_units_write = { write_start,
                                      sizeof(WriteCall),
-                                     .attempt = write_read,
+                                     .attempt = write_attempt,
                                      .done = write_done,
                                      .fail = api_call_retry_if_compacted,
                                      .audit = write_log,

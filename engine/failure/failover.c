@@ -13,7 +13,9 @@ static void on_delay_over(LoopTimer *timer) {
         container_of(timer, Failover, timer)->is_due = true;
 }
 
-void failover_turn(Failover *failover, Loop *loop, MissingSet *missing_set, Cluster *cluster) {
+void failover_turn(Failover *failover, bool has_updates, Loop *loop, MissingSet *missing_set,
+                   Cluster *cluster) {
+        const uint64_t wait_us = has_updates ? FAILOVER_TAKEOVER_WAIT_US : CLUSTER_UPDATE_WAIT_US;
         const uint64_t now_us = loop_now_us(loop);
         uint64_t next_us = UINT64_MAX;
 
@@ -26,7 +28,7 @@ void failover_turn(Failover *failover, Loop *loop, MissingSet *missing_set, Clus
 
                 if (!machine->has_record && machine->n_assignments > 0)
                         until_us = missing_absent_since_us(missing_set, machine->id, now_us) +
-                                   CLUSTER_UPDATE_WAIT_US;
+                                   wait_us;
                 cluster_set_just_lost(cluster, machine, until_us > now_us);
                 if (until_us > now_us && until_us < next_us)
                         next_us = until_us;

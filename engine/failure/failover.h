@@ -26,8 +26,14 @@ typedef struct Failover {
         bool is_due;     /* set it when a machine is lost, or the view is new */
 } Failover;
 
-/* Bring ClusterMachine.is_just_lost up to date, if that is due. Call it before planning. */
-void failover_turn(Failover *failover, Loop *loop, MissingSet *missing_set, Cluster *cluster);
+/* The delay while a stored update is active. Its owner may have been lost with the machine, so this
+ * leaves time for a takeover. */
+enum { FAILOVER_TAKEOVER_WAIT_US = 30 * US_PER_S };
+
+/* Bring ClusterMachine.is_just_lost up to date, if that is due. `has_updates` says whether a stored
+ * update is active. Call it before planning. */
+void failover_turn(Failover *failover, bool has_updates, Loop *loop, MissingSet *missing_set,
+                   Cluster *cluster);
 
 /* Stop wanting the assignments of global units on machines that have been away for too long, unless
  * they are retained. Other units that fit nowhere else keep their assignments. `now_us` is the

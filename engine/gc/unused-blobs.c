@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A scan takes three steps: list the contents under kept/ with their revisions, exclude those
- * that a record in release/ or versions/ refers to, remove the rest.
+ * that a record in release/, update/ or versions/ refers to, remove the rest.
  *
  * Whoever refers to a content writes it again in the same transaction. So a reference that appears
  * after its record was read changes the content's revision, which the removal compares. If a record
@@ -118,7 +118,9 @@ static void on_versions(RegistryFollow *follow, const Record *record) {
         const ReleaseRecord *release = &record->release;
 
         if (record->is_bad)
-                scan_ended(blobs, "a record of versions or of a release is damaged");
+                scan_ended(blobs, "a record of versions, a release or an update is damaged");
+        else if (record->key.kind == RECORD_UPDATE)
+                mark_content_used(blobs, record->update.description, &record->update.files);
         else if (record->key.kind == RECORD_RELEASE)
                 for (size_t i = 0; i < release->n_contents; i++)
                         mark_content_used(blobs, release->contents[i].file,
@@ -140,7 +142,7 @@ static void on_versions_listed(RegistryFollow *follow, int64_t revision) {
 static void list_versions(UnusedBlobs *blobs) {
         static const RegistryFollowFns fns = { .on_record = on_versions,
                                                .on_synced = on_versions_listed };
-        static const RecordKind kinds[] = { RECORD_RELEASE, RECORD_VERSIONS };
+        static const RecordKind kinds[] = { RECORD_RELEASE, RECORD_UPDATE, RECORD_VERSIONS };
         const int r = long_list_start(blobs->list, kinds, ELEMENTSOF(kinds), &fns, blobs);
 
         if (r == -EBUSY)

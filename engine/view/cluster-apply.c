@@ -263,8 +263,9 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .healthy_ms = record->healthy_ms,
                                          .desired = record->desired,
                                          .starts_once = record->starts_once,
-                                         .follows_job = record->follows_job };
-        if (!rollout && !unit->extra->rollout &&
+                                         .follows_job = record->follows_job,
+                                         .has_run = record->has_run };
+        if (!rollout && !unit->extra->rollout && !record->home && !unit->extra->home &&
             record->restarts.n_entries + unit->extra->restarts.n_entries == 0)
                 return 0;
         if (cluster_extend_unit(unit) < 0)
@@ -273,7 +274,10 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
         extra = unit->extra;
         free(TAKE(extra->rollout));
         shared_text_unref(TAKE(extra->former));
+        shared_text_unref(TAKE(extra->home));
         restarts_done(&extra->restarts);
+        if (shared_text_get(&cluster->texts, record->home, &extra->home) < 0)
+                return -ENOMEM;
         if (rollout) {
                 extra->rollout = unit_rollout_new(rollout->former, rollout->upto,
                                                   rollout->generation);

@@ -213,6 +213,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                 wanted->keeps = assignment->stored->keeps;
                 wanted->starts_once = assignment->stored->starts_once;
                 wanted->follows_job = assignment->stored->follows_job;
+                wanted->has_run = assignment->stored->has_run;
                 return;
         }
         if (generation_before == wanted->generation)
@@ -223,6 +224,9 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         wanted->healthy_ms = is_concerned ? record->healthy_ms : 0;
         wanted->starts_once = is_concerned && record->starts_once;
         wanted->follows_job = generation_before > 0 && record->follows_job;
+        /* A global job runs on a machine that joins. */
+        wanted->has_run = record->has_run &&
+                          (generation_before > 0 || !cluster_unit_is_global(assignment->unit));
         wanted->keeps = assignment_keeps(assignment, generation_before);
         if (known->from && !known->is_return && !streq(known->from, assignment->machine->id))
                 assignment_watch_successor(assignment);

@@ -216,6 +216,8 @@ UnitRecord cluster_unit_record(const ClusterUnit *unit) {
                               .desired = unit->record.desired,
                               .starts_once = unit->record.starts_once,
                               .follows_job = unit->record.follows_job,
+                              .has_run = unit->record.has_run,
+                              .home = unit->extra->home,
                               .restarts = unit->extra->restarts,
                               .rollout = unit->extra->rollout };
 
@@ -267,6 +269,7 @@ static void drop_extra(ClusterUnit *unit) {
         requirements_free(extra->own);
         free(extra->rollout);
         shared_text_unref(extra->former);
+        shared_text_unref(extra->home);
         restarts_done(&extra->restarts);
         strlist_done(&extra->left);
         free(extra);

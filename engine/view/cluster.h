@@ -85,7 +85,7 @@ struct ClusterMachine {
         bool declines_standby;   /* by its last readable record */
         bool is_drained;         /* it gets no more units, except global ones */
         bool is_retained; /* missing, but keeps its units for now (engine/failure/eviction-pause.h) */
-        bool is_just_lost; /* less than CLUSTER_UPDATE_WAIT_US ago (engine/failure/failover.h) */
+        bool is_just_lost; /* its units may wait for their updates (engine/failure/failover.h) */
         bool is_overdue;   /* present, but probably dead (engine/failure/lease-probe.h) */
         uint32_t rank;     /* its index in Cluster.by_id, while present */
         bool has_record;   /* it has a machine record, so Exclusive units may run there */
@@ -116,6 +116,7 @@ typedef struct ClusterUnitExtra {
         UnitRollout *rollout;   /* owned: from its record, or NULL */
         const char *former;     /* a reference to the hash in `rollout`, which keeps that file */
         Restarts restarts;      /* from its record */
+        const char *home;       /* likewise: a shared text, or NULL */
         StrList left;           /* while it has no machine: those that it was taken from
                                     (PlacementRecord.left) */
         List companions;        /* ClusterLink.peer_node: units whose MachineOf names this one */

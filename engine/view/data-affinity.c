@@ -15,7 +15,9 @@ static bool has_local_data(const ClusterUnit *unit) {
 static const char *binding_home(const ClusterUnit *unit) {
         const ClusterPlacement *known = cluster_placement(unit);
 
-        return known->found ? known->home : unit->stored.home;
+        if (known->found)
+                return known->home;
+        return unit->stored.home ?: unit->extra->home;
 }
 
 static DataAffinity own_affinity(const ClusterUnit *unit) {

@@ -91,6 +91,7 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .is_unconfirmed = record->is_unconfirmed,
                 .starts_once = record->starts_once,
                 .follows_job = record->follows_job,
+                .has_run = record->has_run,
         };
         return shared_text_get(texts, record->file, &ret_schedule->file)
                        ?: shared_text_join(texts, &record->after, &ret_schedule->after);
@@ -113,6 +114,7 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .is_unconfirmed = schedule->is_unconfirmed,
                 .starts_once = schedule->starts_once,
                 .follows_job = schedule->follows_job,
+                .has_run = schedule->has_run,
         };
         memcpy(ret_record->file, schedule->file, strnlen(schedule->file, UNIT_HASH_BYTES - 1));
         return shared_text_split(schedule->after, &ret_record->after);
@@ -132,7 +134,8 @@ bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b)
                a->has_secrets == b->has_secrets && a->has_wait_for == b->has_wait_for &&
                a->is_leaving == b->is_leaving && a->is_outgoing == b->is_outgoing &&
                a->is_short == b->is_short && a->is_unconfirmed == b->is_unconfirmed &&
-               a->starts_once == b->starts_once && a->follows_job == b->follows_job;
+               a->starts_once == b->starts_once && a->follows_job == b->follows_job &&
+               a->has_run == b->has_run;
 }
 
 void cluster_schedule_done(ClusterSchedule *schedule) {

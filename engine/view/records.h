@@ -41,6 +41,7 @@ typedef struct ClusterRequest {
         JobState desired : 8;
         bool starts_once;
         bool follows_job;
+        bool has_run;
 } ClusterRequest;
 
 /* Of a ScheduleRecord. */
@@ -62,6 +63,7 @@ typedef struct ClusterSchedule {
         bool is_unconfirmed : 1;
         bool starts_once : 1;
         bool follows_job : 1;
+        bool has_run : 1;
 } ClusterSchedule;
 
 /* Of a PlacementRecord, without what describes one write, and is no reason for another. */

@@ -300,11 +300,12 @@ static int sample_fits_all(Client *client, const Snapshot *part, Prediction *ite
 
 /* --- from predictions to the changes --- */
 
-/* May the unit need a different machine? */
+/* May the unit need a different machine? A loaded one takes its ports only when it is launched. */
 static bool needs_machine(const Change *change) {
         if (change->kind <= CHANGE_SET || change->desired == JOB_STATE_INACTIVE)
                 return false;
-        return change->may_move || !change->has_state;
+        return change->may_move || !change->has_state ||
+               change->desired > unit_desired(change->current);
 }
 
 static PodmanNeed need_of(const Change *change) {

@@ -29,7 +29,13 @@ void intent_done(Intent *intent) {
         strlist_done(&intent->gone);
         strlist_done(&intent->lost);
         free_text(intent->commit);
+        update_list_done(&intent->updates);
         *intent = (Intent){ 0 };
+}
+
+void intent_read_updates(Client *client, Intent *intent) {
+        intent->is_cluster_old = updates_list(client, &intent->updates, &(Diag){ 0 }) ==
+                                 -EOPNOTSUPP;
 }
 
 /* --- folders --- */
@@ -218,6 +224,8 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         if (r < 0)
                 return r;
 
+        if (may_be_saved)
+                intent_read_updates(cli->client, ret_intent);
         r = read_cluster(cli->client, ret_intent, is_saved, &diag);
         if (r < 0) {
                 (void)cli_fail_because("Error reading the cluster", r, &diag);

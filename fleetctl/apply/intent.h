@@ -16,6 +16,10 @@ typedef struct Intent {
         Page saved;   /* the units of a saved plan */
         StrList gone; /* those that it destroys */
         StrList lost; /* of a rollback: the units of its release that the cluster no longer has */
+        uint64_t release;    /* of a rollback: the one that it returns to, or 0 */
+        bool needs_exact;    /* of such a one: only --exact would reach all of that release */
+        UpdateList updates;  /* the stored ones, as they were before `cluster` was read */
+        bool is_cluster_old; /* it stores none */
         Snapshot cluster;
         Changes changes;
 } Intent;
@@ -43,6 +47,9 @@ typedef struct Intent {
 
 /* Free everything and zero the struct. */
 void intent_done(Intent *intent);
+
+/* Fill in `updates` and `is_cluster_old`. An error leaves the list empty. */
+void intent_read_updates(Client *client, Intent *intent);
 
 /* Read the folder or, if `may_be_saved`, the saved plan that the command's argument names, and the
  * cluster, and compare them. Returns 0, or a negative errno after printing the error. The caller
@@ -83,8 +90,3 @@ int plan_file_read(Intent *intent, Diag *diag);
  * intent has been compared with the cluster. Also finds their attached files, if those have moved.
  * Returns 0, or -ESTALE after printing what is wrong. */
 int plan_file_check(Intent *intent);
-
-/* --- secret-update.c: gives a secret a value, and rolls the units that use it. */
-
-/* Do that with cli->client, and print what happens. Returns the exit code. */
-int secret_update(const Cli *cli, const char *name, const Buf *value);

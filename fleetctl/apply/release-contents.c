@@ -11,14 +11,22 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
-static void add(Folder *contents, const char *name, const UnitFile *file) {
-        folder_add(contents, name, name, file, JOB_STATE_INACTIVE);
+/* `desired` is NULL if it is not known. */
+static void add(Folder *contents, const char *name, const UnitFile *file, const char *desired) {
+        const JobState state = job_state_from_string(desired ?: "");
+
+        folder_add(contents, name, name, file, state < 0 ? JOB_STATE_INACTIVE : state);
         secret_unpin(contents->units[contents->n_units - 1].file);
+        contents->units[contents->n_units - 1].is_state_given = state >= 0;
 }
 
-static void add_all(Folder *contents, const Folder *folder) {
-        for (size_t i = 0; i < folder->n_units; i++)
-                add(contents, folder->units[i].name, folder->units[i].file);
+/* Is it an instance without a set, of a template of the folder, and has it that template's content? */
+static bool is_scaled(const Folder *folder, const Unit *unit) {
+        const FolderUnit *template = folder_find(folder, service_name(unit->name).text);
+
+        return template && !(unit->set && *unit->set) &&
+               instances_number(template->name, unit->name) > 0 &&
+               secret_equals_unpinned(template->file, unit->options);
 }
 
 int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_contents,
@@ -32,7 +40,8 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
 
                 is_whole = content->options;
                 for (size_t k = 0; is_whole && k < content->units.n_items; k++)
-                        add(ret_contents, content->units.items[k], content->options);
+                        add(ret_contents, content->units.items[k], content->options,
+                            content->desired);
         }
         folder_sort(ret_contents);
         if (r < 0 || is_whole)
@@ -46,18 +55,19 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
 void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents) {
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
                 if (unit->options && streq_optional(unit->set, set))
-                        add(ret_contents, unit->name, unit->options);
+                        add(ret_contents, unit->name, unit->options, NULL);
 }
 
 /* A saved plan has only the units that change, and a folder may have left some behind. */
 void contents_after(const Intent *intent, Folder *ret_contents) {
         const Page *units = &intent->cluster.units;
 
-        add_all(ret_contents, &intent->folder);
+        FOREACH_IN_ARRAY (const FolderUnit, unit, intent->folder.units, intent->folder.n_units)
+                add(ret_contents, unit->name, unit->file, job_state_to_string(unit->desired));
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
-                if (unit->options && streq_optional(unit->set, intent->set) &&
-                    !changes_get(&intent->changes, unit->name))
-                        add(ret_contents, unit->name, unit->options);
+                if (unit->options && !changes_get(&intent->changes, unit->name) &&
+                    (streq_optional(unit->set, intent->set) || is_scaled(&intent->folder, unit)))
+                        add(ret_contents, unit->name, unit->options, unit->desired_state);
         folder_sort(ret_contents);
 }
 
@@ -69,12 +79,13 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
 
         if (r < 0)
                 return r;
-        add_all(ret_contents, &formers);
+        FOREACH_IN_ARRAY (const FolderUnit, unit, formers.units, formers.n_units)
+                add(ret_contents, unit->name, unit->file, NULL);
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (unit->options && !folder_find(&formers, unit->name) &&
                     (streq_optional(unit->set, intent->set) ||
                      changes_get(&intent->changes, unit->name)))
-                        add(ret_contents, unit->name, unit->options);
+                        add(ret_contents, unit->name, unit->options, NULL);
         folder_sort(ret_contents);
         return r;
 }
@@ -123,17 +134,24 @@ void contents_group(const Folder *contents, ReleaseRecord *ret_record) {
         ReleaseContent *group = NULL;
 
         ret_record->contents = xcalloc(contents->n_units + 1, sizeof(ReleaseContent));
-        for (size_t i = 0; i < contents->n_units; i++) {
-                if (!group || !unit_file_equals(group->options, contents->units[i].file))
+        FOREACH_IN_ARRAY (const FolderUnit, unit, contents->units, contents->n_units) {
+                const char *desired = unit->is_state_given ? job_state_to_string(unit->desired)
+                                                           : NULL;
+
+                if (!group || !streq_optional(group->desired, desired) ||
+                    !unit_file_equals(group->options, unit->file))
                         group = &ret_record->contents[ret_record->n_contents++];
-                group->options = contents->units[i].file;
-                xstrlist_add(&group->units, contents->units[i].name);
+                group->options = unit->file;
+                group->desired = desired;
+                xstrlist_add(&group->units, unit->name);
         }
 }
 
 void contents_ungroup(ReleaseRecord *record) {
-        for (size_t i = 0; i < record->n_contents; i++)
-                record->contents[i].options = NULL;
+        FOREACH_IN_ARRAY (ReleaseContent, content, record->contents, record->n_contents) {
+                content->options = NULL;
+                content->desired = NULL;
+        }
         release_record_done(record);
 }
 

@@ -12,16 +12,14 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/ssh/argv.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/env.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/options/data.h"
 #include "lib/unit/options/secret.h"
 
 enum {
         ATTEMPTS_MAX = 8,
         EDIT_NEEDLESS = 1, /* from an Edit: there is nothing to write */
-        COMMAND_MAX_BYTES = 64 * 1024,
 };
 
 /* One change of the record. */
@@ -65,7 +63,6 @@ static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argumen
         }
         if (r == -ECANCELED)
                 log->why_stopped = diag;
-        log->written_us = env_now_us(env_system());
         if (r < 0 && r != -EOPNOTSUPP && r != -EPERM && r != -ECANCELED && warns)
                 (void)cli_fail("Cannot record the release for 'fleetctl rollback --set=%s': %s",
                                log->set, *diag.message ? diag.message : strerror(-r));
@@ -149,24 +146,31 @@ static int edit_interrupted(Edit *edit) {
         return set_outcome(edit, RELEASE_INTERRUPTED);
 }
 
-static int on_wait(void *userdata, Diag *diag) {
-        ReleaseLog *log = userdata;
-        const bool is_due = env_now_us(env_system()) - log->written_us >=
-                            (uint64_t)RELEASES_HEARTBEAT_S * US_PER_S;
-
-        if (interrupt_is_pending()) {
-                if (log->number > 0)
-                        (void)change(log, edit_interrupted, NULL, false);
-                interrupt_release();
-        }
-        if (log->number > 0 && is_due && change(log, edit_heartbeat, NULL, false) == -ECANCELED)
+int release_log_beat(ReleaseLog *log, Diag *diag) {
+        if (log->number > 0 && change(log, edit_heartbeat, NULL, false) == -ECANCELED)
                 return diag_set(diag, -ECANCELED, "%s", log->why_stopped.message);
         return 0;
+}
+
+void release_log_interrupt(ReleaseLog *log) {
+        if (log->number > 0)
+                (void)change(log, edit_interrupted, NULL, false);
 }
 
 static void keep_record(Edit *edit) {
         releases_record_done(&edit->log->before);
         must(releases_record_copy(&edit->record, &edit->log->before));
+}
+
+/* The cluster forgets where a unit's local data is when the unit is destroyed, but `rollback --exact`
+ * needs to know. */
+static void note_homes(const ReleaseLog *log, ReleasesRecord *record) {
+        const Page *units = &log->intent->cluster.units;
+
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
+                if (unit->machine_id && unit->options && streq_optional(unit->set, log->set) &&
+                    unit_data_is_local(unit->options))
+                        must(releases_note_home(record, unit->name, unit->machine_id));
 }
 
 /* Makes this the latest update, and keeps the record as it was. */
@@ -179,6 +183,7 @@ static void begin_update(Edit *edit, uint64_t number) {
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items)
                 if (item->kind != CHANGE_NONE && item->kind != CHANGE_SET)
                         xstrlist_add_once(&services, service_name(item->name).text);
+        note_homes(log, &edit->record);
         keep_record(edit);
         set_update(&edit->record, &(ReleasesRecord){ .to = number,
                                                      .outcome = RELEASE_IN_PROGRESS,
@@ -186,8 +191,7 @@ static void begin_update(Edit *edit, uint64_t number) {
                                                      .services = services });
 }
 
-/* What to say if the update stops now. The caller frees it. */
-static char *advise(const ReleaseLog *log, const char *heading) {
+char *release_log_advise(const ReleaseLog *log, const char *heading) {
         Buf text = xbuf_make();
         ReleasesRecord record = log->before; /* borrows */
         char *any = (char *)"";
@@ -216,37 +220,7 @@ void release_note_unfinished(const ReleasesRecord *record, const char *set) {
                 text_print_line(stderr, "Note: %s; %s", advice.what, advice.how);
 }
 
-static void follow(ReleaseLog *log) {
-        _cleanup_(freep) char *message = advise(log, "The update is interrupted");
-
-        interrupt_catch(message);
-        client_set_on_wait(log->cli->client, on_wait, log);
-}
-
 /* --- an apply begins --- */
-
-static int append_word(Buf *out, const char *prefix, const char *word) {
-        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                                    "-_./@+";
-
-        if (!word)
-                return 0;
-        if (word[strspn(word, plain)])
-                return buf_append_string(out, prefix) ?: shell_quote(out, word);
-        return buf_append_string(out, prefix) ?: buf_append_string(out, word);
-}
-
-static char *make_command(const Options *options, const char *source) {
-        _cleanup_(buf_done) Buf text = buf_make(COMMAND_MAX_BYTES);
-        const char *prune = options->prune;
-        const char *prune_flag = prune && *prune ? " --prune=" : " --prune";
-        const int r = buf_append_string(&text, "fleetctl apply") ?: append_word(&text, prune_flag, prune)
-                              ?: append_word(&text, " --set=", options->set)
-                              ?: append_word(&text, " --take-from=", options->take_from)
-                              ?: append_word(&text, " ", source);
-
-        return r < 0 ? NULL : TAKE(text.data);
-}
 
 /* Finishing the rotation of a secret, or starting a unit again, makes no release. */
 static bool changes_contents(const Changes *changes) {
@@ -313,7 +287,8 @@ static int edit_apply(Edit *edit) {
         const Intent *intent = log->intent;
         ReleasesRecord *record = &edit->record;
         const bool is_open = record->n_releases > 0 &&
-                             release_is_unfinished(record->releases->outcome);
+                             (release_is_unfinished(record->releases->outcome) ||
+                              record->releases->number == log->continues);
         const bool has_news = changes_contents(&intent->changes);
         int r = 0;
 
@@ -326,7 +301,9 @@ static int edit_apply(Edit *edit) {
                 r = add_inherited(edit, last);
         if (r == 0)
                 contents_after(intent, &edit->contents);
-        if (r == 0 && is_open)
+        if (r == 0 && is_open && record->releases->number == log->continues)
+                r = 1;
+        else if (r == 0 && is_open)
                 r = has_contents(edit, record->releases, &edit->contents, true);
         log->is_new = r == 0;
         if (r < 0)
@@ -357,20 +334,18 @@ static void await_stop(const char *set) {
 ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last) {
         int r = EDIT_NEEDLESS;
 
-        log->command = make_command(&log->cli->options, log->intent->name);
         if (log->command && log->set && *log->set)
                 r = change(log, edit_apply, last, true);
         if (r == -ECANCELED) {
                 (void)cli_fail_because("Nothing was changed", r, &log->why_stopped);
                 return RELEASE_GIVES_WAY;
         }
-        if (r == 0 && log->stopped_for > 0 && log->resumes == 0) {
+        if (r == 0 && log->stopped_for > 0 && log->resumes == 0 && !log->is_alone) {
                 await_stop(log->set);
                 return RELEASE_READS_AGAIN;
         }
         if (r != 0)
                 log->number = 0;
-        follow(log);
         return RELEASE_BEGINS;
 }
 
@@ -382,19 +357,22 @@ static int edit_rollback(Edit *edit) {
 }
 
 static int edit_stop(Edit *edit) {
+        if (edit->record.outcome != RELEASE_IN_PROGRESS)
+                return EDIT_NEEDLESS;
         stop_update(&edit->record, *(const uint64_t *)edit->argument);
         return 0;
 }
 
-void release_log_stop_other(const Cli *cli, const char *set, uint64_t number) {
-        if (change(&(ReleaseLog){ cli, set }, edit_stop, &number, true) == 0)
-                await_stop(set);
+bool release_log_stop_other(const Cli *cli, const char *set, uint64_t number) {
+        if (change(&(ReleaseLog){ cli, set }, edit_stop, &number, true) != 0)
+                return false;
+        await_stop(set);
+        return true;
 }
 
 void release_log_rollback(ReleaseLog *log, uint64_t number) {
         if (change(log, edit_rollback, &number, true) != 0)
                 log->number = 0;
-        follow(log);
 }
 
 /* --- the end --- */
@@ -439,29 +417,27 @@ static int edit_end(Edit *edit) {
 }
 
 void release_log_end(ReleaseLog *log, const RolloutResult *result) {
-        const bool is_refused = result->was_refused && !result->has_asked;
+        const bool is_refused = result->error == -EREMOTEIO && !result->has_asked &&
+                                log->continues == 0;
         const ReleaseOutcome outcome = outcome_of(result);
         _cleanup_(freep) char *message = NULL;
 
-        client_set_on_wait(log->cli->client, NULL, NULL);
         if (log->number > 0)
                 (void)change(log, is_refused ? edit_refused : edit_end, result, true);
         else if (result->has_passed && log->before.n_releases > 0 &&
                  log->before.outcome != RELEASE_COMPLETE)
-                release_log_review(log->cli, log->set, log->intent);
-        interrupt_release();
+                release_log_review(log);
 
         if (outcome == RELEASE_CANARY)
-                message = advise(log, "The canaries run");
+                message = release_log_advise(log, "The canaries run");
         else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_refused &&
                  !*log->why_stopped.message)
-                message = advise(log, "The update is not finished");
+                message = release_log_advise(log, "The update is not finished");
         if (message)
                 (void)fprintf(result->has_passed ? stdout : stderr, "%s\n", message);
 }
 
 void release_log_done(ReleaseLog *log) {
-        free(TAKE(log->command));
         releases_record_done(&log->before);
 }
 
@@ -521,7 +497,8 @@ static int edit_review(Edit *edit) {
         _cleanup_(snapshot_done) Snapshot cluster = { 0 };
         int r;
 
-        if (edit->record.n_releases == 0 || edit->record.outcome == RELEASE_IN_PROGRESS)
+        if (edit->record.n_releases == 0 ||
+            (edit->record.outcome == RELEASE_IN_PROGRESS && !log->is_alone))
                 return EDIT_NEEDLESS;
         r = scope_read(log->cli->client, &release, &(StrList){ 0 }, log->set, &cluster,
                        &edit->diag);
@@ -539,6 +516,6 @@ static int edit_review(Edit *edit) {
                        ?: drop_returned(edit, &release, &present);
 }
 
-void release_log_review(const Cli *cli, const char *set, const Intent *intent) {
-        (void)change(&(ReleaseLog){ cli, set, intent }, edit_review, NULL, true);
+void release_log_review(ReleaseLog *log) {
+        (void)change(log, edit_review, NULL, true);
 }

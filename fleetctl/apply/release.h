@@ -7,7 +7,8 @@
  *          ^       ├─> failed
  *          └───────┴── canary, interrupted: an apply of the same contents continues these
  *
- * The contents of a release are a sorted Folder whose files pin no secrets. */
+ * The contents of a release are a sorted Folder whose files pin no secrets. Its units have
+ * `is_state_given` unless an older version has recorded the release. */
 
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/rollout/run.h"
@@ -23,7 +24,8 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
 /* The contents that the members of the set have. */
 void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents);
 
-/* Those that they will have after the apply. */
+/* Those that they will have after the apply, with their desired states and the instances that `scale`
+ * has added. */
 void contents_after(const Intent *intent, Folder *ret_contents);
 
 /* Those that they had before it, or before the unfinished apply that `last` describes. With the units
@@ -52,20 +54,21 @@ bool contents_match(const Folder *release, const Folder *units, bool is_strict);
 
 /* --- release-log.c. What cannot be recorded is a warning, and the update continues. */
 
-/* One update. Set the first four members, and zero the rest. */
+/* One update. Set the members above the gap, and zero the rest. */
 typedef struct ReleaseLog {
         const Cli *cli;       /* borrowed */
         const char *set;      /* borrowed; NULL or empty = there is none */
         const Intent *intent; /* borrowed */
         uint64_t resumes;     /* see RELEASE_READS_AGAIN; or 0 */
+        const char *command;  /* borrowed; as in ReleasesRecord */
+        uint64_t continues;   /* the release that an earlier owner of the update has begun, or 0 */
+        bool is_alone;        /* whoever has updated the set until now is known to have stopped */
 
         uint64_t number;       /* of the release that it brings; 0 = it is not recorded */
         bool is_new;           /* it has added that release */
-        char *command;         /* owned; as in ReleasesRecord */
         ReleasesRecord before; /* as the update has found it */
-        uint64_t written_us;
-        uint64_t stopped_for; /* the release for which it has stopped another update, or 0 */
-        Diag why_stopped;     /* empty unless a later update has stopped it */
+        uint64_t stopped_for;  /* the release for which it has stopped another update, or 0 */
+        Diag why_stopped;      /* empty unless a later update has stopped it */
 } ReleaseLog;
 
 /* What an apply does next. */
@@ -78,16 +81,25 @@ typedef enum ReleaseBegin {
 } ReleaseBegin;
 
 /* Record the beginning of an apply: a new release if it changes content, or else the continuation
- * of the last release. `last` is the set's record, or zeroed. From now on, a signal that ends the
- * command is recorded, and the user is told how to continue. */
+ * of the last release. `last` is the set's record, or zeroed. */
 ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last);
 
-/* Ask the update that is in progress to stop, and give it time to do so. A rollback to release
- * `number` calls this before it reads the cluster. */
-void release_log_stop_other(const Cli *cli, const char *set, uint64_t number);
+/* If an update that is not stored is in progress, ask it to stop for a rollback to release `number`,
+ * and give it time to do so. Returns whether there was one: then the cluster must be read again. */
+bool release_log_stop_other(const Cli *cli, const char *set, uint64_t number);
 
 /* As release_log_apply(), for a rollback to this release, which adds none. */
 void release_log_rollback(ReleaseLog *log, uint64_t number);
+
+/* Record that the update is still in progress. Returns 0, or -ECANCELED with a message if a later one has
+ * taken the set over. */
+int release_log_beat(ReleaseLog *log, Diag *diag);
+
+/* Record that it was interrupted. */
+void release_log_interrupt(ReleaseLog *log);
+
+/* What to say after `heading` if the update stops now. The caller frees it. */
+char *release_log_advise(const ReleaseLog *log, const char *heading);
 
 /* The update has ended. An apply that the cluster has refused leaves no release. */
 void release_log_end(ReleaseLog *log, const RolloutResult *result);
@@ -97,7 +109,7 @@ void release_log_done(ReleaseLog *log);
 
 /* Units of the set, among them the intent's, were changed by other means than the above, or are as they
  * should be. If they are now as a release says, or no longer wait for an update, record that. */
-void release_log_review(const Cli *cli, const char *set, const Intent *intent);
+void release_log_review(ReleaseLog *log);
 
 /* If the latest update was interrupted, or waits as a canary, say so on stderr, with what to do. */
 void release_note_unfinished(const ReleasesRecord *record, const char *set);

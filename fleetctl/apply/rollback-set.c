@@ -17,6 +17,8 @@
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"
 
 /* "Back to WHAT, commit 3f2a1c9, yesterday 14:02, by anna." */
@@ -92,12 +94,80 @@ static void want_contents(const Folder *contents, const StrList *scaled, const c
                         xstrlist_add(&intent->lost, contents->units[i].name);
         print_names(&created, "Created since, and left alone ('fleetctl destroy' removes them):");
         print_names(&foreign, "Not in the set, and left alone:");
-        print_names(&intent->lost,
-                    "Destroyed since, and not brought back (only a folder does that):");
+        print_names(&intent->lost, "Destroyed since, and not brought back:");
 }
 
-static int want_release(Client *client, const char *set, const Release *release, Intent *intent,
-                        Diag *diag) {
+/* Does the release say which units there were, and in which states? */
+static bool is_whole(const Folder *contents) {
+        return contents->n_units > 0 && contents->units->is_state_given;
+}
+
+/* Is it one of the set, or an instance that `scale` has made of one of its templates? */
+static bool belongs(const Unit *unit, const StrList *scaled, const char *set,
+                    const Intent *intent) {
+        const Unit *template = snapshot_unit(&intent->cluster, service_name(unit->name).text);
+
+        return streq_optional(unit->set, set) ||
+               (template && streq_optional(template->set, set) &&
+                follows(unit, &(Folder){ 0 }, scaled, set, intent));
+}
+
+/* Would --exact do more than a rollback of the contents? */
+static bool differs_in_more(const Folder *contents, const StrList *scaled, const char *set,
+                            const Intent *intent) {
+        const Page *units = &intent->cluster.units;
+
+        FOREACH_IN_ARRAY (const FolderUnit, wanted, contents->units, contents->n_units) {
+                const Unit *unit = snapshot_unit(&intent->cluster, wanted->name);
+
+                if (!unit || unit_desired(unit) != wanted->desired)
+                        return true;
+        }
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
+                if (belongs(unit, scaled, set, intent) && !folder_find(contents, unit->name))
+                        return true;
+        return false;
+}
+
+/* Would it start without its data, on any machine? MachineID= decides by itself. */
+static bool needs_home(const FolderUnit *wanted) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+
+        must(requirements_new(&requirements, wanted->file, wanted->name));
+        return wanted->desired != JOB_STATE_INACTIVE && unit_data_is_local(wanted->file) &&
+               !requirements->global && !requirements->machine_id;
+}
+
+static int want_exactly(const ReleasesRecord *record, const Folder *contents, const StrList *scaled,
+                        Intent *intent, Diag *diag) {
+        const Page *units = &intent->cluster.units;
+
+        if (!is_whole(contents))
+                return diag_set(
+                        diag, -ENOENT,
+                        "an older version of fleet has recorded that release, without its instances and desired states: leave out --exact, or apply its folder with --prune");
+        FOREACH_IN_ARRAY (const FolderUnit, wanted, contents->units, contents->n_units) {
+                const Unit *unit = snapshot_unit(&intent->cluster, wanted->name);
+
+                if (!unit && needs_home(wanted) && !releases_home(record, wanted->name))
+                        return diag_set(
+                                diag, -ENOENT,
+                                "%s has local data, and the cluster no longer knows on which machine: apply the earlier folder, with that machine in MachineID=",
+                                wanted->name);
+                folder_add(&intent->folder, wanted->name, wanted->name, wanted->file,
+                           wanted->desired);
+        }
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
+                if (belongs(unit, scaled, intent->set, intent) &&
+                    !folder_find(contents, unit->name))
+                        xstrlist_add(&intent->gone, unit->name);
+        return 0;
+}
+
+static int want_release(const Cli *cli, const ReleasesRecord *record, const Release *release,
+                        Intent *intent, Diag *diag) {
+        const char *set = cli->options.set;
+        Client *client = cli->client;
         _cleanup_(folder_done) Folder contents = { 0 };
         _cleanup_(strlist_done) StrList scaled = { 0 };
         _cleanup_(freep) char *what = xformat("release %" PRIu64 " of %s", release->number, set);
@@ -111,10 +181,22 @@ static int want_release(Client *client, const char *set, const Release *release,
                 return r;
         print_destination(what, release);
         rollback_warn_of_restore(client, release->at_s);
+        if (cli->options.exact) {
+                intent->set = set;
+                return want_exactly(record, &contents, &scaled, intent, diag);
+        }
+
         want_contents(&contents, &scaled, set, intent);
+        intent->needs_exact = is_whole(&contents) &&
+                              differs_in_more(&contents, &scaled, set, intent);
+        if (intent->needs_exact)
+                (void)printf(
+                        "For the units, instances and states of that release, run: fleetctl rollback --set=%s --release=%" PRIu64
+                        " --exact\n",
+                        set, release->number);
         if (intent->folder.n_units == 0)
-                return diag_set(diag, -ENOENT,
-                                "the cluster has none of its units any more: apply its folder");
+                return diag_set(diag, -ENOENT, "the cluster has none of its units any more: %s",
+                                intent->needs_exact ? "add --exact" : "apply its folder");
         return 0;
 }
 
@@ -190,7 +272,7 @@ static int want_formers(Client *client, const SetRecord *record, Intent *intent,
         return 0;
 }
 
-int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag *diag) {
+int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag) {
         const Options *options = &cli->options;
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
         _cleanup_(set_record_done) SetRecord last = { 0 };
@@ -201,6 +283,10 @@ int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag
                 return r;
         if (!options->release.is_given) {
                 r = sets_get(cli->client, options->set, &last, diag);
+                if (r == 0 && (last.release == 0 || record.n_releases == 0) && options->exact)
+                        return diag_set(
+                                diag, -ENOENT,
+                                "the last apply of the set has recorded no release: leave out --exact, or name one with --release=N");
                 if (r == 0 && (last.release == 0 || record.n_releases == 0))
                         return want_formers(cli->client, &last, intent, diag);
                 if (r < 0 && (r != -ENOENT || record.n_releases == 0))
@@ -211,8 +297,6 @@ int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag
                                             : releases_complete(&record, 1);
         if (!release)
                 return fail_without_release(&record, options, diag);
-        *ret_number = release->number;
-        if (record.outcome == RELEASE_IN_PROGRESS && !options->dry_run)
-                release_log_stop_other(cli, options->set, release->number);
-        return want_release(cli->client, options->set, release, intent, diag);
+        intent->release = release->number;
+        return want_release(cli, &record, release, intent, diag);
 }

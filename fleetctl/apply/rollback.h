@@ -11,9 +11,10 @@
 /* For these units, by their versions and --to. */
 int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag *diag);
 
-/* For the set of --set, by its releases and --release. Sets `ret_number` to that of the release,
- * unless the set's last apply has recorded none. */
-int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag *diag);
+/* For the set of --set, by its releases and --release. Sets `intent->release`, unless the set's last
+ * apply has recorded none. With --exact, the folder is the whole release, and `intent->gone` has the
+ * set's other units. */
+int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag);
 
 /* Warn that later releases and versions may be missing, if the store was restored after `made_s`,
  * the time when the rollback's destination was made. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The units that use the secret are put into a Folder with the new pin, and rolled out as rollback
- * would. Nothing is remembered here: the same value makes no new version, so a repeated command finds
- * the units that still have another pin.
+ * would. The same value makes no new version, so a repeated command, or the next owner of the update,
+ * finds the units that still have another pin.
  *
  * A rollout reverts only the service that has failed. The others follow in a second one, after the
  * secret's former version has become current again. */
@@ -11,11 +11,12 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/apply/update.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
 /* Others may add an instance from a template that has not had its turn yet. */
@@ -62,13 +63,28 @@ static int check_global(Client *client, const Unit *unit, Diag *diag) {
                 unit->name);
 }
 
-static int check_cluster(Client *client, const char *name, Diag *diag) {
+/* Also lists the services that use the secret. */
+static int check_cluster(Client *client, const char *name, StrList *ret_services, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
         int r = client_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ 0 }, &page, diag);
 
-        for (size_t i = 0; r == 0 && i < page.n_units; i++)
-                if (page.units[i].former && uses(&page.units[i], name))
+        for (size_t i = 0; r == 0 && i < page.n_units; i++) {
+                if (!uses(&page.units[i], name))
+                        continue;
+                xstrlist_add_once(ret_services, service_name(page.units[i].name).text);
+                if (page.units[i].former)
                         r = check_global(client, &page.units[i], diag);
+        }
+        return r;
+}
+
+/* It is zeroed if the cluster has no such secret. */
+static int read_current(Client *client, const char *name, CurrentRecord *ret_current, Diag *diag) {
+        _cleanup_(secret_list_done) SecretList list = { 0 };
+        const int r = secrets_list(client, &list, diag);
+        const SecretEntry *entry = r == 0 ? secret_list_find(&list, name) : NULL;
+
+        *ret_current = entry ? entry->current : (CurrentRecord){ 0 };
         return r;
 }
 
@@ -121,7 +137,8 @@ static bool leave_settled(Changes *changes) {
         bool has_work = false;
 
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
-                if (change->kind == CHANGE_CONTENT || change->is_unconfirmed || change->differs)
+                if (change->kind == CHANGE_CONTENT || change->kind == CHANGE_LATER ||
+                    change->is_unconfirmed || change->differs)
                         has_work |= change->kind != CHANGE_NONE;
                 else
                         change->kind = CHANGE_NONE;
@@ -172,16 +189,19 @@ static void mark_failed(Client *client, const Changes *changes) {
                 (void)client_put_verdicts(client, &names, verdicts, &(Diag){ 0 });
 }
 
-/* Returns the exit code. The result is zeroed if there was nothing to do. */
-static int roll(const Cli *cli, Target target, RolloutResult *ret_result) {
+/* Returns the exit code. `update->result` is zeroed if there was nothing to do. */
+static int roll(Update *update, Target target) {
+        const Cli *cli = update->cli;
         _cleanup_(intent_done) Intent intent = { 0 };
-        RolloutPolicy policy = rollout_policy(&cli->options);
+        RolloutPolicy policy = update_policy(update);
         Diag diag = { 0 };
         int r = find_changes(cli->client, target, &intent, &diag), code;
 
-        *ret_result = (RolloutResult){ 0 };
+        rollout_result_done(&update->result);
+        update->result = (RolloutResult){ .error = r, .why = diag };
         if (r < 0)
                 return cli_fail_because("Error updating the units", r, &diag);
+        update_adapt_changes(update, &intent.changes);
         if (!leave_settled(&intent.changes))
                 return EXIT_OK;
         intent_print(cli, &intent);
@@ -190,76 +210,135 @@ static int roll(const Cli *cli, Target target, RolloutResult *ret_result) {
         /* The way back must not end at the version that has failed. */
         if (target.replaces > 0)
                 policy.on_failure = FAILURE_STOPS_SERVICE;
-        code = rollout_run(cli, &intent.changes, &intent.cluster, &policy, ret_result);
-        rollout_result_done(ret_result);
-        if (target.replaces > 0)
+        code = rollout_run(cli, &intent.changes, &intent.cluster, &policy, &update->result);
+        if (target.replaces > 0 && !update_is_handed_over(update))
                 mark_failed(cli->client, &intent.changes);
         return code;
 }
 
 /* --- the whole update --- */
 
-/* A new secret can only have taken the place of podman's in containers. It is removed again. */
-static int revert(const Cli *cli, const char *name, CurrentRecord current) {
-        RolloutResult result;
-        Diag diag = { 0 };
-        int r = current.former > 0 ? secrets_revert(cli->client, name, current, &diag) : 0, code;
+static void forget_failures(UpdateProgress *progress) {
+        strlist_done(&progress->failed);
+        strlist_done(&progress->blameless);
+}
 
+/* A new secret can only have taken the place of podman's in containers. It is removed again. `present`
+ * is the version that is current. */
+static int revert(Update *update, const char *name, CurrentRecord failed, uint64_t present) {
+        const Cli *cli = update->cli;
+        Diag diag = { 0 };
+        int r = 0, code;
+
+        if (failed.former > 0 && present != failed.former)
+                r = secrets_revert(cli->client, name, failed, &diag);
         if (r < 0)
-                return cli_fail_because("The secret was not reverted", r, &diag);
-        code = roll(cli, (Target){ name, .version = current.former, .replaces = current.version },
-                    &result);
-        if (current.former == 0 && (r = secrets_remove(cli->client, name, &diag)) < 0)
-                return cli_fail_because("The secret was not removed again", r, &diag);
+                return update_fail(update, "The secret was not reverted", r, &diag);
+        code = roll(update, (Target){ name, .version = failed.former, .replaces = failed.version });
+        if (update_is_handed_over(update))
+                return code;
+        update->result.has_failed = true;
+        if (failed.former == 0 && (r = secrets_remove(cli->client, name, &diag)) < 0)
+                return update_fail(update, "The secret was not removed again", r, &diag);
 
         (void)fflush(stdout);
         return cli_fail("A unit has failed with the new value, so the secret %s %s.%s", name,
-                        current.former > 0 ? "has its former value again" : "was removed again",
+                        failed.former > 0 ? "has its former value again" : "was removed again",
                         code == EXIT_OK ? "" : " Not all units run as they did before.");
 }
 
-static int on_wait(void *userdata, Diag *diag) {
-        (void)userdata;
-        (void)diag;
-        if (interrupt_is_pending())
-                interrupt_release();
-        return 0;
+/* All units return to the former value, even if the update was pausing. */
+static int begin_revert(Update *update, const char *name, CurrentRecord current) {
+        UpdateProgress *progress = &update->record.progress;
+        Diag diag = { 0 };
+
+        forget_failures(progress);
+        progress->secret_failed = current.version;
+        progress->secret_before = current.former;
+        if (!update->record.is_overruled)
+                update->record.state = UPDATE_RUNNING;
+        if (update_save(update, &diag) == -ECANCELED)
+                return cli_fail_because("Stopped", -ECANCELED, &diag);
+        return revert(update, name, current, current.version);
 }
 
-int secret_update(const Cli *cli, const char *name, const Buf *value) {
-        _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
+static int roll_all(Update *update, const char *name, CurrentRecord current, bool is_new) {
         _cleanup_(strlist_done) StrList left = { 0 };
-        RolloutResult result = { .has_asked = true };
+        RolloutResult *result = &update->result;
+        int code = EXIT_OK;
+
+        update_watch(update,
+                     "Not all units have the new value yet. The same command again continues.");
+        result->has_asked = true;
+        for (size_t i = 0; code == EXIT_OK && result->has_asked && i < ROUNDS_MAX; i++)
+                code = roll(update, (Target){ name, .version = current.version, .left = &left });
+        if (code == EXIT_OK && left.n_items > 0)
+                return cli_fail(
+                        "The secret %s has the new value. %s%s left alone, being newer than the restored store: set the other secrets that 'fleetctl doctor' names, and then apply the folder.",
+                        name, left.items[0], left.n_items > 1 ? " and others were" : " was");
+        if (code == EXIT_OK || update_is_handed_over(update))
+                return code;
+        /* Without a former version, an unchanged one may have been in use for long. */
+        if (result->has_failed && !update->cli->options.no_revert && (current.former > 0 || is_new))
+                return begin_revert(update, name, current);
+        return cli_fail(
+                "The secret %s has the new value, but not all units run with it. The same command again continues.",
+                name);
+}
+
+int carry_out_secret(Update *update, const char *name) {
+        const UpdateProgress *progress = &update->record.progress;
+        CurrentRecord current;
         Diag diag = { 0 };
-        int r = check_cluster(cli->client, name, &diag), code = EXIT_OK;
+        const int r = read_current(update->cli->client, name, &current, &diag);
+
+        if (r < 0)
+                return update_fail(update, "Error reading the secret", r, &diag);
+        if (progress->secret_failed == 0)
+                return roll_all(update, name, current, current.version != progress->secret_before);
+        update_watch(update, "Not all units have the former value yet.");
+        return revert(update, name,
+                      (CurrentRecord){ progress->secret_failed, progress->secret_before },
+                      current.version);
+}
+
+/* The update is stored before the value, so that no value is left without a rollout. */
+static int begin(Update *update, const char *name, Diag *diag) {
+        UpdateRecord *record = &update->record;
+        Client *client = update->cli->client;
+        CurrentRecord current;
+        int r = check_cluster(client, name, &record->services, diag);
+
+        if (r < 0 || record->services.n_items == 0)
+                return r;
+        r = read_current(client, name, &current, diag);
+        record->progress.secret_before = current.version;
+        return r ?: update_begin_secret(update, name, diag);
+}
+
+int secret_update(Cli *cli, const char *name, const Buf *value) {
+        _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
+        Update update = { cli, .record.kind = UPDATE_SECRET };
+        UpdateProgress *progress = &update.record.progress;
+        Diag diag = { 0 };
+        int r = begin(&update, name, &diag);
 
         if (r == 0)
                 r = secrets_set(cli->client, name, value, cli->options.by, &entry, &diag);
         if (r < 0)
-                return cli_fail_because("Error setting the secret", r, &diag);
+                return update_end(&update,
+                                  update_fail(&update, "Error setting the secret", r, &diag));
         if (entry.is_unchanged)
                 (void)printf("Secret %s has this value already\n", name);
         else
                 (void)printf("Secret %s %s\n", name, entry.current.former ? "updated" : "created");
         (void)fflush(stdout);
 
-        interrupt_catch("Not all units have the new value yet. The same command again continues.");
-        client_set_on_wait(cli->client, on_wait, NULL);
-        for (size_t i = 0; code == EXIT_OK && result.has_asked && i < ROUNDS_MAX; i++)
-                code = roll(cli, (Target){ name, .version = entry.current.version, .left = &left },
-                            &result);
-        interrupt_release();
-        if (code == EXIT_OK && left.n_items > 0)
-                return cli_fail(
-                        "The secret %s has the new value. %s%s left alone, being newer than the restored store: set the other secrets that 'fleetctl doctor' names, and then apply the folder.",
-                        name, left.items[0], left.n_items > 1 ? " and others were" : " was");
-        if (code == EXIT_OK)
-                return code;
-        /* Without a former version, an unchanged one may have been in use for long. */
-        if (result.has_failed && !cli->options.no_revert &&
-            (entry.current.former > 0 || !entry.is_unchanged))
-                return revert(cli, name, entry.current);
-        return cli_fail(
-                "The secret %s has the new value, but not all units run with it. The same command again continues.",
-                name);
+        /* The update that this command has joined was about another value. */
+        if ((!entry.is_unchanged && progress->failed.n_items > 0) || progress->secret_failed > 0) {
+                forget_failures(progress);
+                progress->secret_failed = 0;
+                (void)update_save(&update, &diag);
+        }
+        return update_end(&update, roll_all(&update, name, entry.current, !entry.is_unchanged));
 }

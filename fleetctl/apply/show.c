@@ -206,7 +206,7 @@ static void describe(const Change *change, size_t n_units, const ShowOptions *op
                 words = describe_new(change);
                 break;
         case CHANGE_PRUNE:
-                xbuf_printf(out, "not in %s any more: destroyed", options->folder);
+                xbuf_printf(out, "not in %s any more: destroyed", options->folder ?: "the set");
                 return;
         }
 

@@ -12,6 +12,7 @@
 #include <assert.h>
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -61,6 +62,15 @@ static char *path_make(const char *route, const char *name, const char *query) {
                 api_append_parameter(&path, "/", name);
         xbuf_append_string(&path, query ?: "");
         return path.data;
+}
+
+/* The parameters that name the client's update, after `separator`; or NULL. The caller frees them. */
+static char *owner_query(const Client *client, const char *separator) {
+        const ClientOwner *owner = &client->owner;
+
+        if (owner->update == 0)
+                return NULL;
+        return xformat("%supdate=%" PRIu32 "&term=%" PRIu64, separator, owner->update, owner->term);
 }
 
 /* --- replies --- */
@@ -152,7 +162,8 @@ static int call_take_reply(ClientCall *call, HttpRequest *request, Diag *diag) {
 }
 
 int client_call(Client *client, ClientCall *call, Diag *diag) {
-        _cleanup_(freep) char *path = path_make(call->route, call->name, call->query);
+        _cleanup_(freep) char *owner = call->is_owned ? owner_query(client, "?") : NULL;
+        _cleanup_(freep) char *path = path_make(call->route, call->name, owner ?: call->query);
         _cleanup_(buf_done) Buf json = buf_make(BODY_MAX_BYTES);
         int r = call->sends.schema ? schema_append(call->sends.schema, call->sends.value, &json)
                                    : 0;
@@ -170,6 +181,10 @@ int client_call(Client *client, ClientCall *call, Diag *diag) {
         call->refusal = (ApiRefusal){ 0 };
         if (r == 0)
                 r = call_take_reply(call, &request, diag);
+        if (call->is_owned && call->status == HTTP_STATUS_GONE) {
+                client->owner.is_lost = true;
+                r = diag_set(diag, -ECANCELED, "%s", call->refusal.message);
+        }
         client->lacks_store = call->refusal.lacks_store;
         buf_done(&request.reply);
         return r;
@@ -254,14 +269,15 @@ int client_get_unit(Client *client, const char *name, Unit *ret_unit, Diag *diag
 int client_delete_units(Client *client, const StrList *names, const StrList *replaces,
                         Diag *ret_diags, Diag *diag) {
         _cleanup_(requests_done) Requests requests = { 0 };
+        _cleanup_(freep) char *owner = owner_query(client, "&");
         int r;
 
         assert(!replaces || replaces->n_items == names->n_items);
 
         for (size_t i = 0; i < names->n_items; i++) {
-                _cleanup_(freep) char *query = replaces
-                                                       ? xformat("?replaces=%s", replaces->items[i])
-                                                       : NULL;
+                _cleanup_(freep) char *query = replaces ? xformat("?replaces=%s%s",
+                                                                  replaces->items[i], owner ?: "")
+                                                        : NULL;
 
                 (void)requests_add(&requests, "DELETE", "units", names->items[i], query);
         }
@@ -269,6 +285,7 @@ int client_delete_units(Client *client, const StrList *names, const StrList *rep
         for (size_t i = 0; r == 0 && i < requests.n_items; i++) {
                 if (requests.items[i].status != HTTP_STATUS_NOT_FOUND)
                         (void)api_reply_check(&requests.items[i], &ret_diags[i]);
+                client->owner.is_lost |= requests.items[i].status == HTTP_STATUS_GONE;
                 if (leaves_doubt(&requests.items[i]))
                         append_doubt(&ret_diags[i]);
         }
@@ -315,8 +332,23 @@ static int attached_send(Client *client, const char *source, const char *hash, D
         return client_call(client, &call, diag);
 }
 
+int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_BYTES],
+                    Diag *diag) {
+        ClientCall call = { "PUT",
+                            "files",
+                            ret_hash,
+                            .feature = FEATURE_FILES,
+                            .body = content->data,
+                            .n_body_bytes = content->n_bytes };
+        int r;
+
+        unit_text_hash(content->data, content->n_bytes, ret_hash);
+        r = client_call(client, &call, diag);
+        return call.status == HTTP_STATUS_FORBIDDEN ? -EPERM : r;
+}
+
 /* Uploads each content once. Files without a source are in the cluster already. */
-static int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag) {
+int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag) {
         _cleanup_(strlist_done) StrList sent = { 0 };
         int r = 0;
 
@@ -392,7 +424,7 @@ static int encode_units(const Client *client, const Unit *units, size_t n_units,
 
 int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *diag) {
         _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
-        ClientCall call = { "POST", "units", .is_change = true };
+        ClientCall call = { "POST", "units", .is_change = true, .is_owned = true };
         int r;
 
         if (n_units == 0)

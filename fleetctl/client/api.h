@@ -27,6 +27,7 @@ typedef struct ClientCall {
         bool is_slow;    /* see HttpRequest */
         void (*on_reply)(Buf *reply); /* likewise */
         bool is_change;      /* after a 503, the message says whether it may have been made */
+        bool is_owned;       /* it names Client.owner, if there is one; then there is no `query` */
         bool reads_only_200; /* other successes have nothing to decode */
         struct {
                 const Schema *schema;

@@ -75,6 +75,14 @@ typedef struct ClientVtable {
 /* Returns 0, or a negative errno with a message, which ends the wait. */
 typedef int (*ClientOnWait)(void *userdata, Diag *diag);
 
+/* The stored update that a client owns; zeroed if there is none. Its changes of units and releases name
+ * the update, and end with -ECANCELED once the update has another owner. */
+typedef struct ClientOwner {
+        uint32_t update;
+        uint64_t term;
+        bool is_lost; /* such a change has been refused */
+} ClientOwner;
+
 /* A client. The members are private to this folder; tests set only the vtable. */
 struct Client {
         const ClientVtable *vtable; /* never NULL */
@@ -86,7 +94,8 @@ struct Client {
         bool wants_facts;           /* see client_want_facts() */
         ClientOnWait on_wait;       /* see client_set_on_wait() */
         void *on_wait_userdata;
-        bool lacks_store; /* see client_lacks_store() */
+        ClientOwner owner; /* the caller sets and reads it */
+        bool lacks_store;  /* see client_lacks_store() */
 };
 
 /* Create an API client from the global flags in `options`; it does not connect yet. `options` and
@@ -210,6 +219,12 @@ int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
 int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
                   Diag *diag);
 
+/* Upload the files that are attached to these units and have a source. */
+int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag);
+
+/* Upload at most ATTACHED_MAX_BYTES, and return their hash. */
+int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_BYTES], Diag *diag);
+
 /* Read the content with this hash (GET /fleet/v1/files/HASH). The caller calls buf_done(). Returns as
  * the other calls, and with a message -ENOENT if the store does not have it, or -EPERM if the
  * server sends no such files to this client. */
@@ -278,7 +293,7 @@ int client_get_first_states(Client *client, const char *unit, Page *ret_page, Di
 /* The first instances of a template. */
 int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);
 
-/* --- sets.c: the record of a set's last apply, its releases, and the services (docs/api.md). Also
+/* --- sets.c: the record of a set's last apply, its releases, the stored updates, and the services (docs/api.md). Also
  * -EOPNOTSUPP if the server or other members are too old for such records; the message says what to
  * upgrade. */
 
@@ -301,6 +316,16 @@ int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecor
 /* Write them. Also returns -ESTALE unless the stored ones have the serial before, and -EPERM if the
  * caller's role does not allow it. */
 int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag);
+
+/* Read the stored updates. The caller calls update_list_done(). */
+int updates_list(Client *client, UpdateList *ret_list, Diag *diag);
+
+/* Begin or join the update, or replace the client's own. On success `record` is replaced by the stored
+ * one, and the client owns it. Also returns -EPERM if the caller's role does not allow it. */
+int updates_begin(Client *client, UpdateRecord *record, Diag *diag);
+
+/* Write an update. Also returns -ECANCELED if its term has ended. */
+int updates_put(Client *client, const UpdateRecord *record, Diag *diag);
 
 /* Read all services. The caller calls service_list_done(). */
 int client_services(Client *client, ServiceList *ret_list, Diag *diag);

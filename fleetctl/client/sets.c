@@ -56,7 +56,8 @@ int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecor
 }
 
 int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag) {
-        ClientCall call = { "PUT", "releases", set, .sends = { &releases_record_schema, record } };
+        ClientCall call = { "PUT", "releases", set, .is_owned = true,
+                            .sends = { &releases_record_schema, record } };
         int r = call_run(client, &call, FEATURE_RELEASES, diag);
 
         if (r == -ENOBUFS && call.status == 0)
@@ -65,6 +66,47 @@ int releases_put(Client *client, const char *set, const ReleasesRecord *record, 
         if (call.status == HTTP_STATUS_FORBIDDEN)
                 return -EPERM;
         return call.status == HTTP_STATUS_PRECONDITION_FAILED ? -ESTALE : r;
+}
+
+int updates_list(Client *client, UpdateList *ret_list, Diag *diag) {
+        ClientCall call = { "GET", "updates", .reads = { &update_list_schema, ret_list } };
+
+        return call_run(client, &call, FEATURE_UPDATES, diag);
+}
+
+/* The record itself names the term, so these are sent without the query. */
+static int update_send(Client *client, ClientCall *call, Diag *diag) {
+        const int r = call_run(client, call, FEATURE_UPDATES, diag);
+
+        if (call->status == HTTP_STATUS_FORBIDDEN)
+                return -EPERM;
+        if (call->status != HTTP_STATUS_GONE)
+                return r;
+        client->owner.is_lost = true;
+        return diag_set(diag, -ECANCELED, "%s", call->refusal.message);
+}
+
+int updates_begin(Client *client, UpdateRecord *record, Diag *diag) {
+        UpdateRecord stored = { 0 };
+        ClientCall call = { "POST", "updates", .sends = { &update_record_schema, record },
+                            .reads = { &update_record_schema, &stored } };
+        const int r = update_send(client, &call, diag);
+
+        if (r < 0)
+                return r;
+        update_record_done(record);
+        *record = stored;
+        client->owner = (ClientOwner){ stored.number, stored.term };
+        return 0;
+}
+
+int updates_put(Client *client, const UpdateRecord *record, Diag *diag) {
+        _cleanup_(freep) char *name = xformat("%" PRIu32, record->number);
+
+        return update_send(
+                client,
+                &(ClientCall){ "PUT", "updates", name, .sends = { &update_record_schema, record } },
+                diag);
 }
 
 int client_services(Client *client, ServiceList *ret_list, Diag *diag) {

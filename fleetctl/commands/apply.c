@@ -9,7 +9,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
-#include "fleetctl/apply/release.h"
+#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 
 /* --- plan --- */
@@ -108,49 +108,26 @@ static int check_flags(const Options *options, Diag *diag) {
         return rollout_check_flags(options, diag);
 }
 
-/* `*resumes` is as in ReleaseLog. It is not 0 afterwards if the apply must start again. */
-static int carry_out(const Cli *cli, const Intent *intent, uint64_t *resumes) {
-        _cleanup_(release_log_done) ReleaseLog release = { cli, intent->set, intent, *resumes };
-        _cleanup_(rollout_result_done) RolloutResult result = { .has_passed = true };
-        _cleanup_(set_log_done) SetLog log = { 0 };
-        RolloutPolicy policy = rollout_policy(&cli->options);
-        ReleaseBegin begin;
-        int code = EXIT_OK;
-
-        policy.source = intent->name;
-        policy.set = intent->set;
-        policy.n_canaries = cli->options.canary.value;
-
-        set_log_read(&log, cli, intent->set, &intent->changes);
-        begin = release_log_apply(&release, &log.former);
-        *resumes = begin == RELEASE_READS_AGAIN ? release.stopped_for : 0;
-        if (begin != RELEASE_BEGINS)
-                return EXIT_FAILED;
-        set_log_begin(&log, release.number);
-        if (!changes_are_none(&intent->changes))
-                code = rollout_run(cli, &intent->changes, &intent->cluster, &policy, &result);
-        set_log_end(&log, &result, code == EXIT_OK && policy.n_canaries == 0);
-        release_log_end(&release, &result);
-        return code;
-}
-
-static int apply_once(Cli *cli, uint64_t *resumes) {
+static int apply_once(Update *update) {
+        Cli *cli = update->cli;
         _cleanup_(intent_done) Intent intent = { 0 };
+        int code;
 
         if (intent_read(cli, true, &intent) < 0)
                 return fail_unread(cli);
 
         if (cli->options.canary.is_given)
                 canaries_choose(&intent.changes, cli->options.canary.value);
+        update_name_apply(update, &intent);
+        code = update_begin(update, &intent);
+        if (code != EXIT_OK)
+                return code;
         intent_print(cli, &intent);
-        return carry_out(cli, &intent, resumes);
+        return carry_out_apply(update, &intent);
 }
 
 static int run_apply(Cli *cli) {
-        uint64_t resumes = 0;
-        const int code = apply_once(cli, &resumes);
-
-        return resumes > 0 ? apply_once(cli, &resumes) : code;
+        return update_run(&(Update){ cli, .record.kind = UPDATE_APPLY }, apply_once);
 }
 
 const Command cmd_apply = {
@@ -169,7 +146,8 @@ const Command cmd_apply = {
                        "is 1. A job that is new or has changed is run before the units that\n"
                        "are After= it. See docs/updates.md.\n"
                        "\n"
-                       "The same command again finishes what was interrupted, and otherwise\n"
+                       "If fleetctl is killed or cut off, the cluster finishes the update; Ctrl-C\n"
+                       "pauses it. The same command again joins or finishes it, and otherwise\n"
                        "changes nothing. Each apply that changes a set is one of its releases:\n"
                        "see 'fleetctl history --set' and 'fleetctl rollback --set'.\n",
         .examples = { { "Deploy the unit files in the folder site", "site" },

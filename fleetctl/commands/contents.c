@@ -8,7 +8,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/difference.h"
-#include "fleetctl/apply/release.h"
+#include "fleetctl/apply/update.h"
 #include "fleetctl/apply/versions.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/client.h"
@@ -148,6 +148,7 @@ static int show_set(const Cli *cli, Diag *diag) {
                           (TableRows){ NULL, record.releases, record.n_releases, sizeof(Release) },
                           true);
         release_note_unfinished(&record, set);
+        update_note_all(cli->client, set, NULL);
         return 0;
 }
 

@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
+#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/secrets.h"
@@ -30,6 +30,9 @@ static const Flag rows[] = {
           .metavar = "N",
           .help = "With --set: return to this release of 'fleetctl history --set=NAME'",
           FLAG_SETS(release) },
+        { .name = "exact",
+          .help = "With --set: also create, destroy, start and stop units, as the release had them",
+          FLAG_SETS(exact) },
         { .name = "dry-run",
           .help = "Only show where it goes, and what would change",
           FLAG_SETS(dry_run) },
@@ -45,6 +48,8 @@ static int check_flags(const Cli *cli, Diag *diag) {
                         "--set already determines which units return to which version: leave out --to and the units");
         if (options->release.is_given && !options->set)
                 return diag_set(diag, -EINVAL, "--release needs --set=NAME; units have --to=N");
+        if (options->exact && !options->set)
+                return diag_set(diag, -EINVAL, "--exact needs --set=NAME");
         if (options->set && set_name_check(options->set, diag) < 0)
                 return diag_wrap(diag, -EINVAL, "--set");
         return rollout_check_flags(options, diag);
@@ -165,6 +170,10 @@ static const char *find_lost_need(const Intent *intent, const Change *change) {
         return NULL;
 }
 
+static const char *remedy(const Intent *intent) {
+        return intent->needs_exact ? "add --exact" : "apply the earlier folder with --prune";
+}
+
 /* A rollback stops nothing that it cannot start again. */
 static int check_starts(Client *client, Intent *intent, Diag *diag) {
         forecast_placement(client, &intent->changes, &intent->cluster);
@@ -176,14 +185,14 @@ static int check_starts(Client *client, Intent *intent, Diag *diag) {
                 if (change->why_unplaced)
                         return diag_set(
                                 diag, -EBUSY,
-                                "the earlier version of %s would find no machine: %s. Make room for it first, or apply the earlier folder with --prune",
-                                change->name, change->why_unplaced);
+                                "the earlier version of %s would find no machine: %s. Make room for it first, or %s",
+                                change->name, change->why_unplaced, remedy(intent));
                 lost = find_lost_need(intent, change);
                 if (lost)
                         return diag_set(
                                 diag, -ENOENT,
-                                "the earlier version of %s needs %s, which has been destroyed since: apply the earlier folder",
-                                change->name, lost);
+                                "the earlier version of %s needs %s, which has been destroyed since: %s",
+                                change->name, lost, remedy(intent));
         }
         return 0;
 }
@@ -197,65 +206,23 @@ static int check_reached(const Cli *cli, const Intent *intent, Diag *diag) {
                 return 0;
         return diag_set(
                 diag, -ENOENT,
-                "the set %s lacks %s%s of that release, and a rollback changes only contents: apply the earlier folder",
-                cli->options.set, lost->items[0], lost->n_items > 1 ? " and other units" : "");
+                "the set %s lacks %s%s of that release, and a rollback changes only contents: %s",
+                cli->options.set, lost->items[0], lost->n_items > 1 ? " and other units" : "",
+                remedy(intent));
 }
 
 static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
+        const ChangesOptions options = { .set = intent->set,
+                                         .gone = &intent->gone,
+                                         .leaves_jobs = true };
         int r;
 
         folder_sort(&intent->folder);
-        r = pin_secrets(cli, intent, diag)
-                    ?: intent_find_changes(intent, (ChangesOptions){ .leaves_jobs = true }, diag);
+        r = pin_secrets(cli, intent, diag) ?: intent_find_changes(intent, options, diag);
         r = r ?: check_newer(cli, intent, diag);
         r = r ?: check_data(cli->client, &intent->changes, diag);
         r = r ?: check_starts(cli->client, intent, diag);
-        r = r ?: check_reached(cli, intent, diag);
-        if (r != 0)
-                return r;
-        if (changes_are_none(&intent->changes))
-                (void)puts("The units are there already.");
-        intent_print(cli, intent);
-        return 0;
-}
-
-/* Rolling back named units may have undone a whole release, so the releases of their sets are
- * reviewed. */
-static void review_sets(const Cli *cli, const Intent *intent) {
-        _cleanup_(strlist_done) StrList sets = { 0 };
-
-        for (size_t i = 0; i < intent->changes.n_items; i++) {
-                const Unit *unit = intent->changes.items[i].current;
-
-                if (unit && unit->set && *unit->set)
-                        xstrlist_add_once(&sets, unit->set);
-        }
-        for (size_t i = 0; i < sets.n_items; i++)
-                release_log_review(cli, sets.items[i], intent);
-}
-
-static int carry_out(const Cli *cli, const Intent *intent, uint64_t release) {
-        _cleanup_(release_log_done) ReleaseLog log = { cli, cli->options.set, intent };
-        _cleanup_(rollout_result_done) RolloutResult result = { .has_passed = true };
-        RolloutPolicy policy = rollout_policy(&cli->options);
-        int code = EXIT_OK;
-
-        policy.runs = RUNS_ARE_LEFT;
-        policy.keeps_secrets = !cli->options.to.is_given;
-        if (release > 0) {
-                const Release *before;
-
-                release_log_rollback(&log, release);
-                before = releases_find(&log.before, release);
-                policy.is_proven = before && before->outcome == RELEASE_COMPLETE;
-        }
-        if (!changes_are_none(&intent->changes))
-                code = rollout_run(cli, &intent->changes, &intent->cluster, &policy, &result);
-        if (release > 0)
-                release_log_end(&log, &result);
-        else if (result.has_passed)
-                review_sets(cli, intent);
-        return code;
+        return r ?: check_reached(cli, intent, diag);
 }
 
 /* `rollback shop` is a likely mistake. */
@@ -270,10 +237,48 @@ static int fail_unknown(const Cli *cli) {
         return cli_fail("The cluster has no such unit");
 }
 
-static int run(Cli *cli) {
+static int find_destination(Update *update, Intent *intent, Diag *diag) {
+        Cli *cli = update->cli;
         _cleanup_(found_done) Found found = { 0 };
+        int r;
+
+        intent_read_updates(cli->client, intent);
+        if (cli->options.set) {
+                r = rollback_find_set(cli, intent, diag);
+                update_name_rollback(update, intent->release, NULL);
+                return r;
+        }
+        if (found_look_up(cli, &found) < 0)
+                return EXIT_FAILED;
+        if (found.n_units == 0)
+                return fail_unknown(cli);
+        update_name_rollback(update, 0, &found);
+        r = update_find_earlier(update, intent, diag);
+        return r == -ENOENT ? rollback_find_units(cli, &found, intent, diag) : r;
+}
+
+static int roll_back_once(Update *update) {
+        Cli *cli = update->cli;
         _cleanup_(intent_done) Intent intent = { 0 };
-        uint64_t release = 0;
+        Diag diag = { 0 };
+        int r = find_destination(update, &intent, &diag) ?: find_changes(cli, &intent, &diag);
+
+        if (r < 0)
+                return cli_fail_because("Nothing was changed", r, &diag);
+        if (r == 0 && !cli->options.dry_run)
+                r = update_begin(update, &intent);
+        if (r != 0)
+                return r;
+
+        if (changes_are_none(&intent.changes))
+                (void)puts("The units are there already.");
+        intent_print(cli, &intent);
+        if (cli->options.dry_run)
+                (void)puts("Nothing was changed, because of --dry-run.");
+        return cli->options.dry_run ? EXIT_OK : carry_out_rollback(update, &intent);
+}
+
+static int run(Cli *cli) {
         Diag diag = { 0 };
         int r;
 
@@ -283,25 +288,15 @@ static int run(Cli *cli) {
         r = check_flags(cli, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
-        if ((cli->options.set ? cli_connect(cli) : found_look_up(cli, &found)) < 0)
+        if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
-        if (!cli->options.set && found.n_units == 0)
-                return fail_unknown(cli);
-
-        r = cli->options.set ? rollback_find_set(cli, &intent, &release, &diag)
-                             : rollback_find_units(cli, &found, &intent, &diag);
-        r = r ?: find_changes(cli, &intent, &diag);
-        if (r < 0)
-                return cli_fail_because("Nothing was changed", r, &diag);
-        if (cli->options.dry_run)
-                (void)puts("Nothing was changed, because of --dry-run.");
-        return cli->options.dry_run ? EXIT_OK : carry_out(cli, &intent, release);
+        return update_run(&(Update){ cli, .record.kind = UPDATE_ROLLBACK }, roll_back_once);
 }
 
 const Command cmd_rollback = {
         .name = "rollback",
         .usage =
-                "[--dry-run] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--to=N] UNIT...|--set=NAME [--release=N]",
+                "[--dry-run] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--to=N] UNIT...|--set=NAME [--release=N] [--exact]",
         .summary = "Return units, or a set, to an earlier version",
         .description = "With --set, returns all units of a set to the newest complete release\n"
                        "before the last one. If they are there already, as after an apply that\n"
@@ -312,10 +307,13 @@ const Command cmd_rollback = {
                        "Name units that need each other together.\n"
                        "\n"
                        "Units are replaced as 'fleetctl apply' does it. They keep their desired\n"
-                       "states and their secrets; none is created or destroyed, and no job is\n"
-                       "run. A folder that is applied again brings its own contents back. See\n"
-                       "docs/updates.md.\n",
+                       "states and their secrets, and none is created or destroyed. With --exact,\n"
+                       "the set gets the units, instances and desired states of the release. No\n"
+                       "job is run. A folder that is applied again brings its own contents back.\n"
+                       "See docs/updates.md.\n",
         .examples = { { "Return the set shop to its previous release", "--set=shop" },
+                      { "Also bring back what was pruned, and destroy what was added",
+                        "--set=shop --exact" },
                       { "Return only the instances of web to their previous version", "'web@*'" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),

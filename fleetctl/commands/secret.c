@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/apply/update.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/table.h"

@@ -62,6 +62,7 @@ typedef struct Options {
         Count release;         /* number of the release to return to */
         bool show_values;      /* show the values of directives, too */
         bool exit_code;        /* exit with 3 if there is something to do */
+        bool exact;            /* return to the whole release, not only to its contents */
         bool no_revert;        /* leave a unit that failed as it is */
 
         /* drain, rebalance, reboot */

@@ -386,7 +386,11 @@ static void minimize(Predictor *p) {
         } while (n < n_before);
 }
 
+/* Successors for which no pruned unit must go need the room that earlier successors have left. They
+ * wait for the same predecessors. */
 static void swap(Predictor *p) {
+        const bool follows_others = gather_going(p, p->n_pruned) == 0;
+
         trial_begin(p);
         simulation_commit(&p->simulation);
 
@@ -396,7 +400,8 @@ static void swap(Predictor *p) {
                 p->successors[i]->stage = STAGE_SWAPPED;
                 simulation_freeze(&p->simulation, item->name);
                 for (size_t j = 0; j < p->n_pruned; j++)
-                        if (p->pruned[j]->stage == STAGE_GOES) {
+                        if (follows_others ? p->pruned[j]->is_predecessor
+                                           : p->pruned[j]->stage == STAGE_GOES) {
                                 p->pruned[j]->is_predecessor = true;
                                 xstrlist_add(&item->predecessors, p->pruned[j]->item->name);
                         }

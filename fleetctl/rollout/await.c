@@ -413,13 +413,19 @@ static bool check_polled(Run *run) {
         return any;
 }
 
-/* Has a step failed that waits for nothing else? Then its revert comes before the other waits. */
-static bool has_revert_due(const Rollout *rollout) {
-        FOREACH_STEP (step, rollout)
-                if ((step->state == STEP_UNDER_WAY || step->state == STEP_DONE) &&
-                    copies_find(&step->copies, STAGE_FAILED) &&
-                    !copies_find(&step->copies, STAGE_AWAITED))
+/* Does a step wait for nothing but its revert, or its request after a swap? These come before the other
+ * waits. */
+static bool has_request_due(const Rollout *rollout) {
+        FOREACH_STEP (step, rollout) {
+                const bool has_failed = (step->state == STEP_UNDER_WAY ||
+                                         step->state == STEP_DONE) &&
+                                        copies_find(&step->copies, STAGE_FAILED);
+                const bool has_room = step->state == STEP_PREPARING &&
+                                      step->change->predecessors.n_items > 0;
+
+                if ((has_failed || has_room) && !copies_find(step_awaited(step), STAGE_AWAITED))
                         return !rollout->is_stopped;
+        }
         return false;
 }
 
@@ -438,7 +444,7 @@ int run_await(Run *run, Diag *diag) {
                 if (r < 0)
                         return r;
                 has_waited |= r > 0;
-                if (r > 0 && has_revert_due(&run->rollout))
+                if (r > 0 && has_request_due(&run->rollout))
                         break;
         }
         if (!has_waited)

@@ -278,7 +278,7 @@ void changes_examine(Changes *changes, const Snapshot *snapshot) {
 }
 
 bool change_keeps_running(const Change *change, bool runs_jobs) {
-        if (change->kind != CHANGE_CONTENT && change->kind != CHANGE_STATE)
+        if ((change->kind != CHANGE_CONTENT && change->kind != CHANGE_STATE) || change->has_run)
                 return false;
 
         switch (change->workload) {

@@ -74,6 +74,13 @@ typedef struct Change {
         char *why_unplaced;    /* owned; why it will fit on no machine, or NULL */
         char *why_waits;       /* owned; what its WaitFor= will wait for in vain, or NULL */
         StrList predecessors;  /* owned; pruned units that must go before it fits */
+
+        /* Set for a stored update. */
+        uint64_t seen_generation; /* as in Unit */
+        bool is_begun;            /* an earlier owner has requested it, or its revert */
+        bool is_placed;           /* it had no machine before the update, and gets one */
+        bool has_run;             /* a job counts as run without being started */
+        const char *home;         /* a new unit's local data is on this machine; or NULL */
 } Change;
 
 /* A list. A zeroed one is empty. */
@@ -110,6 +117,12 @@ const Change *changes_search(const Changes *changes, const char *name);
 /* Does the unit get other content, or its first? */
 static inline bool change_brings_content(const Change *change) {
         return change->kind == CHANGE_CREATE || change->kind == CHANGE_CONTENT;
+}
+
+/* Does it get a machine, and have none now? */
+static inline bool change_places(const Change *change) {
+        return unit_desired(change->current) == JOB_STATE_INACTIVE &&
+               change->desired != JOB_STATE_INACTIVE;
 }
 
 /* Is its only problem that it runs content that differs from the restored store's? */

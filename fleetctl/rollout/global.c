@@ -547,12 +547,28 @@ static void restart_failed(Step *step, const RolloutPolicy *policy, Requests *re
         }
 }
 
+/* The new content has failed under an earlier owner of the update. Either the machines are being given
+ * the former content back, or that is being rolled out (revert_all()). */
+static void continue_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        if (streq(step->global.former, step->change->becomes)) {
+                step->state = STEP_REVERTING;
+                step->former = step->change->current->options;
+                memcpy(step->former_hash, step->global.content, UNIT_HASH_BYTES);
+                resume(step, policy);
+                return;
+        }
+        resume(step, policy);
+        fail(step, policy, requests);
+}
+
 static void advance_new(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const bool is_other = !streq(step->global.content, step->change->becomes);
 
-        /* Taking a job back would run its old version. */
-        if (!step->change->current->former ||
-            (is_other && step->change->workload == WORKLOAD_JOB)) {
+        if (step->service->had_failed && step->change->current->former) {
+                continue_revert(step, policy, requests);
+        } else if (!step->change->current->former ||
+                   /* Taking a job back would run its old version. */
+                   (is_other && step->change->workload == WORKLOAD_JOB)) {
                 begin(step, policy, requests);
         } else if (is_other) {
                 take_back_turn(step, policy, requests);

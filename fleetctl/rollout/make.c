@@ -29,6 +29,7 @@ void rollout_done(Rollout *rollout) {
 
 /* Finds the service of a unit, or adds it. */
 static Service *find_service(Rollout *rollout, const char *unit) {
+        const UpdateRecord *update = rollout->policy->update;
         const ServiceName name = service_name(unit);
         HashNode *node = hash_map_get(&rollout->services_by_name, name.text);
         Service *service;
@@ -38,6 +39,10 @@ static Service *find_service(Rollout *rollout, const char *unit) {
 
         service = &rollout->services[rollout->n_services++];
         *service = (Service){ .name = xstrdup(name.text), .group = service };
+        if (update && strlist_has(&update->progress.failed, name.text)) {
+                service->has_failed = service->had_failed = true;
+                service->is_blameless = strlist_has(&update->progress.blameless, name.text);
+        }
         must(hash_map_put(&rollout->services_by_name, &service->node, service->name));
         return service;
 }
@@ -55,6 +60,8 @@ static Step step_make(const Change *change, const RolloutPolicy *policy) {
 
 /* Is a running unit at risk, so that started units must also stay healthy? */
 static bool raises_stakes(const Change *change) {
+        if (change->is_begun && change->kind == CHANGE_CONTENT)
+                return true;
         if (change->kind == CHANGE_PRUNE)
                 return unit_desired(change->current) != JOB_STATE_INACTIVE;
         if ((change->kind == CHANGE_CONTENT && change->runs) || change->differs)
@@ -141,6 +148,13 @@ static void find_group(const Rollout *rollout, const Step *step) {
                 join_group(rollout, step, activated);
 }
 
+/* Has an earlier owner of the update replaced a copy that ran? */
+static bool was_replaced(const Step *step) {
+        const Change *change = step->change;
+
+        return change->is_begun && change->is_unconfirmed && !change->is_placed;
+}
+
 int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *rollout) {
         bool has_stakes = policy->watches_always;
         int r = 0;
@@ -155,7 +169,7 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
                 const Step step = step_make(&changes->items[i], policy);
                 Service *service = find_service(rollout, step.change->name);
 
-                service->is_replaced |= step_is_at_stake(&step, policy);
+                service->is_replaced |= step_is_at_stake(&step, policy) || was_replaced(&step);
                 service->had_replicas |= health_is_up(step.health);
                 has_stakes |= raises_stakes(step.change);
         }

@@ -9,6 +9,7 @@
 #include "fleetctl/options/flags.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/diag.h"
+#include "lib/model/record/update.h"
 
 /* Which units wait for each other. */
 typedef enum RolloutOrder {
@@ -64,6 +65,9 @@ typedef struct RolloutPolicy {
         const char *source;        /* the folder, as the user calls it; NULL = there is none */
         const char *set;           /* for units that change their set */
         const char *by;            /* author of new content; NULL = the user */
+        /* The stored update that this client owns, or NULL. The rollout continues from its progress,
+         * and adds to it. */
+        UpdateRecord *update;
 } RolloutPolicy;
 
 /* The policy of apply for these flags; other commands change members of it. */

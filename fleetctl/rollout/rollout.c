@@ -106,6 +106,8 @@ static bool has_succeeded(const Step *step) {
 static bool is_blocked(const Rollout *rollout, const Step *step, bool has_failures) {
         const Change *change = step->change;
 
+        if (change->is_begun)
+                return false;
         if (has_failures &&
             (rollout->policy->on_failure == FAILURE_STOPS_ALL || change->predecessors.n_items > 0))
                 return true;
@@ -194,8 +196,9 @@ static bool has_turn(const Step *step, const RolloutPolicy *policy) {
 }
 
 static bool is_due(const Step *step, const RolloutPolicy *policy) {
-        if (policy->no_block || (step->change->kind == CHANGE_CREATE && !step->is_staged &&
-                                 step->change->predecessors.n_items == 0))
+        if (policy->no_block || step->change->is_begun ||
+            (step->change->kind == CHANGE_CREATE && !step->is_staged &&
+             step->change->predecessors.n_items == 0))
                 return true;
         return !waits_for(step, policy, false) && has_turn(step, policy);
 }
@@ -379,14 +382,27 @@ static void advance_stopped(Rollout *rollout, Step *step) {
 /* systemd would run a job again for each unit that requires it, unless the unit's request says that
  * the job has just run. */
 static void note_jobs(const Rollout *rollout, Requests *requests) {
+        const Changes *changes = rollout->changes;
         bool has_run_job = false;
 
         FOREACH_STEP (step, rollout)
                 has_run_job |= step_is_gate(step, rollout->policy) && step->is_accepted &&
                                step->state == STEP_DONE && !step->keeps_running;
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                has_run_job |= rollout->policy->runs == RUNS_GATE && change->is_begun &&
+                               change->workload == WORKLOAD_JOB;
         FOREACH_IN_ARRAY (Request, request, requests->items, requests->n_items)
                 request->unit.follows_job = has_run_job && request->kind == REQUEST_CHANGE &&
                                             request->step->change->desired == JOB_STATE_LAUNCHED;
+}
+
+/* Has an earlier owner of the update sent the request for the step's revert? A global unit that has two
+ * contents is in the middle of it, which global.c deals with. */
+static bool is_reverted_already(const Step *step) {
+        const Change *change = step->change;
+
+        return step->state == STEP_WAITING && step->service->had_failed && change->is_begun &&
+               change->kind >= CHANGE_STATE && !(change->current && change->current->former);
 }
 
 void rollout_decide(Rollout *rollout, Requests *requests) {
@@ -396,6 +412,8 @@ void rollout_decide(Rollout *rollout, Requests *requests) {
         FOREACH_STEP (step, rollout) {
                 if (rollout->is_stopped)
                         advance_stopped(rollout, step);
+                else if (is_reverted_already(step))
+                        step_continue_revert(step);
                 else if (step->state == STEP_WAITING && step->is_staged && !step->is_requested)
                         step_stage(step, policy, requests);
                 else
@@ -464,6 +482,10 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
             step->global.phase != GLOBAL_TAKING_BACK && change->kind != CHANGE_RESTART &&
             !step->is_overruled && (step->failure != WAIT_END_UNPLACED || step->was_reverted))
                 return VERDICT_FAILED;
+        /* Whoever finishes a paused update reverts these copies, too, if a later one fails. */
+        if (rollout->policy->update && rollout->policy->update->state == UPDATE_PAUSING &&
+            !step->service->has_failed && changes_count(rollout->changes, CHANGE_LATER) > 0)
+                return VERDICT_NONE;
         /* The rollout has learned nothing new about the content. */
         if (!has_succeeded(step) || rollout->is_stopped) {
                 if (!is_awaited || (rollout->is_stopped && !step->service->has_failed))

@@ -11,9 +11,8 @@
 static bool is_newly_placed(const Step *step) {
         const Change *change = step->change;
 
-        return step->is_accepted && !step->gave_way_to && change->predecessors.n_items == 0 &&
-               unit_desired(change->current) == JOB_STATE_INACTIVE &&
-               change->desired != JOB_STATE_INACTIVE;
+        return (step->is_accepted || change->is_begun) && !step->gave_way_to &&
+               change->predecessors.n_items == 0 && (change->is_placed || change_places(change));
 }
 
 /* Fills in the first item. The others are the units that may give way. */
@@ -32,7 +31,7 @@ void run_make_room(Run *run, const Step *step) {
         const Change *change = step->change;
         size_t n_items = 0;
 
-        if (!step->former || step->is_overruled || !change->may_move)
+        if (!step->former || step->is_overruled || !unit_file_may_move(change->file, step->former))
                 return;
         items = xcalloc(run->rollout.n_steps + 1, sizeof(*items));
         items[n_items++] = (Prediction){ change->name, step->former,

@@ -170,6 +170,10 @@ static void stop(Run *run, const char *error, int r, const Diag *diag, const Req
                  size_t n_unsent) {
         (void)fflush(stdout);
         (void)cli_fail_because(error, r, diag);
+        if (run->result.error == 0) {
+                run->result.error = r;
+                run->result.why = *diag;
+        }
         rollout_stop(&run->rollout, unsent, n_unsent);
 }
 
@@ -210,12 +214,13 @@ static int act(Run *run, Diag *diag) {
                 if (run->rollout.n_turns != n_turns && run->tally.n_missed == 0)
                         run->tally = (WaitTally){ 0 };
                 r = run_send(run, &requests, &n_sent, diag);
-                run->result.was_refused |= r == -EREMOTEIO;
                 if (r < 0)
                         stop(run, words ? words->ask_error : "Stopped", r, diag,
                              requests.items ? requests.items + n_sent : NULL,
                              requests.n_items - n_sent);
                 free(requests.items);
+                if (run->cli->client->owner.is_lost)
+                        return 0;
 
                 print_triggered(run);
                 run_send_verdicts(run, false);
@@ -231,8 +236,13 @@ static void act_meanwhile(void *userdata) {
 }
 
 /* Before the revert, after which the last lines are those of the former version. But a slow machine
- * must not hold that up, nor be waited for twice. */
+ * must not hold that up, nor be waited for twice. The leader's log must not get them, since they may
+ * have secrets. */
 static void show_failures(Run *run) {
+        const UpdateRecord *update = run->rollout.policy->update;
+
+        if (update && update->n_tries > 0)
+                return;
         while (run->n_failures_shown < run->n_failures) {
                 const Failure *failure = &run->failures[run->n_failures_shown++];
 
@@ -250,7 +260,7 @@ static void roll_out(Run *run) {
         for (;;) {
                 show_failures(run);
                 r = client_waits(run->cli->client, &diag) ?: act(run, &diag);
-                if (r < 0 || rollout_is_over(&run->rollout))
+                if (r < 0 || rollout_is_over(&run->rollout) || run->cli->client->owner.is_lost)
                         break;
                 r = run_await(run, &diag);
                 if (r == 0 && !run->rollout.is_stopped)
@@ -453,7 +463,10 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
                 run_mark_bad_versions(&run);
                 roll_out(&run);
         }
-        code = r == 0 ? conclude(&run) : cli_fail_because("Nothing was changed", r, NULL);
+        if (r < 0)
+                code = cli_fail_because("Nothing was changed", r, NULL);
+        else
+                code = cli->client->owner.is_lost ? EXIT_FAILED : conclude(&run);
         trace_add(cli, &run.rollout);
         if (ret_result)
                 *ret_result = run.result;

@@ -14,7 +14,8 @@ typedef struct RolloutResult {
         bool has_failed;  /* a unit has failed, as opposed to being left out or interrupted */
         bool has_passed;  /* nothing was left undone, apart from copies that were down before... */
         bool has_more;    /* ...and from what follows the canaries */
-        bool was_refused; /* the cluster has answered a request with an error */
+        int error; /* the first that has stopped the rollout, as a client call returns it; or 0 */
+        Diag why;  /* its message */
         StrList unfinished; /* owned: the services that are not as they should be */
 } RolloutResult;
 
@@ -29,14 +30,27 @@ static inline void rollout_result_done(RolloutResult *result) {
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result);
 
+/* --- resume.c: continues from what earlier owners of a stored update have done. Pure. */
+
+/* Note the new units and the swaps of these changes in an update that has no such progress yet. */
+void resume_note_plan(const Changes *changes, UpdateProgress *progress);
+
+/* Adapt changes that were found by comparing with the cluster as it is now, so that nothing is tried
+ * twice. If the update is pausing, those that have not begun are left for later. */
+void resume_adapt_changes(const UpdateRecord *update, Changes *changes);
+
 /* --- interrupt.c: gives a rollout a moment between SIGINT, SIGTERM or SIGHUP and its end. */
 
-/* From now on, each of these signals prints `message`, which is copied, and ends the process within
- * two seconds. A signal that is ignored stays ignored. */
-void interrupt_catch(const char *message);
+/* From now on, each of these signals ends the process within two seconds. Ctrl-C at a terminal prints
+ * `by_user`, and the others print `otherwise`; both are copied. A signal that is ignored stays
+ * ignored. */
+void interrupt_catch(const char *by_user, const char *otherwise);
 
 /* Has one arrived? */
 bool interrupt_is_pending(void);
+
+/* Is it Ctrl-C at a terminal? CI services cancel a job with SIGINT, too, but have no terminal. */
+bool interrupt_is_by_user(void);
 
 /* Treat signals as before. If one has arrived, the process ends by it. */
 void interrupt_release(void);

@@ -63,6 +63,46 @@ static int check_concurrent(const Run *run, const Requests *requests, Diag *diag
         return r;
 }
 
+/* --- the stored update --- */
+
+/* Returns whether the name is new to the list. */
+static bool add_new(StrList *list, const char *name) {
+        const size_t n_before = list->n_items;
+
+        xstrlist_add_once(list, name);
+        return list->n_items > n_before;
+}
+
+/* The next owner must know of a failure before it finds the units reverted, or it would try the version
+ * again. A revert is more urgent than that, so only the loss of the update stops it. */
+static int save_failures(const Run *run, Diag *diag) {
+        UpdateRecord *update = run->rollout.policy->update;
+        bool has_news = false;
+        Diag why = { 0 };
+
+        FOREACH_STEP (step, &run->rollout) {
+                const Service *service = step->service;
+
+                if (service->has_failed || step->gave_way_to)
+                        has_news |= add_new(&update->progress.failed, service->name);
+                if (service->is_blameless || (step->gave_way_to && !service->has_failed))
+                        has_news |= add_new(&update->progress.blameless, service->name);
+        }
+        if (has_news && updates_put(run->cli->client, update, &why) == -ECANCELED)
+                return diag_set(diag, -ECANCELED, "%s", why.message);
+        return 0;
+}
+
+/* The first requests create all new units. One that is missing from now on has been destroyed. */
+static void save_creation(const Run *run) {
+        UpdateRecord *update = run->rollout.policy->update;
+
+        if (update->progress.has_created || changes_count(run->rollout.changes, CHANGE_CREATE) == 0)
+                return;
+        update->progress.has_created = true;
+        (void)updates_put(run->cli->client, update, &(Diag){ 0 });
+}
+
 /* --- printing --- */
 
 static void print_stored(const Change *change) {
@@ -150,10 +190,11 @@ static int send_together(Run *run, const Request *requests, size_t n_requests, s
 }
 
 int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag) {
-        int r = 0;
+        const bool is_stored = run->rollout.policy->update;
+        int r = is_stored ? save_failures(run, diag) : 0;
 
         *ret_n_sent = 0;
-        if (requests->n_items > 0 && run->rollout.policy->is_update)
+        if (r == 0 && requests->n_items > 0 && run->rollout.policy->is_update)
                 r = check_concurrent(run, requests, diag);
         while (r == 0 && *ret_n_sent < requests->n_items) {
                 const Request *next = requests->items + *ret_n_sent;
@@ -162,15 +203,19 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
 
                 r = send_together(run, next, n, ret_n_sent, diag);
         }
+        if (r == 0 && is_stored && requests->n_items > 0)
+                save_creation(run);
         return r;
 }
 
 /* --- verdicts --- */
 
-/* The rollout continues without the verdicts. */
+/* The rollout continues without the verdicts. Those of an update that it has lost are up to the next
+ * owner. */
 static void put_verdicts(const Run *run, const StrList *names, const VersionVerdict *verdicts) {
+        Client *client = run->cli->client;
         Diag diag = { 0 };
-        int r = client_put_verdicts(run->cli->client, names, verdicts, &diag);
+        int r = client->owner.is_lost ? 0 : client_put_verdicts(client, names, verdicts, &diag);
 
         if (r < 0)
                 (void)cli_fail_because("Cannot record in the history how the update has ended", r,
@@ -190,8 +235,9 @@ void run_mark_bad_versions(Run *run) {
         _cleanup_(strlist_done) StrList names = { 0 };
 
         FOREACH_STEP (step, &run->rollout) {
-                if (step->change->is_marked || !(change_leaves_bad_version(step->change) ||
-                                                 leaves_partial_version(step->change)))
+                if (step->change->is_marked || step->change->is_begun ||
+                    !(change_leaves_bad_version(step->change) ||
+                      leaves_partial_version(step->change)))
                         continue;
                 memcpy(verdicts[names.n_items].hash, step->change->replaces, UNIT_HASH_BYTES);
                 verdicts[names.n_items].has_failed = true;

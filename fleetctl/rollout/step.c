@@ -105,6 +105,9 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
                 .by = has_content ? policy->by : NULL,
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, health),
+                .seen_generation = change->seen_generation,
+                .has_run = change->has_run,
+                .home = change->home,
         };
 
         if (change->kind != CHANGE_SET && !unit.restart)
@@ -408,6 +411,20 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 await_former(step, &unit, goal);
         else
                 copies_done(&step->copies);
+}
+
+/* The copy of a unit that is back at its former content may still be starting. */
+void step_continue_revert(Step *step) {
+        const Change *change = step->change;
+
+        step->state = STEP_REVERTING;
+        step->was_reverted = true;
+        step->global.phase = GLOBAL_NONE;
+        if (change->kind != CHANGE_CONTENT)
+                return;
+        step->former = change->current->options;
+        if (unit_desired(change->current) != JOB_STATE_INACTIVE)
+                await_former(step, change->current, unit_desired(change->current));
 }
 
 static void give_way(Step *step, Requests *requests) {

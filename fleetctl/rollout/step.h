@@ -176,6 +176,7 @@ struct Service {
         bool is_replaced;  /* running instances get other content, or are restarted */
         bool had_replicas; /* an instance was up when the rollout began */
         bool has_failed;
+        bool had_failed;   /* under an earlier owner of the update */
         bool is_blameless; /* it has failed only because systemd stopped it, or a tied unit failed */
 
         /* Counted again for each decision. */
@@ -242,6 +243,9 @@ void step_advance(Step *step, const RolloutPolicy *policy, const Changes *change
 /* May it be given its former content back, because it or another instance has failed? Then do so. */
 bool step_can_revert(const Step *step, const RolloutPolicy *policy);
 void step_revert(Step *step);
+
+/* An earlier owner of the update has begun to revert the waiting step: await the rest. */
+void step_continue_revert(Step *step);
 
 /* Await a deferred step again. */
 void step_resume(Step *step);

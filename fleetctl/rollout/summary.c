@@ -121,6 +121,10 @@ static void describe_global(const Step *step, Buf *out) {
                 xbuf_printf(out,
                             "has the new version %.*s, and still fails where it had failed before",
                             UNIT_HASH_SHORT, hash);
+        else if (step->service->had_failed)
+                xbuf_printf(
+                        out, "had failed with the new version %.*s, and %s", UNIT_HASH_SHORT, hash,
+                        step->state == STEP_REVERTED ? "has the former one again" : "is not up");
         else if (step->state == STEP_FAILED || step->state == STEP_REVERTED)
                 xbuf_printf(
                         out,
@@ -297,7 +301,7 @@ static void describe_global_failure(const Step *step, MachineNames *names, Buf *
 
 void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out) {
         FOREACH_STEP (step, rollout) {
-                if (step->global.phase <= GLOBAL_NEW ||
+                if (step->global.phase <= GLOBAL_NEW || step->service->had_failed ||
                     (step->state != STEP_FAILED && step->state != STEP_REVERTED &&
                      step->state != STEP_EXCUSED))
                         continue;

@@ -7,7 +7,8 @@
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
 
-/* After a failure that stays, starting them would also start the unit that has failed. */
+/* After a failure that stays, starting them would also start the unit that has failed. None of them can
+ * need a unit that is new, but such a one may have stopped them by Conflicts=. */
 static bool may_bring_back(const Rollout *rollout) {
         const RolloutPolicy *policy = rollout->policy;
         bool has_stopped_any = false;
@@ -15,17 +16,26 @@ static bool may_bring_back(const Rollout *rollout) {
         if (policy->order != ROLLOUT_BY_DEPENDENCIES || policy->no_block || rollout->is_stopped)
                 return false;
         FOREACH_STEP (step, rollout) {
+                const Change *change = step->change;
+                const bool is_new = change->is_placed || change->kind == CHANGE_CREATE;
+
                 if (step->state == STEP_INTERRUPTED ||
-                    (step->state == STEP_FAILED && !step->service->is_blameless))
+                    (step->state == STEP_FAILED && !step->service->is_blameless && !is_new))
                         return false;
-                has_stopped_any |= step->is_accepted && step->service->is_replaced;
+                has_stopped_any |= (step->is_accepted || change->is_begun) &&
+                                   (step->service->is_replaced || step->state == STEP_FAILED);
         }
         return has_stopped_any;
 }
 
-static bool ran_before(const Change *change) {
-        return change->kind != CHANGE_PRUNE && change->workload == WORKLOAD_SERVICE &&
-               change->desired == JOB_STATE_LAUNCHED && health_is_up(change->health);
+/* A unit to be pruned still serves if the rollout has failed. */
+static bool ran_before(const Rollout *rollout, const Change *change) {
+        if (change->kind == CHANGE_PRUNE)
+                return !rollout_has_succeeded(rollout, true) &&
+                       change_expectation(change) == EXPECT_START &&
+                       (health_is_up(change->health) || change->is_stopped);
+        return change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED &&
+               health_is_up(change->health);
 }
 
 void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names) {
@@ -37,7 +47,7 @@ void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *re
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 const Step *step = rollout_find_step(rollout, change->name);
 
-                if (ran_before(change) &&
+                if (ran_before(rollout, change) &&
                     (has_pruned || !step || step->state == STEP_LEFT ||
                      step->service->is_blameless) &&
                     !streq_optional(last, change->name)) {

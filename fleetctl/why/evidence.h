@@ -25,6 +25,7 @@ typedef struct Evidence {
         bool is_global, is_exclusive;
         UnitVersions versions;
         ReleasesRecord releases; /* of its set */
+        UpdateList updates;      /* of the cluster */
         Page instances;          /* of a template: the first ones */
         char *activator;         /* the timer, socket or path that starts it */
         char *activated;       /* the unit that it starts, whose events are in `history`, too... */

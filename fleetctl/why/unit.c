@@ -322,9 +322,19 @@ static void add_content(Story *story) {
 
 static void add_update(Story *story) {
         const Evidence *evidence = story->evidence;
+        const ServiceName service = service_name(story->name);
         UpdateAdvice advice;
 
-        if (!strlist_has(&evidence->releases.services, service_name(story->name).text) ||
+        FOREACH_IN_ARRAY (const UpdateRecord, update, evidence->updates.items,
+                          evidence->updates.n_items) {
+                _cleanup_(buf_done) Buf text = xbuf_make();
+
+                if (!update_is_notable(update) || !strlist_has(&update->services, service.text))
+                        continue;
+                must(update_append_status(update, &text));
+                lines_add(&story->lines, "Update", "%s", text.data);
+        }
+        if (!strlist_has(&evidence->releases.services, service.text) ||
             !releases_advise(&evidence->releases, evidence->versions.set, &advice))
                 return;
         lines_add(&story->lines, "Update", "%s", advice.what);

@@ -41,6 +41,7 @@ static void evidence_done(Evidence *evidence) {
         unit_done(&evidence->unit);
         unit_versions_done(&evidence->versions);
         releases_record_done(&evidence->releases);
+        update_list_done(&evidence->updates);
         page_done(&evidence->instances);
         free(evidence->activator);
         free(evidence->activated);
@@ -140,6 +141,7 @@ static void read_file(Client *client, const char *machine, Evidence *evidence) {
         if (evidence->versions.set)
                 (void)releases_get(client, evidence->versions.set, 0, &evidence->releases,
                                    &(Diag){ 0 });
+        (void)updates_list(client, &evidence->updates, &(Diag){ 0 });
         if (unit_name_is_template(evidence->name))
                 return;
         if (machine && evidence->is_global)

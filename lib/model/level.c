@@ -31,6 +31,7 @@ static const struct {
         [FEATURE_ACCESS] = { LEVEL_2_1, "tokens, roles and revocations" },
         [FEATURE_RELEASES] = { LEVEL_2_2, "releases" },
         [FEATURE_SERVICE_LIST] = { LEVEL_2_2, "list-services" },
+        [FEATURE_UPDATES] = { LEVEL_2_3, "stored updates" },
 };
 
 FeatureLevel feature_level(Feature feature) {

@@ -28,6 +28,7 @@
  * For 2.1.0:
  *   fleetctl/apply/set-log.c  it records no releases, and rolls back by the record set/
  * For 2.2.0:
+ *   release_log_stop_other()  in fleetctl: its updates have no owner, and stop only at a heartbeat
  *   run_check_ties()          in fleetctl: its agent cannot update dependent units at the same time
  */
 
@@ -69,6 +70,7 @@ typedef enum Feature {
         FEATURE_HISTORY,
         FEATURE_RELEASES,
         FEATURE_SERVICE_LIST,
+        FEATURE_UPDATES,
 } Feature;
 
 /* The lowest level that has the feature. */

@@ -4,6 +4,8 @@
 
 #include <inttypes.h>
 
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
 #include "lib/base/collections/foreach.h"
@@ -69,6 +71,7 @@ static void select_rows(ServiceList *list, const Filter *filter, const char *set
 static int run(Cli *cli) {
         _cleanup_(service_list_done) ServiceList list = { 0 };
         _cleanup_(filter_done) Filter filter = { 0 };
+        _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(table_done) Table table = { 0 };
         Diag diag = { 0 };
         int r = filter_init_units(&filter, &cli->options, &cli->args, &diag)
@@ -87,6 +90,9 @@ static int run(Cli *cli) {
         table_print_rows(&table, &cli->options,
                          (TableRows){ &service_entry_schema, list.items, list.n_items,
                                       sizeof(ServiceEntry) });
+        FOREACH_IN_ARRAY (const ServiceEntry, entry, list.items, list.n_items)
+                xstrlist_add(&names, entry->name);
+        update_note_all(cli->client, NULL, &names);
         return EXIT_OK;
 }
 
@@ -109,7 +115,8 @@ const Command cmd_list_services = {
                        "the hashes of their contents, as 'fleetctl history' shows them.\n"
                        "\n"
                        "update is in progress, canary, interrupted or failed for the last apply\n"
-                       "or rollback of the set, and unfinished for another command's update.\n",
+                       "or rollback of the set, and unfinished for another command's update.\n"
+                       "A note on stderr says who runs an update, and its last error.\n",
         .examples = { { "See which services run, and whether they are healthy", "" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),

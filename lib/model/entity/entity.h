@@ -57,6 +57,12 @@ typedef struct Unit {
         uint64_t generation; /* in replies, on request: of the last request; 0 = not known */
         /* "replacesGeneration", in requests: the same, or 0 for any. */
         uint64_t replaces_generation;
+        /* "seenGeneration", in the requests of a stored update: the unit's generation when the update
+         * began, or 1 if it did not exist. 0 = a later change by others does not matter. */
+        uint64_t seen_generation;
+        uint32_t update;  /* in replies, with `generation`: as in UnitRecord */
+        bool has_run;     /* "hasRun", in requests: likewise */
+        const char *home; /* in requests that create the unit: likewise; or NULL */
 } Unit;
 DECLARE_ENTITY(Unit, unit)
 

@@ -69,6 +69,7 @@ static const Field schedule_fields[] = {
         { "file", MEMBER(ScheduleRecord, file), FIELD_REQUIRED },
         { "followsJob", MEMBER(ScheduleRecord, follows_job) },
         { "generation", MEMBER(ScheduleRecord, generation), FIELD_ALWAYS },
+        { "hasRun", MEMBER(ScheduleRecord, has_run) },
         { "healthyMs", MEMBER(ScheduleRecord, healthy_ms), .max = UPDATE_HEALTHY_MAX_MS },
         { "keeps", MEMBER(ScheduleRecord, keeps) },
         { "leaving", MEMBER(ScheduleRecord, is_leaving) },
@@ -538,6 +539,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_TRIES] = { "tries/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,
                            &tries_record_schema },
         [RECORD_UNIT] = { "unit/", 0, unit_name_is_valid, &unit_record_schema },
+        [RECORD_UPDATE] = { "update/", 0, secret_record_version_is_valid, &update_record_schema },
         [RECORD_VERSIONS] = { "versions/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,
                               &versions_record_schema },
 };

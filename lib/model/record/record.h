@@ -22,6 +22,7 @@
 #include "lib/model/record/release.h"
 #include "lib/model/record/secret.h"
 #include "lib/model/record/unit.h"
+#include "lib/model/record/update.h"
 #include "lib/model/record/versions.h"
 #include "lib/model/usage.h"
 #include "lib/unit/unit-file.h"
@@ -53,6 +54,7 @@ typedef struct ScheduleRecord {
         bool is_short;     /* the unit asked for more memory while the machine was away */
         bool starts_once;  /* as in UnitRecord */
         bool follows_job;  /* likewise */
+        bool has_run;      /* likewise */
         bool has_wait_for; /* the content has WaitFor= */
         bool has_secrets;  /* the content has Secret= */
         bool is_outgoing;  /* a global unit's new content excludes this machine: it keeps the former
@@ -386,6 +388,7 @@ typedef enum RecordKind {
         RECORD_TOKEN,     /* token/<id> */
         RECORD_TRIES,     /* tries/<unit> */
         RECORD_UNIT,      /* unit/<name> */
+        RECORD_UPDATE,    /* update/<number> */
         RECORD_VERSIONS,  /* versions/<unit> */
         _RECORD_KIND_MAX,
 } RecordKind;
@@ -421,7 +424,7 @@ typedef struct RecordKey {
         /* With RECORD_HAS_MACHINE, its ID; SECRET, IN_SET, RELEASE: their name; or NULL. */
         const char *machine;
         /* Unit name, or NULL. FILE, BLOB: the hash; REMOVED: the slot; REPORT: the lease in hex;
-         * OPERATION, PROGRESS: the verb; SET, RELEASES: the set's name; RELEASE: the number. */
+         * OPERATION, PROGRESS: the verb; SET, RELEASES: the set's name; RELEASE, UPDATE: the number. */
         const char *unit;
         /* ENDPOINT: alone, it stands for all records of this name; in a complete key it may be NULL,
          * since it follows from the unit. */
@@ -471,6 +474,7 @@ typedef struct Record {
                 SetRecord set;
                 ReleaseRecord release;
                 ReleasesRecord releases;
+                UpdateRecord update;
                 SecretRecord secret;
                 CurrentRecord current;
                 TokenRecord token;

@@ -27,6 +27,7 @@ static int content_finish(void *value, Diag *diag) {
 }
 
 static const Field content_fields[] = {
+        { "desired", MEMBER(ReleaseContent, desired) },
         { "file", MEMBER(ReleaseContent, file) },
         { "files", MEMBER(ReleaseContent, files) },
         { "options", offsetof(ReleaseContent, options) },
@@ -69,6 +70,7 @@ static const Field releases_fields[] = {
         { "at", MEMBER(ReleasesRecord, at_s) },
         { "command", MEMBER(ReleasesRecord, command) },
         { "contents", MEMBER_ARRAY(ReleasesRecord, of_one.contents, of_one.n_contents) },
+        { "homes", MEMBER(ReleasesRecord, homes) },
         { "outcome", MEMBER_WORD(ReleasesRecord, outcome), FIELD_ALWAYS },
         { "releases", MEMBER_ARRAY(ReleasesRecord, releases, n_releases), FIELD_ALWAYS },
         { "serial", MEMBER(ReleasesRecord, serial), FIELD_ALWAYS },
@@ -142,6 +144,35 @@ void releases_trim(ReleasesRecord *record, size_t first) {
         for (size_t i = record->n_releases; i-- > RELEASES_KEPT;)
                 if (&record->releases[i] != kept)
                         releases_remove(record, &record->releases[i]);
+}
+
+/* --- local data --- */
+
+static const char *find_home_entry(const ReleasesRecord *record, const char *unit) {
+        for (size_t i = 0; i < record->homes.n_items; i++)
+                if (begins_with(record->homes.items[i], unit) &&
+                    record->homes.items[i][strlen(unit)] == ' ')
+                        return record->homes.items[i];
+        return NULL;
+}
+
+const char *releases_home(const ReleasesRecord *record, const char *unit) {
+        const char *entry = find_home_entry(record, unit);
+
+        return entry ? entry + strlen(unit) + 1 : NULL;
+}
+
+int releases_note_home(ReleasesRecord *record, const char *unit, const char *machine) {
+        const char *old = find_home_entry(record, unit);
+        _cleanup_(freep) const char *copy = NULL;
+
+        if (!old && record->homes.n_items >= RELEASES_HOMES_MAX)
+                old = record->homes.items[0];
+        if (text_copy(old, &copy) < 0)
+                return -ENOMEM;
+        if (copy)
+                strlist_remove(&record->homes, copy);
+        return strlist_addf(&record->homes, "%s %s", unit, machine);
 }
 
 /* --- words --- */

@@ -9,7 +9,8 @@
 enum {
         RELEASES_KEPT = 10,
         RELEASES_MAX = RELEASES_KEPT + 2, /* with one in progress, and an older complete one */
-        /* fleetctl writes the record this often while it updates. After three times as long, the update
+        RELEASES_HOMES_MAX = 256,
+        /* fleetctl writes the record at least this often while it updates. After three times as long, the update
          * counts as interrupted. */
         RELEASES_HEARTBEAT_S = 4,
 };
@@ -51,7 +52,8 @@ typedef struct ReleaseContent {
         char file[UNIT_HASH_BYTES]; /* its hash; the text is under kept/ */
         StrList files;              /* hashes of the files attached to it */
         StrList units;              /* valid names */
-        UnitFile *options;          /* only in the API; NULL if the store has lost the text */
+        const char *desired; /* their desired state; NULL in the releases of older versions */
+        UnitFile *options;   /* only in the API; NULL if the store has lost the text */
 } ReleaseContent;
 
 /* release/<set>/<number>. Written by the API. */
@@ -73,6 +75,8 @@ typedef struct ReleasesRecord {
         ReleaseOutcome outcome;
         const char *command; /* of an apply: what repeats it; NULL for a rollback */
         StrList services;    /* those that it has yet to finish, or that have failed */
+
+        StrList homes; /* "UNIT MACHINE": where its units with local data last were, the latest last */
 
         ReleaseRecord of_one; /* only in the API: the contents of one release */
 } ReleasesRecord;
@@ -118,6 +122,12 @@ void releases_remove(ReleasesRecord *record, Release *release);
 
 /* Remove all but the last RELEASES_KEPT, and the newest complete one from position `first` on. */
 void releases_trim(ReleasesRecord *record, size_t first);
+
+/* The machine on which the unit last had its local data; borrowed, or NULL. */
+const char *releases_home(const ReleasesRecord *record, const char *unit);
+
+/* Note that. Beyond RELEASES_HOMES_MAX units, the earliest is forgotten. Returns 0 or -ENOMEM. */
+int releases_note_home(ReleasesRecord *record, const char *unit, const char *machine);
 
 /* An unfinished update, in words. They have text of users. */
 typedef struct UpdateAdvice {

@@ -323,12 +323,15 @@ static const Field unit_fields[] = {
         { "followsJob", MEMBER(UnitRecord, follows_job) },
         { "generation", MEMBER(UnitRecord, generation), FIELD_ALWAYS },
         { "global" },
+        { "hasRun", MEMBER(UnitRecord, has_run) },
         { "healthyMs", MEMBER(UnitRecord, healthy_ms), .max = UPDATE_HEALTHY_MAX_MS },
+        { "home", MEMBER(UnitRecord, home) },
         { "judged", MEMBER(UnitRecord, is_judged) },
         { "keeps", MEMBER(UnitRecord, keeps) },
         { "restart", MEMBER(UnitRecord, restart) },
         { "restarts", offsetof(UnitRecord, restarts) },
         { "startOnce", MEMBER(UnitRecord, starts_once) },
+        { "update", MEMBER(UnitRecord, update) },
         { "upto", offsetof(UnitRecord, rollout) },
 };
 const Schema unit_record_schema = {

@@ -82,11 +82,13 @@ typedef struct UnitRecord {
         UnitEdit edit : 4;
         bool is_claimed : 1; /* `by` is only what the client has said */
         bool follows_job;    /* the command that made the last request has run a job before it */
+        bool has_run;        /* it is a job, and the last request counts as run without a start */
         bool starts_once;    /* it is loaded, but the last request starts it; until the verdict */
         bool is_judged;      /* the record was last written by that verdict, not by a request */
         JobState desired;    /* what the user asked for */
         uint32_t healthy_ms; /* how long the last request is watched; 0 = not, or no longer */
         uint32_t at_s;       /* time of the last request, since the epoch; 0 = not known */
+        uint32_t update;     /* number of the stored update that made the last request, or 0 */
         /* If the last request only changes content: generation of the last one that did more; else
          * 0. */
         uint64_t keeps;
@@ -95,7 +97,9 @@ typedef struct UnitRecord {
         Restarts restarts;    /* restarts of a global unit on single machines; these do not change
                                 `generation`, so other machines are not affected */
         UnitRollout *rollout; /* owned; NULL = all machines have `file` */
-        const char *by;       /* owned: who made the last request; NULL = not known */
+        const char *
+                home; /* owned: its local data is on this machine, unless the leader knows better */
+        const char *by; /* owned: who made the last request; NULL = not known */
 } UnitRecord;
 DECLARE_RECORD(UnitRecord, unit_record)
 

@@ -268,6 +268,23 @@ static int stage_assignment(Stage *stage, const BackupEntry *entry, const char *
         return stage_add(stage, &marked, diag);
 }
 
+/* The cluster has gone on since the backup, so no leader may continue an update from it. */
+static int stage_update(Stage *stage, const BackupEntry *entry, Diag *diag) {
+        _cleanup_(update_record_done) UpdateRecord update = { 0 };
+        _cleanup_(freep) char *json = NULL;
+        BackupEntry paused = *entry;
+        int r = update_record_decode(entry->value, entry->n_value_bytes, &update, NULL);
+
+        if (r < 0 || !update_is_active(&update))
+                return r == -ENOMEM ? r : stage_add(stage, entry, diag);
+        r = update_pause_restored(&update) ?: update_record_encode(&update, &json);
+        if (r < 0)
+                return r;
+        paused.value = json;
+        paused.n_value_bytes = strlen(json);
+        return stage_add(stage, &paused, diag);
+}
+
 static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
         _cleanup_(key_record_done) KeyRecord key = { 0 };
         char rest[BACKUP_NAME_MAX_BYTES + 1];
@@ -293,6 +310,8 @@ static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
                 return stage_placement(stage, entry, rest, diag);
         case RECORD_SCHEDULE:
                 return stage_assignment(stage, entry, rest, diag);
+        case RECORD_UPDATE:
+                return stage_update(stage, entry, diag);
         case RECORD_KEY:
                 if (key_table_find(&stage->contents->known, rest) &&
                     key_record_decode(entry->value, entry->n_value_bytes, &key, NULL) == 0)

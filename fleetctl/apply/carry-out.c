@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The rollout of an apply or a rollback, between the records of its release. A command and the leader's
+ * child both come here.
+ *
+ * An update that is pausing does not claim the set's releases, since a later update may have them. It
+ * only records the outcome of its own release. */
+
+#include <errno.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/apply/update.h"
+#include "lib/base/collections/foreach.h"
+
+static bool is_pausing(const Update *update) {
+        return update->record.state == UPDATE_PAUSING;
+}
+
+static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *policy,
+                    ReleaseLog *release) {
+        _cleanup_(freep) char *advice = release_log_advise(release, "The update is interrupted");
+        int code = EXIT_OK;
+
+        update->release = is_pausing(update) ? NULL : release;
+        update->result = (RolloutResult){ .has_passed = true };
+        update_watch(update, advice);
+        if (!changes_are_none(&intent->changes))
+                code = rollout_run(update->cli, &intent->changes, &intent->cluster, policy,
+                                   &update->result);
+        update->release = NULL;
+        return code;
+}
+
+static void end_release(const Update *update, ReleaseLog *release) {
+        RolloutResult result = update->result; /* borrows */
+
+        /* It has not stopped at canaries. */
+        if (is_pausing(update) && result.has_more)
+                result.has_passed = false;
+        release_log_end(release, &result);
+}
+
+/* --- apply --- */
+
+static ReleaseBegin begin_apply(Update *update, ReleaseLog *release, SetLog *log) {
+        UpdateProgress *progress = &update->record.progress;
+        ReleaseBegin begin;
+
+        if (is_pausing(update)) {
+                release->number = progress->release;
+                return RELEASE_BEGINS;
+        }
+        set_log_read(log, update->cli, release->set, &release->intent->changes);
+        begin = release_log_apply(release, &log->former);
+        if (begin != RELEASE_BEGINS)
+                return begin;
+        if (progress->release != release->number) {
+                progress->release = release->number;
+                (void)update_save(update, &(Diag){ 0 });
+        }
+        set_log_begin(log, release->number);
+        return RELEASE_BEGINS;
+}
+
+int carry_out_apply(Update *update, Intent *intent) {
+        _cleanup_(release_log_done) ReleaseLog release = {
+                update->cli,
+                intent->set,
+                intent,
+                .resumes = update->resumes,
+                .command = update->record.command,
+                .continues = update->record.progress.release,
+                .is_alone = update->has_stopped_other,
+        };
+        _cleanup_(set_log_done) SetLog log = { 0 };
+        RolloutPolicy policy = update_policy(update);
+        const ReleaseBegin begin = begin_apply(update, &release, &log);
+        int code;
+
+        if (begin == RELEASE_READS_AGAIN) {
+                update->resumes = release.stopped_for;
+                update->has_stopped_other = true;
+                return UPDATE_PLANS_AGAIN;
+        }
+        if (begin == RELEASE_GIVES_WAY) {
+                update->result = (RolloutResult){ .error = -ECANCELED, .why = release.why_stopped };
+                return EXIT_FAILED;
+        }
+
+        policy.source = intent->name;
+        policy.set = intent->set;
+        code = roll_out(update, intent, &policy, &release);
+        if (update_is_handed_over(update))
+                return code;
+        set_log_end(&log, &update->result, code == EXIT_OK && policy.n_canaries == 0);
+        end_release(update, &release);
+        return code;
+}
+
+/* --- rollback --- */
+
+/* Rolling back named units may have undone a whole release, so the releases of their sets are
+ * reviewed. */
+static void review_sets(const Update *update, const Intent *intent) {
+        _cleanup_(strlist_done) StrList sets = { 0 };
+
+        for (size_t i = 0; i < intent->changes.n_items; i++) {
+                const Unit *unit = intent->changes.items[i].current;
+
+                if (unit && unit->set && *unit->set)
+                        xstrlist_add_once(&sets, unit->set);
+        }
+        for (size_t i = 0; i < sets.n_items; i++)
+                release_log_review(&(ReleaseLog){ update->cli, sets.items[i], intent,
+                                                  .is_alone = update->has_stopped_other });
+}
+
+/* No rollback runs a job. A job of a complete release has succeeded, so what a later version of it has
+ * done must not hold up the units that wait for it. */
+static bool counts_as_run(const Change *change, bool is_complete) {
+        if (change->workload != WORKLOAD_JOB || change->kind < CHANGE_STATE)
+                return false;
+        return change->former_workload != WORKLOAD_JOB || (is_complete && change->has_failed);
+}
+
+/* Only a cluster that stores updates understands these. */
+static void complete_changes(const ReleasesRecord *releases, bool is_complete, Changes *changes) {
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                change->has_run = counts_as_run(change, is_complete);
+                if (change->kind == CHANGE_CREATE)
+                        change->home = releases_home(releases, change->name);
+        }
+}
+
+int carry_out_rollback(Update *update, Intent *intent) {
+        const Cli *cli = update->cli;
+        _cleanup_(release_log_done) ReleaseLog log = { cli, cli->options.set, intent };
+        RolloutPolicy policy = update_policy(update);
+        const Release *destination;
+        bool is_complete;
+        int code;
+
+        if (intent->release > 0 && !update->has_stopped_other &&
+            release_log_stop_other(cli, log.set, intent->release)) {
+                update->has_stopped_other = true;
+                return UPDATE_PLANS_AGAIN;
+        }
+        if (is_pausing(update))
+                log.number = intent->release;
+        else if (intent->release > 0)
+                release_log_rollback(&log, intent->release);
+        destination = releases_find(&log.before, intent->release);
+        is_complete = destination && destination->outcome == RELEASE_COMPLETE;
+        if (policy.update || cli->options.exact)
+                complete_changes(&log.before, is_complete, &intent->changes);
+
+        policy.runs = RUNS_ARE_LEFT;
+        policy.set = intent->set;
+        policy.keeps_secrets = !cli->options.to.is_given;
+        /* Without --to, named units return to versions that have not failed. */
+        policy.is_proven = intent->release > 0 ? is_complete : policy.keeps_secrets;
+        code = roll_out(update, intent, &policy, &log);
+        if (update_is_handed_over(update))
+                return code;
+        if (intent->release > 0)
+                end_release(update, &log);
+        else if (update->result.has_passed)
+                review_sets(update, intent);
+        return code;
+}

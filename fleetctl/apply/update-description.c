@@ -1,0 +1,360 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The description has every unit of the intent, changed or not, since the unchanged ones order the others
+ * and count as their replicas. It is stored like an attached file. */
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/apply/update.h"
+#include "fleetctl/client/deadline.h"
+#include "fleetctl/ssh/argv.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/unit/options/attached.h"
+
+/* --- the command --- */
+
+static void append_word(Buf *out, const char *prefix, const char *word) {
+        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+                                    "-_./@+";
+
+        if (!word)
+                return;
+        xbuf_append_string(out, prefix);
+        must(word[strspn(word, plain)] ? shell_quote(out, word) : buf_append_string(out, word));
+}
+
+/* Takes the command. `request` has all that makes two commands the same; their pace does not count. */
+static void name(Update *update, const char *set, Buf *command, Buf *request) {
+        UpdateRecord *record = &update->record;
+
+        xbuf_printf(request, "%d %s %d\n", record->kind, set ?: "", update->cli->options.no_revert);
+        unit_text_hash(request->data, request->n_bytes, record->request);
+        free_text(record->command);
+        record->command = xbuf_take_string(command);
+        free_text(record->set);
+        record->set = set && *set ? xstrdup(set) : NULL;
+}
+
+void update_name_apply(Update *update, const Intent *intent) {
+        _cleanup_(buf_done) Buf command = xbuf_make(), request = xbuf_make();
+        const Options *options = &update->cli->options;
+        const Folder *folder = &intent->folder;
+
+        xbuf_append_string(&command, "fleetctl apply");
+        append_word(&command, options->prune && *options->prune ? " --prune=" : " --prune",
+                    options->prune);
+        append_word(&command, " --set=", options->set);
+        append_word(&command, " --take-from=", options->take_from);
+        append_word(&command, " ", intent->name);
+
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units)
+                if (!unit->keeps_set)
+                        xbuf_printf(&request, "%s %s %d\n", unit->name,
+                                    changes_get(&intent->changes, unit->name)->becomes,
+                                    unit->desired);
+        xbuf_printf(&request, "%d %" PRIu64 "\n", options->prune != NULL, options->canary.value);
+        name(update, intent->set, &command, &request);
+}
+
+void update_name_rollback(Update *update, uint64_t release, const Found *found) {
+        _cleanup_(buf_done) Buf command = xbuf_make(), request = xbuf_make();
+        const Options *options = &update->cli->options;
+        const StrList *args = &update->cli->args;
+
+        xbuf_append_string(&command, "fleetctl rollback");
+        append_word(&command, " --set=", options->set);
+        if (release > 0)
+                xbuf_printf(&command, " --release=%" PRIu64, release);
+        if (options->exact)
+                xbuf_append_string(&command, " --exact");
+        if (options->to.is_given)
+                xbuf_printf(&command, " --to=%" PRIu64, options->to.value);
+        xbuf_printf(&request, "%s\n", command.data);
+        for (size_t i = 0; i < args->n_items; i++)
+                append_word(&command, " ", args->items[i]);
+        for (size_t i = 0; found && i < found->n_units; i++)
+                xbuf_printf(&request, "%s\n", found->units[i].name);
+        name(update, options->set, &command, &request);
+}
+
+void update_name_secret(Update *update, const char *secret) {
+        _cleanup_(buf_done) Buf command = xbuf_make(), request = xbuf_make();
+
+        append_word(&command, "fleetctl secret set ", secret);
+        xbuf_printf(&request, "%s\n", secret);
+        name(update, NULL, &command, &request);
+}
+
+/* --- flags --- */
+
+/* Those that the rollout itself depends on. */
+static const Flag stored_flags[] = {
+        UPDATE_FLAGS,
+        { .name = "canary", .metavar = "N", FLAG_SETS(canary) },
+        { .name = "to", .metavar = "N", FLAG_SETS(to) },
+};
+
+static void add_count(StrList *flags, const char *flag, Count count) {
+        if (count.is_given)
+                xstrlist_addf(flags, "--%s=%" PRIu64, flag, count.value);
+}
+
+static void write_flags(const Options *options, StrList *ret_flags) {
+        add_count(ret_flags, "parallel", options->parallel);
+        add_count(ret_flags, "healthy-for", options->healthy_for);
+        add_count(ret_flags, "block-attempts", options->block_attempts);
+        add_count(ret_flags, "canary", options->canary);
+        add_count(ret_flags, "to", options->to);
+        if (options->no_revert)
+                xstrlist_add(ret_flags, "--no-revert");
+}
+
+static int read_flags(const StrList *flags, Options *options, Diag *diag) {
+        const FlagTable *table = FLAG_TABLE(stored_flags);
+        _cleanup_(strlist_done) StrList words = { 0 };
+        size_t n_taken;
+
+        flags_set_defaults(table, options);
+        return flags_parse(&(FlagParse){ &table, 1, flags->items, flags->n_items }, options, &words,
+                           &n_taken, diag);
+}
+
+/* --- writing --- */
+
+static void list_attached(const UnitFile *file, StrList *hashes) {
+        AttachedFile attached;
+
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options)
+                if (attached_is_option(option) && attached_read(option, &attached, NULL) == 0)
+                        xstrlist_add_once(hashes, attached.hash);
+}
+
+/* `before` is the change of the unit before it in the description, or NULL. The result borrows. */
+static Unit describe_unit(const Intent *intent, const Change *change, const Change *before) {
+        const FolderUnit *wanted = folder_find(&intent->folder, change->name);
+        Unit unit = { .name = change->name,
+                      .replaces = change->replaces,
+                      .generation = change->current ? change->current->generation : 0 };
+
+        if (!wanted)
+                return unit;
+        unit.desired_state = job_state_to_string(change->desired);
+        unit.set = wanted->keeps_set ? NULL : intent->set;
+        if (!before || !streq(before->becomes, change->becomes))
+                unit.options = change->file;
+        return unit;
+}
+
+/* `units` has room for all changes, and borrows from them. */
+static int describe_units(Update *update, const Intent *intent, UpdateDescription *description,
+                          Diag *diag) {
+        const Changes *changes = &intent->changes;
+        _cleanup_(freep) Unit *changed = xcalloc(changes->n_items + 1, sizeof(Unit));
+        const Change *before = NULL;
+        size_t n_changed = 0;
+
+        strlist_done(&update->record.files);
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
+                /* The copies of a global unit that are restarted follow each other. */
+                if (before && streq(before->name, change->name))
+                        continue;
+                description->units[description->n_units++] = describe_unit(intent, change, before);
+                before = change;
+                if (!change_brings_content(change))
+                        continue;
+                changed[n_changed++].options = change->file;
+                list_attached(change->file, &update->record.files);
+        }
+        description->source = intent->name;
+        description->commit = intent->commit;
+        return attached_send_all(update->cli->client, changed, n_changed, diag);
+}
+
+int update_describe(Update *update, const Intent *intent, const char *secret, Diag *diag) {
+        _cleanup_(freep)
+                Unit *units = xcalloc(intent ? intent->changes.n_items + 1 : 1, sizeof(Unit));
+        _cleanup_(buf_done) Buf json = buf_make(ATTACHED_MAX_BYTES);
+        _cleanup_(strlist_done) StrList flags = { 0 };
+        UpdateDescription description = { .units = units, .secret = secret }; /* borrows */
+        int r = intent ? describe_units(update, intent, &description, diag) : 0;
+
+        write_flags(&update->cli->options, &flags);
+        description.flags = flags;
+        r = r ?: update_description_encode(&description, &json);
+        if (r == -ENOBUFS)
+                return diag_set(diag, -E2BIG, "its unit files are larger than %d bytes in all",
+                                ATTACHED_MAX_BYTES);
+        return r ?: client_put_file(update->cli->client, &json, update->record.description, diag);
+}
+
+/* --- reading --- */
+
+static int fetch(Client *client, const UpdateRecord *record, UpdateDescription *ret_description,
+                 Diag *diag) {
+        _cleanup_(buf_done) Buf json = { 0 };
+
+        return attached_fetch(client, record->description, &json, diag)
+                       ?: update_description_decode(json.data, json.n_bytes, ret_description, diag);
+}
+
+/* Fills in the folder, the units to destroy and the cluster. */
+static int read_intent(Client *client, const UpdateRecord *record,
+                       const UpdateDescription *description, Intent *intent, Diag *diag) {
+        const UnitFile *file = NULL;
+
+        FOREACH_IN_ARRAY (const Unit, unit, description->units, description->n_units) {
+                const JobState desired = job_state_from_string(unit->desired_state ?: "inactive");
+
+                file = unit->options ?: file;
+                if (!unit->name || !unit->replaces || desired < 0 || (unit->desired_state && !file))
+                        return diag_set(diag, -EBADMSG, "the description of the update is damaged");
+                if (!unit->desired_state) {
+                        xstrlist_add(&intent->gone, unit->name);
+                        continue;
+                }
+                folder_add(&intent->folder, unit->name, unit->name, file, desired);
+                intent->folder.units[intent->folder.n_units - 1].keeps_set = !unit->set;
+        }
+        folder_sort(&intent->folder);
+        return scope_read(client, &intent->folder, &intent->gone, record->set, &intent->cluster,
+                          diag);
+}
+
+/* The API refuses to change a unit that somebody has changed since the update began. It cannot know that
+ * of one that is missing now, or is to be pruned. Returns what was done to such a unit, or NULL. */
+static const char *find_later_request(const UpdateProgress *progress, const Change *change,
+                                      const Unit *before) {
+        if (change->kind == CHANGE_PRUNE)
+                return streq(change->replaces, before->replaces) ? NULL : "changed";
+        if (change->kind != CHANGE_CREATE)
+                return NULL;
+        if (before->generation > 0 || (progress->has_created && change->predecessors.n_items == 0))
+                return "destroyed";
+        return NULL;
+}
+
+static void check_later_requests(Update *update, Changes *changes) {
+        const UpdateDescription *description = &update->description;
+        UpdateRecord *record = &update->record;
+
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                const Unit *before = bsearch(&(Unit){ .name = change->name }, description->units,
+                                             description->n_units, sizeof(Unit), sort_units);
+                const char *what = before ? find_later_request(&record->progress, change, before)
+                                          : NULL;
+                Diag why;
+
+                if (before)
+                        change->seen_generation = before->generation ?: 1;
+                if (!what || record->state != UPDATE_RUNNING)
+                        continue;
+                (void)diag_set(&why, 0, "somebody has %s %s meanwhile", what, change->name);
+                must(update_set_error(record, why.message));
+                record->is_overruled = true;
+                record->state = UPDATE_PAUSING;
+        }
+}
+
+static int compare(Update *update, Intent *intent, Diag *diag) {
+        const UpdateDescription *description = &update->description;
+        const bool is_apply = update->record.kind == UPDATE_APPLY;
+        const Options *options = &update->cli->options;
+        int r = read_intent(update->cli->client, &update->record, description, intent, diag);
+
+        for (size_t i = 0; !intent->set && i < description->n_units; i++)
+                intent->set = description->units[i].set;
+        if (!intent->set && is_apply)
+                intent->set = update->record.set;
+        intent->name = description->source;
+        intent->commit = xstrdup_optional(description->commit);
+        intent->release = is_apply ? 0 : update->record.progress.release;
+        r = r
+                    ?: intent_find_changes(intent,
+                                           (ChangesOptions){ .set = intent->set,
+                                                             .takes_all = true,
+                                                             .gone = &intent->gone,
+                                                             .has_gates = is_apply,
+                                                             .leaves_jobs = !is_apply },
+                                           diag);
+        if (r < 0)
+                return r;
+
+        if (options->canary.is_given)
+                canaries_choose(&intent->changes, options->canary.value);
+        update_adapt_changes(update, &intent->changes);
+        check_later_requests(update, &intent->changes);
+        /* That may have made the update pause. */
+        update_adapt_changes(update, &intent->changes);
+        return 0;
+}
+
+int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent, Diag *diag) {
+        _cleanup_(update_list_done) UpdateList list = { 0 };
+        Cli *cli = update->cli;
+        int r = updates_list(cli->client, &list, diag);
+
+        FOREACH_IN_ARRAY (const UpdateRecord, record, list.items, list.n_items)
+                if (record->number == number && record->term == term && record->n_tries > 0 &&
+                    record->owner)
+                        must(update_record_copy(record, &update->record));
+        if (r == 0 && update->record.number == 0)
+                return diag_set(diag, -ECANCELED, "the leader has not taken it over for this term");
+
+        cli->client->owner = (ClientOwner){ number, term };
+        update->was_joined = update->has_stopped_other = true;
+        r = r ?: fetch(cli->client, &update->record, &update->description, diag);
+        r = r ?: read_flags(&update->description.flags, &cli->options, diag);
+        cli->options.by = update->record.by;
+        cli->options.set = update->record.set;
+        return r < 0 || update->description.secret ? r : compare(update, ret_intent, diag);
+}
+
+/* --- a repeated rollback --- */
+
+/* Has each unit the content that it had before the rollback, or the one that it got? */
+static bool is_untouched(const UpdateDescription *description, const Intent *intent) {
+        FOREACH_IN_ARRAY (const Unit, before, description->units, description->n_units) {
+                const FolderUnit *wanted = folder_find(&intent->folder, before->name);
+                const Unit *unit = snapshot_unit(&intent->cluster, before->name);
+                char hash[UNIT_HASH_BYTES];
+
+                if (!wanted || !unit || !unit->options || unit_desired(unit) != wanted->desired)
+                        return false;
+                must(unit_file_hash(unit->options, hash));
+                if (!streq(hash, before->replaces) &&
+                    !unit_file_equals(unit->options, wanted->file))
+                        return false;
+        }
+        return true;
+}
+
+static bool is_repeated(const UpdateRecord *record, const UpdateRecord *own) {
+        if (!streq(record->request, own->request) || record->is_outdated || record->is_overruled)
+                return false;
+        return record->state == UPDATE_COMPLETE ? record->n_tries > 0
+                                                : record->state != UPDATE_FAILED;
+}
+
+int update_find_earlier(const Update *update, Intent *intent, Diag *diag) {
+        _cleanup_(update_description_done) UpdateDescription description = { 0 };
+        Client *client = update->cli->client;
+        const UpdateRecord *earlier = NULL;
+        int r;
+
+        FOREACH_IN_ARRAY (const UpdateRecord, record, intent->updates.items,
+                          intent->updates.n_items)
+                if (is_repeated(record, &update->record))
+                        earlier = record;
+        /* If this command has stopped another, its own first plan is out of date. */
+        if (!earlier || (earlier->number == update->record.number && !update->was_joined))
+                return -ENOENT;
+        r = fetch(client, earlier, &description, diag)
+                    ?: read_intent(client, earlier, &description, intent, diag);
+        if (r == 0 && is_untouched(&description, intent))
+                return 0;
+        intent_done(intent);
+        intent_read_updates(client, intent);
+        return is_transient(r) ? r : -ENOENT;
+}

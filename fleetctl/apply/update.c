@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/apply/update.h"
+
+#include <errno.h>
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/deadline.h"
+#include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/env.h"
+#include "lib/model/entity/service.h"
+
+enum {
+        FOLLOW_POLL_MS = 500,
+        FOLLOW_RETRY_MS = 60 * 1000,
+};
+
+static const char handed_over[] =
+        "The cluster continues the update. The same command again joins it, and shows its outcome.";
+
+static bool is_stored(const Update *update) {
+        return update->record.number > 0;
+}
+
+static bool is_run_by_leader(const Update *update) {
+        return update->record.n_tries > 0;
+}
+
+int update_save(Update *update, Diag *diag) {
+        update->written_us = env_now_us(env_system());
+        return is_stored(update) ? updates_put(update->cli->client, &update->record, diag) : 0;
+}
+
+/* Ends this client's term. If the state is an active one, the leader takes over at once. */
+static int release(Update *update, UpdateState state, Diag *diag) {
+        update->record.state = state;
+        free_text(TAKE(update->record.owner));
+        return update_save(update, diag);
+}
+
+/* --- the beginning --- */
+
+static bool is_in_way_of_any(const UpdateList *list, bool (*counts)(const UpdateRecord *other),
+                             const UpdateRecord *own) {
+        FOREACH_IN_ARRAY (const UpdateRecord, other, list->items, list->n_items)
+                if (counts(other) && update_overlaps(other, own))
+                        return true;
+        return false;
+}
+
+/* Returns 0 also if the update cannot be stored, and runs without; or a negative errno with a message. */
+static int store(Update *update, const Intent *intent, const char *secret, Diag *diag) {
+        UpdateRecord *record = &update->record;
+        Client *client = update->cli->client;
+        const bool was_stored = is_stored(update);
+        int r;
+
+        free_text(record->by);
+        record->by = xstrdup(update->cli->options.by ?: client_author(client));
+        r = update_describe(update, intent, secret, diag) ?: updates_begin(client, record, diag);
+        update->written_us = env_now_us(env_system());
+        update->was_joined |= r == 0 && !was_stored && record->term > 1;
+        if (r == 0 || was_stored || is_transient(r) || r == -ESTALE)
+                return r;
+        if (r != -EOPNOTSUPP && r != -EPERM)
+                cli_warn("the cluster cannot finish this update without fleetctl: %s",
+                         diag->message);
+        *diag = (Diag){ 0 };
+        return 0;
+}
+
+int update_begin(Update *update, Intent *intent) {
+        UpdateRecord *record = &update->record;
+        const Changes *changes = &intent->changes;
+        Diag diag = { 0 };
+        int r = 0;
+
+        strlist_done(&record->services);
+        strlist_done(&record->covers);
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
+                const ServiceName service = service_name(change->name);
+
+                xstrlist_add_once(&record->covers, service.text);
+                if (change->kind > CHANGE_LATER)
+                        xstrlist_add_once(&record->services, service.text);
+        }
+        if (!update->was_joined) {
+                strlist_done(&record->progress.placed);
+                strlist_done(&record->progress.swaps);
+                resume_note_plan(changes, &record->progress);
+                record->progress.release = intent->release;
+        }
+        /* An update that changes nothing is stored only to stop another. */
+        if (!intent->is_cluster_old &&
+            (is_stored(update) || record->services.n_items > 0 ||
+             is_in_way_of_any(&intent->updates, update_is_notable, record)))
+                r = store(update, intent, NULL, &diag);
+        if (r < 0)
+                return update_fail(update, "Nothing was changed", r, &diag);
+        /* One that has just ended may have changed units after they were read. */
+        record->has_stopped_other |= is_stored(update) &&
+                                     is_in_way_of_any(&intent->updates, update_is_active, record);
+        if (record->has_stopped_other && !update->has_stopped_other) {
+                update->has_stopped_other = true;
+                (void)fprintf(stderr, "%s that is in progress\n",
+                              update->was_joined ? "Joining the update" : "Stopping the update");
+                return UPDATE_PLANS_AGAIN;
+        }
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                if (is_stored(update))
+                        change->seen_generation = change->current ? change->current->generation : 1;
+        update_adapt_changes(update, &intent->changes);
+        return EXIT_OK;
+}
+
+int update_begin_secret(Update *update, const char *name, Diag *diag) {
+        update_name_secret(update, name);
+        must(strlist_copy(&update->record.services, &update->record.covers));
+        return store(update, NULL, name, diag);
+}
+
+int update_run(Update *update, int (*once)(Update *update)) {
+        int code;
+
+        do
+                code = once(update);
+        while (code == UPDATE_PLANS_AGAIN);
+        return update_end(update, code);
+}
+
+/* --- the rollout --- */
+
+RolloutPolicy update_policy(Update *update) {
+        RolloutPolicy policy = rollout_policy(&update->cli->options);
+
+        policy.update = is_stored(update) ? &update->record : NULL;
+        /* A global unit stays on the machines that it has reached. */
+        policy.n_canaries = update->record.state == UPDATE_PAUSING
+                                    ? 1
+                                    : update->cli->options.canary.value;
+        return policy;
+}
+
+void update_adapt_changes(Update *update, Changes *changes) {
+        if (!update->was_joined)
+                return;
+        resume_adapt_changes(&update->record, changes);
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                update->is_begun |= change->is_begun;
+}
+
+static void on_signal(Update *update) {
+        const bool pauses = interrupt_is_by_user();
+
+        if (update->release && (pauses || !is_stored(update)))
+                release_log_interrupt(update->release);
+        (void)release(update, pauses ? UPDATE_PAUSING : update->record.state, &(Diag){ 0 });
+        interrupt_release();
+}
+
+/* A heartbeat that does not arrive is no reason to stop: the wait finds out what is wrong. */
+static int on_wait(void *userdata, Diag *diag) {
+        Update *update = userdata;
+        Diag why = { 0 };
+
+        if (interrupt_is_pending())
+                on_signal(update);
+        if (env_now_us(env_system()) - update->written_us < (uint64_t)UPDATE_HEARTBEAT_S * US_PER_S)
+                return 0;
+        if (update_save(update, &why) == -ECANCELED)
+                return diag_set(diag, -ECANCELED, "%s", why.message);
+        return update->release ? release_log_beat(update->release, diag) : 0;
+}
+
+static void catch_signals(const Update *update, const char *advice) {
+        _cleanup_(freep) char *paused = xformat(
+                "%s\nThe cluster sees the copies through that are being replaced.", advice);
+
+        if (is_stored(update))
+                interrupt_catch(paused, handed_over);
+        else
+                interrupt_catch(advice, advice);
+}
+
+void update_watch(Update *update, const char *advice) {
+        update->is_under_way = true;
+        catch_signals(update, advice);
+        client_set_on_wait(update->cli->client, on_wait, update);
+}
+
+int update_fail(Update *update, const char *context, int error, const Diag *diag) {
+        update->result.error = error;
+        update->result.why = *diag;
+        return cli_fail_because(context, error, diag);
+}
+
+bool update_is_handed_over(const Update *update) {
+        return is_stored(update) &&
+               (update->cli->client->owner.is_lost || is_transient(update->result.error));
+}
+
+/* --- the end --- */
+
+static void print_status(FILE *stream, const char *prefix, const UpdateRecord *record) {
+        _cleanup_(buf_done) Buf text = xbuf_make();
+
+        must(update_append_status(record, &text));
+        (void)fflush(stdout);
+        text_print_line(stream, "%s%s", prefix, text.data);
+}
+
+/* Replaces the record by the stored one. */
+static int read_again(Update *update, Diag *diag) {
+        _cleanup_(update_list_done) UpdateList list = { 0 };
+        const Deadline deadline = deadline_begin(FOLLOW_RETRY_MS);
+        int r;
+
+        do
+                r = updates_list(update->cli->client, &list, diag);
+        while (deadline_retries(&deadline, r));
+        FOREACH_IN_ARRAY (UpdateRecord, record, list.items, list.n_items)
+                if (record->number == update->record.number) {
+                        update_record_done(&update->record);
+                        must(update_record_copy(record, &update->record));
+                        return 0;
+                }
+        return r ?: diag_set(diag, -ENOENT, "the cluster no longer has it");
+}
+
+/* The leader has taken this client for gone, or the same command has joined the update. */
+static int follow(Update *update) {
+        const UpdateRecord *record = &update->record;
+        Diag diag = { 0 };
+        int r = read_again(update, &diag);
+
+        if (r == 0 && record->is_overruled)
+                return EXIT_FAILED;
+        if (r == 0 && update_is_active(record))
+                (void)fputs("Waiting for the outcome of the update\n", stderr);
+        catch_signals(update, "The update is interrupted; the same command finishes it");
+        while (r == 0 && update_is_active(record) && !record->is_overruled) {
+                if (interrupt_is_by_user())
+                        (void)release(update, UPDATE_PAUSING, &diag);
+                if (interrupt_is_pending())
+                        interrupt_release();
+                sleep_ms(FOLLOW_POLL_MS);
+                r = read_again(update, &diag);
+        }
+        if (r < 0)
+                return cli_fail_because("Cannot tell how the update has ended", r, &diag);
+        if (record->state != UPDATE_COMPLETE && record->state != UPDATE_CANARY) {
+                print_status(stderr, "The ", record);
+                return EXIT_FAILED;
+        }
+        print_status(stdout, "The ", record);
+        return EXIT_OK;
+}
+
+/* Has a later request stopped the rollout, after this update had changed something? */
+static bool is_overruled_now(const Update *update) {
+        const int error = update->result.error;
+
+        return (error == -EREMOTEIO || error == -ESTALE || error == -ECANCELED) &&
+               (update->result.has_asked || update->is_begun);
+}
+
+static UpdateState final_state(const Update *update, int code) {
+        const RolloutResult *result = &update->result;
+        const UpdateRecord *record = &update->record;
+
+        /* A command that has joined an update and cannot plan it leaves it as it was. */
+        if (!update->is_under_way && update->was_joined && !is_run_by_leader(update))
+                return record->state;
+        if (record->state == UPDATE_RUNNING && is_overruled_now(update))
+                return UPDATE_PAUSING;
+        if (result->has_failed)
+                return UPDATE_FAILED;
+        if (record->is_overruled)
+                return UPDATE_SUPERSEDED;
+        if (code == EXIT_OK && !result->has_more)
+                return UPDATE_COMPLETE;
+        if (code == EXIT_OK)
+                return record->state == UPDATE_PAUSING ? UPDATE_PAUSED : UPDATE_CANARY;
+        return result->error < 0 || result->has_passed ? UPDATE_FAILED : UPDATE_PAUSED;
+}
+
+static void note_error(Update *update, UpdateState state) {
+        const StrList *failed = &update->record.progress.failed;
+        Diag why = update->result.why;
+
+        if (state == UPDATE_FAILED && failed->n_items > 0)
+                (void)diag_set(&why, 0, "%s has failed with its new version", failed->items[0]);
+        if (*why.message || state == UPDATE_COMPLETE || state == UPDATE_CANARY)
+                must(update_set_error(&update->record, *why.message ? why.message : NULL));
+}
+
+/* The leader's child only exits if the cluster does not answer: the leader tries again. */
+static int end_stored(Update *update, int code) {
+        const UpdateState state = final_state(update, code);
+        const ClientOwner *owner = &update->cli->client->owner;
+        Diag diag = { 0 };
+
+        if (!update_is_handed_over(update)) {
+                update->record.is_overruled |= state == UPDATE_PAUSING && is_overruled_now(update);
+                note_error(update, state);
+                (void)release(update, state, &diag);
+                return code;
+        }
+        if (is_run_by_leader(update))
+                return cli_fail("%s", update->result.why.message);
+        if (owner->is_lost)
+                return follow(update);
+        (void)release(update, update->record.state, &diag);
+        return cli_fail("%s", handed_over);
+}
+
+int update_end(Update *update, int code) {
+        if (is_stored(update))
+                code = end_stored(update, code);
+        if (update->cli->client) {
+                client_set_on_wait(update->cli->client, NULL, NULL);
+                update->cli->client->owner = (ClientOwner){ 0 };
+        }
+        interrupt_release();
+        update_record_done(&update->record);
+        update_description_done(&update->description);
+        rollout_result_done(&update->result);
+        return code;
+}
+
+void update_note_all(Client *client, const char *set, const StrList *services) {
+        _cleanup_(update_list_done) UpdateList list = { 0 };
+        const UpdateRecord asked = { .set = set, .covers = services ? *services : (StrList){ 0 } };
+
+        (void)updates_list(client, &list, &(Diag){ 0 });
+        FOREACH_IN_ARRAY (const UpdateRecord, record, list.items, list.n_items)
+                if (update_is_notable(record) && update_overlaps(record, &asked))
+                        print_status(stderr, "Note: ", record);
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* An apply, a rollback or the rollout of a secret, as its owner sees it (lib/model/record/update.h).
+ *
+ *     command:        plan -> update_begin() -+-> carry_out_*() -> update_end()
+ *     resume-update:  update_load() ----------+
+ *
+ * If the cluster is too old, the user is no admin or the update is too large, it is not stored. The same
+ * functions then run it in this process alone. */
+
+#include "fleetctl/apply/release.h"
+#include "fleetctl/units/found.h"
+
+/* In place of an exit code: another update was changing the units while they were read. It has stopped
+ * by now, so the command must plan again. */
+enum { UPDATE_PLANS_AGAIN = -1 };
+
+/* Set `cli` and `record.kind`, and zero the rest. */
+typedef struct Update {
+        Cli *cli;             /* borrowed */
+        UpdateRecord record;  /* its number is 0 unless it is stored */
+        RolloutResult result; /* of its latest rollout */
+
+        /* Private to this folder. */
+        UpdateDescription description; /* of update_load() */
+        ReleaseLog *release;           /* borrowed while that is written, or NULL */
+        uint64_t resumes;              /* as in ReleaseLog */
+        uint64_t written_us;
+        bool has_stopped_other;
+        bool was_joined;   /* it had another owner before */
+        bool is_under_way; /* update_watch() has been called */
+        bool is_begun;     /* an earlier owner has changed units */
+} Update;
+
+/* --- update.c: owning an update. */
+
+/* Call `once` until it returns an exit code, and then update_end(). */
+int update_run(Update *update, int (*once)(Update *update));
+
+/* Store the intent as the update, whose command has been named. This stops the earlier updates that are
+ * in its way, or joins the one of the same command. Returns EXIT_OK, UPDATE_PLANS_AGAIN, or EXIT_FAILED
+ * after printing why. */
+int update_begin(Update *update, Intent *intent);
+
+/* The same for a secret, whose users are in `record.services`. Returns 0, or a negative errno with a
+ * message. */
+int update_begin_secret(Update *update, const char *name, Diag *diag);
+
+/* The policy for the command's flags and this update. */
+RolloutPolicy update_policy(Update *update);
+
+/* resume_adapt_changes(), if the update has had another owner. */
+void update_adapt_changes(Update *update, Changes *changes);
+
+/* From now on, send heartbeats during waits, and let a signal pause the update or hand it over.
+ * `advice` says how to finish it; it is copied. May be repeated. */
+void update_watch(Update *update, const char *advice);
+
+/* Write the record, if it is stored. Returns as updates_put(). */
+int update_save(Update *update, Diag *diag);
+
+/* cli_fail_because(), and note the error as the update's result. */
+int update_fail(Update *update, const char *context, int error, const Diag *diag);
+
+/* Is the rest of the update up to another owner, because it has one or the cluster does not answer? */
+bool update_is_handed_over(const Update *update);
+
+/* Record the outcome, and free everything. If another owner has continued the update, wait for its
+ * outcome instead. Returns the exit code. */
+int update_end(Update *update, int code);
+
+/* Say on stderr who runs the updates of this set or of these services, and how those have ended that
+ * failed without their client. Either may be NULL. */
+void update_note_all(Client *client, const char *set, const StrList *services);
+
+/* --- update-description.c: what is stored of a command. Unless noted, these return 0, or a negative
+ * errno with a message. */
+
+/* Set the record's command, request and set: for an apply; for a rollback to this release, or of the
+ * units in `found` if that is not NULL; for a secret. */
+void update_name_apply(Update *update, const Intent *intent);
+void update_name_rollback(Update *update, uint64_t release, const Found *found);
+void update_name_secret(Update *update, const char *name);
+
+/* Upload the description of the intent or, if that is NULL, of the secret, and the attached files. Sets
+ * their hashes in the record. Also returns -E2BIG, and -EPERM if the user is no admin. */
+int update_describe(Update *update, const Intent *intent, const char *secret, Diag *diag);
+
+/* Become the owner for which the leader has begun this term. Sets the flags of the command, and compares
+ * the description with the cluster, unless it is that of a secret. Also returns -ECANCELED if the term
+ * has ended. The caller calls intent_done(). */
+int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent, Diag *diag);
+
+/* A second rollback of units would undo the first. So if the same command has not finished its update,
+ * or the cluster has done that, fill in the intent's folder and cluster from there. Else returns
+ * -ENOENT. */
+int update_find_earlier(const Update *update, Intent *intent, Diag *diag);
+
+/* --- carry-out.c and secret-update.c: the rollout with its records. These print what happens, and
+ * return the exit code. */
+
+/* These two may also return UPDATE_PLANS_AGAIN. */
+int carry_out_apply(Update *update, Intent *intent);
+int carry_out_rollback(Update *update, Intent *intent);
+
+/* For a later owner: roll the users of the secret, or continue its revert. */
+int carry_out_secret(Update *update, const char *name);
+
+/* The whole command: give a secret a value, and roll the units that use it. */
+int secret_update(Cli *cli, const char *name, const Buf *value);

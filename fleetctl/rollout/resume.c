@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The next owner of a stored update compares its description with the cluster, as a repeated command
+ * would. Each unit's record says whether this update has made its last request, and the update's
+ * progress has the rest. */
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/run.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
+
+void resume_note_plan(const Changes *changes, UpdateProgress *progress) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
+                if (change->kind == CHANGE_LATER)
+                        continue;
+                if (change_places(change))
+                        xstrlist_add(&progress->placed, change->name);
+                for (size_t i = 0; i < change->predecessors.n_items; i++)
+                        xstrlist_addf(&progress->swaps, "%s %s", change->name,
+                                      change->predecessors.items[i]);
+        }
+}
+
+/* A prediction no longer finds a swap once the predecessors are gone. Returns whether they are. */
+static bool restore_swap(const UpdateProgress *progress, const Changes *changes, Change *change) {
+        const size_t n_bytes = strlen(change->name);
+        bool is_out = false;
+
+        strlist_done(&change->predecessors);
+        for (size_t i = 0; change->kind > CHANGE_SET && i < progress->swaps.n_items; i++) {
+                const char *swap = progress->swaps.items[i];
+                const Change *old = begins_with(swap, change->name) && swap[n_bytes] == ' '
+                                            ? changes_search(changes, swap + n_bytes + 1)
+                                            : NULL;
+
+                if (!old || old->kind != CHANGE_PRUNE)
+                        continue;
+                xstrlist_add(&change->predecessors, old->name);
+                is_out |= change_is_swapped_out(old);
+        }
+        return is_out;
+}
+
+/* For a unit whose last request is the update's. It may only be loaded until its turn comes, or have the
+ * secret's value that is being taken back. */
+static bool has_begun(const UpdateProgress *progress, const Change *change) {
+        if (change->kind != CHANGE_CONTENT)
+                return change->kind != CHANGE_STATE;
+        return change->current->former ||
+               strlist_has(&progress->failed, service_name(change->name).text);
+}
+
+static void adapt(const UpdateRecord *update, const Changes *changes, Change *change) {
+        const Unit *current = change->current;
+        const bool is_ours = current && current->update == update->number;
+        const bool is_swapping = restore_swap(&update->progress, changes, change);
+
+        change->is_placed = strlist_has(&update->progress.placed, change->name);
+        /* It has failed since it was requested. A start would try the version, or run the job, again. */
+        if (is_ours && change->kind == CHANGE_STATE && unit_desired(current) == change->desired &&
+            !change->is_stopped && !change->differs)
+                change->kind = CHANGE_AWAIT;
+        change->is_begun = is_swapping || (is_ours && has_begun(&update->progress, change));
+}
+
+static void leave_unless_begun(const UpdateRecord *update, Change *change) {
+        const bool is_taken = strlist_has(&update->taken, service_name(change->name).text);
+
+        if (change->kind == CHANGE_NONE && !is_taken)
+                return;
+        if (is_taken || !change->is_begun ||
+            (change->kind == CHANGE_PRUNE && !change->is_unconfirmed)) {
+                change->kind = CHANGE_LATER;
+                change->is_begun = false;
+        }
+}
+
+/* A swap needs its predecessors among the units to be pruned. */
+static void drop_left_swap(const Changes *changes, Change *change) {
+        for (size_t i = 0; i < change->predecessors.n_items; i++)
+                if (changes_search(changes, change->predecessors.items[i])->kind != CHANGE_PRUNE) {
+                        change->kind = CHANGE_LATER;
+                        return;
+                }
+}
+
+void resume_adapt_changes(const UpdateRecord *update, Changes *changes) {
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                if (change->kind != CHANGE_LATER)
+                        adapt(update, changes, change);
+        if (update->state != UPDATE_PAUSING)
+                return;
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                leave_unless_begun(update, change);
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
+                drop_left_swap(changes, change);
+}

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/record/update.h"
+
+#include <inttypes.h>
+
+#include "lib/base/text.h"
+#include "lib/model/json/fields.h"
+#include "lib/model/record/versions.h"
+
+/* --- JSON --- */
+
+static const FieldWord kinds[_UPDATE_KIND_MAX] = {
+        [UPDATE_APPLY] = "apply",
+        [UPDATE_ROLLBACK] = "rollback",
+        [UPDATE_SECRET] = "secret",
+};
+static const FieldWords kind_words = { kinds, _UPDATE_KIND_MAX, "is not the kind of an update" };
+
+static const FieldWord states[_UPDATE_STATE_MAX] = {
+        [UPDATE_RUNNING] = "running",       [UPDATE_PAUSING] = "pausing",
+        [UPDATE_PAUSED] = "paused",         [UPDATE_CANARY] = "canary",
+        [UPDATE_COMPLETE] = "complete",     [UPDATE_FAILED] = "failed",
+        [UPDATE_SUPERSEDED] = "superseded", [UPDATE_ABANDONED] = "abandoned",
+};
+static const FieldWords state_words = { states, _UPDATE_STATE_MAX,
+                                        "is not the state of an update" };
+
+static int update_finish(void *value, Diag *diag) {
+        const UpdateRecord *record = value;
+
+        if (record->set && !unit_set_is_valid(record->set))
+                return diag_set(diag, -EBADMSG, "\"set\" is not the name of a set");
+        return field_check_units("services", &record->services, diag);
+}
+
+static const Field update_fields[] = {
+        { "at", MEMBER(UpdateRecord, at_s) },
+        { "blameless", MEMBER(UpdateRecord, progress.blameless) },
+        { "by", MEMBER(UpdateRecord, by) },
+        { "command", MEMBER(UpdateRecord, command) },
+        { "covers", MEMBER(UpdateRecord, covers) },
+        { "created", MEMBER(UpdateRecord, progress.has_created) },
+        { "description", MEMBER(UpdateRecord, description), FIELD_REQUIRED },
+        { "error", MEMBER(UpdateRecord, error) },
+        { "failed", MEMBER(UpdateRecord, progress.failed) },
+        { "files", MEMBER(UpdateRecord, files) },
+        { "kind", MEMBER_WORD(UpdateRecord, kind), FIELD_ALWAYS },
+        { "nonce", MEMBER(UpdateRecord, nonce) },
+        { "number", MEMBER(UpdateRecord, number) },
+        { "outdated", MEMBER(UpdateRecord, is_outdated) },
+        { "overruled", MEMBER(UpdateRecord, is_overruled) },
+        { "owner", MEMBER(UpdateRecord, owner) },
+        { "placed", MEMBER(UpdateRecord, progress.placed) },
+        { "release", MEMBER(UpdateRecord, progress.release) },
+        { "request", MEMBER(UpdateRecord, request), FIELD_REQUIRED },
+        { "secretBefore", MEMBER(UpdateRecord, progress.secret_before) },
+        { "secretFailed", MEMBER(UpdateRecord, progress.secret_failed) },
+        { "services", MEMBER(UpdateRecord, services) },
+        { "set", MEMBER(UpdateRecord, set) },
+        { "state", MEMBER_WORD(UpdateRecord, state), FIELD_ALWAYS },
+        { "stoppedOther", MEMBER(UpdateRecord, has_stopped_other) },
+        { "swaps", MEMBER(UpdateRecord, progress.swaps) },
+        { "taken", MEMBER(UpdateRecord, taken) },
+        { "term", MEMBER(UpdateRecord, term) },
+        { "tries", MEMBER(UpdateRecord, n_tries) },
+};
+const Schema update_record_schema = {
+        SCHEMA(UpdateRecord, update_fields), "an update", update_finish,
+        LINKS({ "kind", .words = &kind_words }, { "state", .words = &state_words })
+};
+
+static const Field list_fields[] = {
+        { "updates", MEMBER_ARRAY(UpdateList, items, n_items), FIELD_ALWAYS },
+};
+const Schema update_list_schema = { SCHEMA(UpdateList, list_fields),
+                                    LINKS({ "updates", .element = &update_record_schema }) };
+
+static const Field description_fields[] = {
+        { "commit", MEMBER(UpdateDescription, commit) },
+        { "flags", MEMBER(UpdateDescription, flags) },
+        { "secret", MEMBER(UpdateDescription, secret) },
+        { "source", MEMBER(UpdateDescription, source) },
+        { "units", MEMBER_ARRAY(UpdateDescription, units, n_units) },
+};
+const Schema update_description_schema = { SCHEMA(UpdateDescription, description_fields),
+                                           LINKS({ "units", .element = &unit_schema }) };
+
+/* --- owners --- */
+
+static int replace_text(const char **text, const char *other) {
+        const char *copy = NULL;
+
+        if (text_copy(other, &copy) < 0)
+                return -ENOMEM;
+        free_text(*text);
+        *text = copy;
+        return 0;
+}
+
+int update_set_owner(UpdateRecord *record, const char *owner) {
+        record->term++;
+        return replace_text(&record->owner, owner);
+}
+
+int update_set_error(UpdateRecord *record, const char *error) {
+        return replace_text(&record->error, error);
+}
+
+int update_pause_restored(UpdateRecord *record) {
+        record->state = UPDATE_PAUSED;
+        return update_set_owner(record, NULL)
+                       ?: update_set_error(record, "the store was restored from a backup");
+}
+
+bool update_overlaps(const UpdateRecord *record, const UpdateRecord *later) {
+        for (size_t i = 0; i < record->services.n_items; i++)
+                if (strlist_has(&later->covers, record->services.items[i]))
+                        return true;
+        return record->set && streq_optional(record->set, later->set);
+}
+
+int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
+        Diag why;
+
+        for (size_t i = 0; i < record->services.n_items; i++)
+                if (strlist_has(&later->covers, record->services.items[i]) &&
+                    strlist_add_once(&record->taken, record->services.items[i]) < 0)
+                        return -ENOMEM;
+        record->is_overruled = true;
+        record->state = record->taken.n_items < record->services.n_items ? UPDATE_PAUSING
+                                                                         : UPDATE_SUPERSEDED;
+        (void)diag_set(&why, 0, "another command has taken over: %.300s, by %s",
+                       later->command ?: kinds[later->kind], later->by ?: "an unknown user");
+        return update_set_owner(record, NULL) ?: update_set_error(record, why.message);
+}
+
+/* --- words --- */
+
+bool update_is_notable(const UpdateRecord *record) {
+        if (update_is_active(record))
+                return true;
+        return !record->is_outdated && record->n_tries > 0 &&
+               (record->state == UPDATE_FAILED || record->state == UPDATE_ABANDONED);
+}
+
+static int append_state(const UpdateRecord *record, Buf *out) {
+        if (record->state == UPDATE_ABANDONED)
+                return buf_printf(out, "was given up by the leader after %" PRIu32 " tries",
+                                  record->n_tries);
+        if (record->state == UPDATE_FAILED)
+                return buf_append_string(out, "has failed");
+        if (record->state == UPDATE_CANARY)
+                return buf_append_string(out, "has stopped after its canaries");
+        if (!update_is_active(record))
+                return buf_printf(out, "is %s", states[record->state]);
+        if (!record->owner)
+                return buf_append_string(out, "waits for the leader to take over");
+        return buf_printf(out, "is being %s by %s",
+                          record->state == UPDATE_RUNNING ? "run" : "paused", record->owner);
+}
+
+int update_append_status(const UpdateRecord *record, Buf *out) {
+        int r = buf_printf(out, "update %" PRIu32 " (%s, by %s) ", record->number,
+                           record->command ?: kinds[record->kind], record->by ?: "an unknown user");
+
+        r = r ?: append_state(record, out);
+        return r == 0 && record->error ? buf_printf(out, "; last error: %s", record->error) : r;
+}
