@@ -2,6 +2,7 @@
 """Releases with real processes, secrets, signals and git. tests/sim/simulate-releases draws the sequences."""
 
 import json
+import signal
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -75,13 +76,12 @@ class Releases(UpdateTest):
 
     def test_ctrl_c_says_how_to_go_on(self):
         self.put_folder(web(2))
-        output = self.desk.root / "var/tmp/said"
-        self.desk.exec("systemd-run", "-qG", "-uinterrupted", "-pStandardOutput=truncate:/var/tmp/said", "fleetctl", "apply", "--healthy-for=8", FOLDER).ok()
+        apply = self.begin("apply", "--healthy-for=4", FOLDER, has_terminal=True)
         self.assert_alive(replicas(2, 1), timeout_s=20)
         self.assertEqual(self.service()["update"], "in progress")
-        self.desk.exec("systemctl", "kill", "-sINT", "interrupted").ok()
-        wait_for(lambda: not self.desk.is_active("interrupted"), what="fleetctl has ended")
-        self.assertIn(f"The update is interrupted; to finish it: fleetctl apply {FOLDER}; to take it back:", output.read_text())
+        self.assertIn(f"The update is interrupted; to finish it: fleetctl apply {FOLDER}; to take it back:", apply.end(signal.SIGINT))
+        self.await_update("paused")
+        self.assert_alive(replicas(2, 1))
         self.assert_unfinished("interrupted", "was interrupted")
 
         number = self.releases()[0]["number"]
@@ -139,14 +139,14 @@ class WaysBack(UpdateTest):
 
         self.deploy(files(1, 1))
         # The later apply changes nothing, or the job.
-        for version, later_migration, said in (2, 2, "is rolling the set site back"), (3, 4, r"taken over the set site, with release \d+ by root@m1"):
+        for version, later_migration in (2, 2), (3, 4):
             self.mark("slow")
             self.put_folder(files(version, version))
             earlier = self.in_background("apply", FOLDER)
             wait_for(lambda v=version: ("migrate", v) in self.starts())
             self.put_folder(files(later_migration, 1))
             later = self.in_background("apply", FOLDER)
-            self.assertRegex(earlier.result().err, said)
+            self.assertIn(f"another command has taken over: fleetctl apply {FOLDER}, by root@m1", earlier.result().err)
             self.assertEqual(earlier.result().rc, 1)
             self.unmark("slow")
             later.result().ok()
@@ -198,3 +198,39 @@ class WaysBack(UpdateTest):
         self.assert_alive([("web@1", 1)])
         self.assertEqual([self.stored_version(f"web@{i}") for i in (1, 2)], [1, 1])
         self.assertEqual(self.outcomes()[:2], ["rolled back", "complete"])
+
+    def test_an_exact_rollback_crosses_a_rename(self):
+        data = {"db.service": server(1, fleet=["Data=local"])}
+        self.deploy({"filler.service": pinned(1, self.here)})
+        first = {**data, "redis.service": server(1), "web@.service": server(1, fleet=["Instances=2", "WaitFor=redis.service"]), "idle.service": server(1),
+                 "fleet.states": "idle.service loaded\n"}
+        self.apply(first, "--prune", "--healthy-for=0")
+        (db,) = (process for process in self.processes() if process.unit == "db")
+        second = {"cache.service": pinned(2, f"MachineMetadata=hostname={db.machine}"), "web@.service": server(2, fleet=["Instances=3"]), "idle.service": server(2)}
+        self.apply(second, "--prune", "--healthy-for=0")
+
+        self.assertRegex(self.fleetctl("rollback", "--set=site", code=1), r"run: fleetctl rollback --set=site --release=\d+ --exact")
+        self.fleetctl("rollback", "--set=site", "--exact", "--healthy-for=0")
+        after = self.assert_alive([("db", 1), ("redis", 1), *replicas(1, 1)])
+        self.assertEqual(after[0].machine, db.machine)
+        self.assertIn("The units are there already", self.fleetctl("rollback", "--set=site", "--exact"))
+        self.assert_untouched(after)
+        self.put_folder(first)
+        self.fleetctl("plan", "--exit-code", "--prune", FOLDER)
+
+    def test_a_failed_job_of_a_later_release_holds_nothing_up(self):
+        def files(version, commands="true"):
+            return {"migrate.service": job(version, commands), "web@.service": server(version, fleet=["Instances=1", "WaitFor=migrate.service"])}
+
+        self.deploy(files(1))
+        self.apply(files(2, EXITS_1), code=1)
+        self.fleetctl("rollback", "--set=site")
+        self.fleetctl("scale", "--healthy-for=0", "web@.service=2")
+        self.assert_alive(replicas(1, 1))
+        self.assertEqual(sorted(self.runs_of("migrate")), [1, 2])
+
+    def test_a_failed_successor_gives_way_to_the_unit_that_it_conflicts_with(self):
+        old = {"old.service": pinned(1, self.here)}
+        self.deploy(old)
+        self.apply({"new.service": server(2, EXITS_1_SOON, unit=["Conflicts=old.service"], fleet=[self.here])}, "--prune", code=1)
+        self.assert_alive([("old", 1)])

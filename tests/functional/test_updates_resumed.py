@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Updates that follow an unfinished one: after an interruption, a canary, a failed job, a stop or a change of scale."""
 
+import signal
+
 from harness import wait_for
 from updates import EXITS_1, FOLDER, SCRATCH, UpdateTest, job, replicas, server
 
@@ -11,11 +13,14 @@ def web(version, fault="true", n=2, **sections):
 
 class Resumed(UpdateTest):
     def interrupt_apply(self, files, *flags, once):
-        """Kill fleetctl as soon as the condition holds."""
+        """Kill fleetctl as soon as the condition holds. Nobody takes the update over, as in a cluster of an older version."""
         self.put_folder(files)
-        self.desk.exec("systemd-run", "--quiet", "--collect", "--unit=interrupted-apply", "fleetctl", "apply", "--healthy-for=600", *flags, FOLDER).ok()
+        apply = self.begin("apply", "--healthy-for=600", *flags, FOLDER)
         wait_for(once, what="the apply has come far enough")
-        self.desk.exec("systemctl", "stop", "interrupted-apply").ok()
+        apply.end(signal.SIGKILL)
+        update = self.last_update()
+        self.desk.api("PUT", f"/fleet/v1/updates/{update['number']}", {**update, "state": "paused"})
+        self.await_update("paused")
 
     def process_of(self, version):
         return next((process for process in self.processes() if process.version == version), None)

@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """For tests of updates: services that have a version and may have a fault, and what the machines' own processes and files say about them."""
 
+import contextlib
+import os
 import shutil
+import signal
+import subprocess
+import tempfile
 from collections import namedtuple
+from pathlib import Path
 
-from harness import ClusterTest, wait_for
+from harness import MACHINE_ENV, ClusterTest, wait_for
 
 SCRATCH = "/var/tmp/updates"  # on each machine; it survives a reboot, and each test finds it empty
 FOLDER = "/root/units/site"
@@ -54,6 +60,43 @@ def processes_of(machine):
     return found
 
 
+class Background:
+    """A fleetctl that runs on a machine while the test continues. With `has_terminal`, its standard input is a terminal."""
+
+    def __init__(self, machine, arguments, has_terminal):
+        self.terminal = os.openpty() if has_terminal else ()
+        self.output = tempfile.TemporaryFile("w+")
+        command = ["nsenter", "-t", str(machine.lab.pid("machine", machine.name)), "-a", "-r", "-w", "fleetctl", *arguments]
+        self.process = subprocess.Popen(command, stdin=self.terminal[1] if has_terminal else subprocess.DEVNULL, stdout=self.output,
+                                        stderr=subprocess.STDOUT, env=MACHINE_ENV)
+
+    def send(self, number):
+        """Send a signal to fleetctl, which is a child of nsenter."""
+        pid = self.process.pid
+        os.kill(int(Path(f"/proc/{pid}/task/{pid}/children").read_text()), number)
+
+    def said(self):
+        return os.pread(self.output.fileno(), 1 << 20, 0).decode()
+
+    def wait(self):
+        """Return the exit code."""
+        return self.process.wait(120)
+
+    def end(self, number):
+        """Send a signal, and return the output once fleetctl has ended."""
+        self.send(number)
+        self.wait()
+        return self.said()
+
+    def close(self):
+        with contextlib.suppress(OSError, ValueError):
+            self.send(signal.SIGKILL)
+        self.wait()
+        self.output.close()
+        for fd in self.terminal:
+            os.close(fd)
+
+
 class UpdateTest(ClusterTest):
     """Units are named without ".service". fleetctl runs on the first machine, which may also serve the store."""
 
@@ -80,6 +123,17 @@ class UpdateTest(ClusterTest):
         done = self.desk.fleetctl(*arguments, timeout_s=120)
         self.assertEqual(done.rc, code, str(done))
         return done.out + done.err
+
+    def begin(self, *arguments, has_terminal=False):
+        command = Background(self.desk, arguments, has_terminal)
+        self.addCleanup(command.close)
+        return command
+
+    def last_update(self):
+        return self.desk.api("GET", "/fleet/v1/updates").body["updates"][-1]
+
+    def await_update(self, state, timeout_s=30):
+        wait_for(lambda: self.last_update()["state"] == state, timeout_s, f"the update is {state}")
 
     def put_folder(self, files):
         folder = self.desk.root / FOLDER[1:]

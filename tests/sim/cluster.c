@@ -172,6 +172,13 @@ static int run_cipher(const CipherJob *job, const char *keyring, CipherResult *r
 
 static const CipherEngine cipher = { .run = run_cipher };
 
+static void on_takeover(uint32_t number, uint64_t term, void *userdata) {
+        SimMachine *machine = userdata;
+
+        if (!machine->is_closing)
+                machine->sim->on_takeover(machine, number, term);
+}
+
 void sim_start(Sim *sim, size_t i) {
         SimMachine *machine = &sim->machines[i];
         AgentOptions agent_options = { .machine = machine->id,
@@ -190,7 +197,9 @@ void sim_start(Sim *sim, size_t i) {
                 .eviction_limit = { .percent = SIM_EVICTION_PERCENT },
                 .n_small = sim->n_small,
                 .n_standby_units = sim->n_standby_units,
-                .ttl_us = machine->ttl_s * US_PER_S
+                .ttl_us = machine->ttl_s * US_PER_S,
+                .on_takeover = sim->on_takeover ? on_takeover : NULL,
+                .userdata = machine,
         };
         const ApiOptions api_options = { .token_limit = 100, .cipher = &cipher };
         Registry *registry;
@@ -288,6 +297,8 @@ void sim_stop(Sim *sim, size_t i) {
         SimMachine *machine = &sim->machines[i];
 
         machine->is_closing = true;
+        if (sim->on_stop)
+                sim->on_stop(machine);
         sim_pause(sim, i, false);
         virtual_env_block_loop(&sim->rig.env, machine->loop, 0);
         exchange_break_all(&machine->server);

@@ -69,7 +69,11 @@ struct Sim {
         size_t n_small;         /* EngineOptions.n_small; read when a daemon starts */
         size_t n_standby_units; /* likewise */
         bool keeps_history;     /* read when a daemon starts, and by sim_reload() */
-        char directory[64];     /* holds the files of the daemons; removed at the end */
+        /* The daemon would run fleetctl for an update, or end all such runs. Read when it starts; with
+         * NULL, it takes nothing over. */
+        void (*on_takeover)(SimMachine *machine, uint32_t number, uint64_t term);
+        void (*on_stop)(SimMachine *machine);
+        char directory[64]; /* holds the files of the daemons; removed at the end */
 };
 
 /* Make machines that are running, with daemons that are starting. With `is_engine_disabled` there

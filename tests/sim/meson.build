@@ -79,6 +79,10 @@ test('sim update-table',
   executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: 'sim', env: ['CK_FORK=no'], timeout: 240)
 
+test('sim takeover',
+  executable('test-takeover', 'test-takeover.c', dependencies: [unit_test, sim_ctl], include_directories: root),
+  suite: 'sim', env: ['CK_FORK=no'], timeout: 240)
+
 test('sim wait-for commands',
   executable('test-wait-for-commands', 'test-wait-for-commands.c', dependencies: [unit_test, sim_ctl], include_directories: root),
   suite: 'sim', env: ['CK_FORK=no'], timeout: 120)
@@ -123,7 +127,7 @@ foreach fault, seed : {
 endforeach
 
 test('sim release stories',
-  executable('simulate-releases', 'simulate-releases.c', dependencies: sim_ctl, include_directories: root),
+  executable('simulate-releases', 'simulate-releases.c', 'release-members.c', dependencies: sim_ctl, include_directories: root),
   args: ['--seeds', (150 / slowness).to_string()], suite: 'sim', timeout: 240)
 
 # What a cluster writes in a few scenes, line by line.

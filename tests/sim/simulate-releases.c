@@ -3,12 +3,16 @@
 /* simulate-releases: plays stories of apply, scale, secret set, restart and rollback with the real fleetctl.
  * After each command, the program and the secret of each process must be those of a model, which is written
  * from docs/updates.md and calls no code of the product. Where the manual leaves a choice, such as which
- * instance is the canary, the model checks the range and adopts what it sees. */
+ * instance is the canary, the model checks the range and adopts what it sees.
+ *
+ * In the stories of this file, which have the even seeds, the set keeps its services. In the others they come
+ * and go (release-members.c). */
 
 #include <check.h>
 #include <stdarg.h>
 #include <unistd.h>
 
+#include "tests/sim/release-members.h"
 #include "tests/sim/seeds.h"
 #include "tests/sim/site.h"
 
@@ -42,7 +46,7 @@ typedef struct ModelService {
         unsigned template; /* its program; 0 if it has none */
         unsigned former;   /* where `rollback UNIT` goes; 0 = the model does not say */
         unsigned n_hidden; /* versions that may lie between, with other secrets */
-        bool was_stopped;  /* its last apply was killed or has failed: it may be unfinished */
+        bool was_stopped;  /* its last apply was stopped or has failed: it may be unfinished */
 } ModelService;
 
 typedef struct Story {
@@ -366,19 +370,22 @@ static void step_apply(Story *story, const ModelService *before) {
                 }
         code = run(story, manner == 1 && is_done ? 1 + draw(story, 4) : 0, "apply %s%s",
                    is_canary ? "--canary=1 " : "", story->site.folder);
+        if (code == CTL_KILLED) {
+                expect(story, site_await_updates(&story->site), "the cluster does not finish it");
+                code = bad < N_SERVICES;
+        }
         observe(story);
-        expect(story, code == CTL_KILLED || code == (bad < N_SERVICES), "apply exits with %d",
-               code);
+        expect(story, code == (bad < N_SERVICES), "apply exits with %d", code);
         is_done = code == 0;
         for (size_t s = 0; s < N_SERVICES; s++) {
-                if (code != CTL_KILLED && !is_canary && s != bad)
+                if (!is_canary && s != bad)
                         expect_program(story, s, story->site.services[s].program);
                 is_done &= runs_everywhere(&story->services[s], story->site.services[s].program);
-                /* It is not said whether canaries finish a global unit that a killed apply has brought everywhere. */
+                /* It is not said whether canaries finish a global unit that a stopped apply has brought everywhere. */
                 story->is_lost |= is_canary && is_global(story, s) && before[s].was_stopped &&
                                   runs_everywhere(&story->services[s],
                                                   story->site.services[s].program);
-                note_former(story, before, s, code != CTL_KILLED && s != bad);
+                note_former(story, before, s, s != bad);
         }
         if (release)
                 release->outcome = is_done ? COMPLETE : code == 1 ? FAILED : UNFINISHED;
@@ -454,13 +461,13 @@ static void step_rollback_unit(Story *story, const ModelService *before) {
                                    runs_everywhere(service, service->seen.programs[0]);
         int code;
 
-        /* For some seconds, an apply that was killed cannot be told from one that runs. */
-        if (story->releases[story->n_releases].outcome == UNFINISHED)
-                rig_run_ms(&story->site.sim.rig, 15000);
         code = run(story, may_be_killed && draw(story, 2) == 0, "rollback %s",
                    pattern_of(story, named));
-        if (code == CTL_KILLED)
+        /* The same command joins it, or finds it finished. */
+        if (code == CTL_KILLED) {
+                rig_run_ms(&story->site.sim.rig, draw(story, 30000));
                 code = run(story, 0, "rollback %s", pattern_of(story, named));
+        }
         observe(story);
         expect(story, code == 0 || former == 0, "rollback of %s fails", pattern_of(story, named));
         expect(story, code != 0 || !has_dead_copy(story),
@@ -554,7 +561,8 @@ static void step_rollback_during_apply(Story *story, const ModelService *before)
                 return;
         expect(story, run(story, 0, "rollback --set=site") == 0,
                "rollback --set gives way to an apply");
-        expect(story, !ctl_is_running(&rival), "the apply goes on");
+        expect(story, ctl_wait(&rival, LIMIT_MS) && rival.exit_code == 1,
+               "the apply has not failed");
         ctl_done(&rival);
         observe(story);
         for (size_t s = 0; s < N_SERVICES; s++) {
@@ -611,6 +619,8 @@ static const char *play(uint64_t seed, bool is_traced) {
         };
         static Story story; /* large */
 
+        if (seed % 2 == 1)
+                return release_members_play(seed, is_traced);
         story = (Story){ 0 };
         virtual_env_init(&story.dice, ~seed);
         site_init(&story.site, seed, is_traced);

@@ -4,11 +4,14 @@
 
 #include <check.h>
 #include <dirent.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { JOIN_MS = 1000, COMMAND_LIMIT_MS = 3600 * 1000 };
+#include "lib/base/collections/foreach.h"
+
+enum { JOIN_MS = 1000, POLL_MS = 500, UPDATES_MAX = 100, COMMAND_LIMIT_MS = 3600 * 1000 };
 
 uint64_t site_now_us(const Site *site) {
         return site->sim.rig.env.now_us;
@@ -203,6 +206,9 @@ static void write_service(const Site *site, size_t i) {
                 (void)fprintf(file, "Instances=%u\n", service->n_instances);
         if (service->has_secret)
                 (void)fprintf(file, "Secret=key\n");
+        if (service->port > 0)
+                (void)fprintf(file, "Port=%u\nMachineID=%s\n", service->port,
+                              site->sim.machines[1].id);
         if (service->n_parallel > 0)
                 (void)fprintf(file, "UpdateParallel=%u\n", service->n_parallel);
         if (service->timeout_s > 0)
@@ -257,9 +263,84 @@ void site_run(Site *site, const char *format, ...) {
         ctl_done(&ctl);
 }
 
+/* The leader's children, as in fleetd/jobs/updates.c */
+
+static void on_child_exit(Ctl *ctl) {
+        SiteChild *child = container_of(ctl, SiteChild, ctl);
+        Site *site = container_of(ctl->sim, Site, sim);
+        const SimMachine *machine = &site->sim.machines[ctl->machine];
+
+        if (site->on_child)
+                site->on_child(site, child, true);
+        if (!machine->is_closing)
+                engine_takeover_failed(machine->engine, child->number, child->term,
+                                       "fleetctl has ended");
+}
+
+/* Ends those for this update, or with 0 for all. */
+static void end_children(SimMachine *machine, uint32_t number) {
+        Site *site = container_of(machine->sim, Site, sim);
+
+        FOREACH_IN_ARRAY (SiteChild, child, site->children, SITE_CHILDREN_MAX)
+                if (&site->sim.machines[child->ctl.machine] == machine &&
+                    (number == 0 || child->number == number))
+                        ctl_done(&child->ctl);
+}
+
+static void on_stop(SimMachine *machine) {
+        end_children(machine, 0);
+}
+
+static void on_takeover(SimMachine *machine, uint32_t number, uint64_t term) {
+        Site *site = container_of(machine->sim, Site, sim);
+        SiteChild *child = site->children;
+        char line[64];
+
+        end_children(machine, number);
+        while (ctl_is_running(&child->ctl))
+                ck_assert(++child < site->children + SITE_CHILDREN_MAX);
+        ctl_done(&child->ctl);
+        *child = (SiteChild){ { .machine = (size_t)(machine - site->sim.machines),
+                                .on_exit = on_child_exit },
+                              number,
+                              term };
+        if (site->on_child)
+                site->on_child(site, child, false);
+        (void)snprintf(line, sizeof(line), "resume-update %" PRIu32 " %" PRIu64, number, term);
+        site_start(site, &child->ctl, "leader:", line);
+}
+
+bool site_update_has(const Site *site, uint32_t number, const char *text) {
+        char key[64];
+        StoreBytes value;
+
+        (void)snprintf(key, sizeof(key), "/fleet/update/%" PRIu32, number);
+        return memory_store_read(site->sim.rig.memory, key, &value) &&
+               memmem(value.data, value.n_bytes, text, strlen(text));
+}
+
+static bool has_active_update(const Site *site) {
+        for (uint32_t number = 1; number <= UPDATES_MAX; number++)
+                if (site_update_has(site, number, "\"state\":\"running\"") ||
+                    site_update_has(site, number, "\"state\":\"pausing\""))
+                        return true;
+        return false;
+}
+
+bool site_await_updates(Site *site) {
+        for (unsigned waited_ms = 0; waited_ms < COMMAND_LIMIT_MS; waited_ms += POLL_MS) {
+                if (!has_active_update(site))
+                        return true;
+                rig_run_ms(&site->sim.rig, POLL_MS);
+        }
+        return false;
+}
+
 void site_init(Site *site, uint64_t seed, bool is_traced) {
         *site = (Site){ .is_traced = is_traced };
         sim_init(&site->sim, seed, 0, false);
+        site->sim.on_takeover = on_takeover;
+        site->sim.on_stop = on_stop;
         for (size_t i = 0; i < SITE_MACHINES; i++) {
                 SimMachine *machine = &site->sim.machines[sim_add_machine(&site->sim)];
 
@@ -279,6 +360,7 @@ void site_init(Site *site, uint64_t seed, bool is_traced) {
 
 void site_done(Site *site) {
         site->on_event = NULL;
+        site->on_child = NULL;
         empty_folder(site);
         ck_assert_int_eq(rmdir(site->folder), 0);
         sim_done(&site->sim);

@@ -12,6 +12,7 @@ enum {
         SITE_SERVICES_MAX = 6,
         SITE_REPLICAS_MAX = 5,
         SITE_PROGRAMS_MAX = 128,
+        SITE_CHILDREN_MAX = 16,
 };
 
 typedef enum ServiceKind {
@@ -31,6 +32,7 @@ typedef struct Service {
         unsigned program;     /* 0 = it is not in the folder */
         unsigned n_parallel;  /* UpdateParallel=; 0 = not set, as for the next */
         unsigned timeout_s;   /* UpdateTimeout= */
+        unsigned port;        /* Port=, on machine 1 */
         bool is_after_a;      /* it has After=a.service */
         bool has_secret;      /* it has Secret=key */
 } Service;
@@ -52,6 +54,14 @@ typedef struct UnitName {
         char text[32];
 } UnitName;
 
+/* The fleetctl that a leader runs for an update that it has taken over. */
+typedef struct SiteChild {
+        Ctl ctl;
+        uint32_t number;
+        uint64_t term;
+        void *userdata; /* for Site.on_child */
+} SiteChild;
+
 typedef struct Site Site;
 
 struct Site {
@@ -64,6 +74,9 @@ struct Site {
         bool is_cut[SITE_MACHINES];
         /* Called after each event, with the process as it was before; or NULL. */
         void (*on_event)(Site *site, Copy copy, FakeEvent event, const Process *before);
+        SiteChild children[SITE_CHILDREN_MAX];
+        /* Called before a child starts, which lets it set `on_request`, and after its end; or NULL. */
+        void (*on_child)(Site *site, SiteChild *child, bool has_ended);
 };
 
 /* Make the cluster, with all machines joined, and an empty folder. */
@@ -95,6 +108,12 @@ void site_start(Site *site, Ctl *ctl, const char *label, const char *line);
 
 /* Run fleetctl to its end. Fails the test unless it exits with 0. */
 void site_run(Site *site, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Does the record of this update contain the text? */
+bool site_update_has(const Site *site, uint32_t number, const char *text);
+
+/* Run the cluster until none of its updates is active. Returns false if that takes over an hour. */
+bool site_await_updates(Site *site);
 
 /* Disconnect a machine from the network, or connect it again. */
 void site_cut(Site *site, size_t machine, bool is_cut);

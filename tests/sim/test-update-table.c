@@ -169,6 +169,9 @@ static Promise promise_of_failure(Row row) {
         if (row.flaw != CUTS_OFF)
                 return promise;
 
+        /* A lost machine is no verdict on a version that has worked before. */
+        if (row.verb == ROLLBACK)
+                return (Promise){ 1, ANY, ANY, ANY, ANY, ANY, ANY };
         /* Failover takes the former content to another machine, where a socket waits for a client. */
         if (row.verb == RESTART && row.kind != SERVICE_GLOBAL)
                 return (Promise){ 1, ANY, ANY, ANY, ANY, ANY, ANY };

@@ -106,9 +106,9 @@ static void request_renew(UpdateRequest *request, const UpdateCommand *by, size_
         request->at_us = at_us;
 }
 
-void update_check_request(Ctl *ctl, const char *method, const char *target, const char *body) {
+static void note_request(UpdateCommand *command, const char *method, const char *target,
+                         const char *body) {
         static const char units[] = "/fleet/v1/units";
-        UpdateCommand *command = container_of(ctl, UpdateCommand, ctl);
         UpdateStory *story = command->story;
 
         if (streq(method, "GET") || !begins_with(target, units))
@@ -129,6 +129,31 @@ void update_check_request(Ctl *ctl, const char *method, const char *target, cons
                                 request_renew(&story->requests[i][k], command, i);
                 }
         }
+}
+
+void update_check_request(Ctl *ctl, const char *method, const char *target, const char *body) {
+        note_request(container_of(ctl, UpdateCommand, ctl), method, target, body);
+}
+
+static void on_child_request(Ctl *ctl, const char *method, const char *target, const char *body) {
+        note_request(container_of(ctl, SiteChild, ctl)->userdata, method, target, body);
+}
+
+/* The leader's child is held to the promises of the command that it continues. */
+void update_check_child(Site *site, SiteChild *child, bool has_ended) {
+        UpdateStory *story = container_of(site, UpdateStory, site);
+        UpdateCommand *command;
+
+        for (size_t i = 0; !has_ended && i < story->n_commands; i++) {
+                char author[32];
+
+                (void)snprintf(author, sizeof(author), "\"by\":\"%s", story->commands[i].label);
+                if (site_update_has(site, child->number, author))
+                        child->userdata = &story->commands[i];
+        }
+        command = child->userdata;
+        child->ctl.on_request = on_child_request;
+        command->ended_us = has_ended && !ctl_is_running(&command->ctl) ? now_us(story) : 0;
 }
 
 /* Promise 1 */
@@ -274,7 +299,7 @@ static void follow_begin(UpdateStory *story, Copy copy, const Process *before) {
         }
         is_taken_back = program != before->program &&
                         ((past->by == by && program == past->former) ||
-                         ((by->verb == UPDATE_APPLY || by->verb == UPDATE_START) &&
+                         ((by->verb == VERB_APPLY || by->verb == VERB_START) &&
                           program != by->folder[copy.service].program));
         past->by = by;
         past->former = before->program;
@@ -294,7 +319,7 @@ static bool has_run(const UpdateStory *story, UpdateVerb verb, size_t service, u
                 const UpdateCommand *command = &story->commands[i];
 
                 if (command->verb == verb &&
-                    (verb <= UPDATE_ROLLBACK_SET || command->service == service) &&
+                    (verb <= VERB_ROLLBACK_SET || command->service == service) &&
                     (command->ended_us == 0 || command->ended_us >= since_us))
                         return true;
         }
@@ -302,8 +327,8 @@ static bool has_run(const UpdateStory *story, UpdateVerb verb, size_t service, u
 }
 
 static bool may_end_runs(const UpdateCommand *command, size_t service) {
-        return command->verb == UPDATE_RESTART || command->verb == UPDATE_START ||
-               command->verb == UPDATE_LOAD ||
+        return command->verb == VERB_RESTART || command->verb == VERB_START ||
+               command->verb == VERB_LOAD ||
                (command->prunes && command->folder[service].program == 0);
 }
 
@@ -341,17 +366,16 @@ static void check_job_began(UpdateStory *story, Copy copy) {
         for (unsigned i = program + 1; i < SITE_PROGRAMS_MAX; i++)
                 newer_us = story->runs[i].began_us ?: newer_us;
 
-        if (verb == UPDATE_RESTART || verb == UPDATE_START)
+        if (verb == VERB_RESTART || verb == VERB_START)
                 fault = request->at_us > last->began_us ? NULL : "runs twice for one request";
-        else if (newer_us > 0 &&
-                 (verb != UPDATE_APPLY || request->by->folder[0].program != program))
+        else if (newer_us > 0 && (verb != VERB_APPLY || request->by->folder[0].program != program))
                 fault = "runs in an old version";
         else if (last->finished_us > 0 && newer_us < last->began_us &&
-                 !has_run(story, UPDATE_ROLLBACK_SET, 0, last->began_us) &&
-                 !has_run(story, UPDATE_RESTART, 0, last->began_us) &&
-                 !has_run(story, UPDATE_START, 0, last->began_us))
+                 !has_run(story, VERB_ROLLBACK_SET, 0, last->began_us) &&
+                 !has_run(story, VERB_RESTART, 0, last->began_us) &&
+                 !has_run(story, VERB_START, 0, last->began_us))
                 fault = "runs again after it has succeeded";
-        else if (last->began_us > 0 && (verb != UPDATE_APPLY || !is_asked_again))
+        else if (last->began_us > 0 && (verb != VERB_APPLY || !is_asked_again))
                 fault = "runs again, and no command has asked for that";
 
         /* A run begins again if its end could not be recorded, or if it has failed and moves. */
@@ -384,7 +408,7 @@ static void check_gate(UpdateStory *story, Copy copy) {
         const unsigned program = site_process(&story->site, copy)->program;
         const UpdateCommand *by = request_of(story, copy)->by;
 
-        if (!by || by->verb != UPDATE_APPLY || !by->folder[copy.service].is_after_a ||
+        if (!by || by->verb != VERB_APPLY || !by->folder[copy.service].is_after_a ||
             by->folder[copy.service].program != program ||
             has_job_succeeded(story, by->folder[0].program))
                 return;
@@ -506,7 +530,7 @@ static void check_replica(UpdateStory *story, const UpdateCommand *command, Copy
                 const UpdateCommand *last = past_of(story, copy)->by;
                 const bool is_taken_over = last && last != command &&
                                            process->began_us > command->began_us &&
-                                           command->verb == UPDATE_RESTART;
+                                           command->verb == VERB_RESTART;
 
                 if (was_well || is_taken_over || seems_well(story, copy, command, program))
                         is_well = true;
@@ -523,10 +547,10 @@ static void check_replica(UpdateStory *story, const UpdateCommand *command, Copy
 
 static void check_service(UpdateStory *story, const UpdateCommand *command, size_t i) {
         const Service *service = &command->folder[i];
-        const bool is_whole = command->verb == UPDATE_APPLY && command->n_canaries == 0;
-        const bool is_due = is_whole || command->verb == UPDATE_START ||
-                            command->verb == UPDATE_RESTART;
-        const unsigned program = is_due && command->verb != UPDATE_RESTART ? service->program : 0;
+        const bool is_whole = command->verb == VERB_APPLY && command->n_canaries == 0;
+        const bool is_due = is_whole || command->verb == VERB_START ||
+                            command->verb == VERB_RESTART;
+        const unsigned program = is_due && command->verb != VERB_RESTART ? service->program : 0;
         const UpdateRequest *request = &story->requests[i][0];
 
         if (service->kind == SERVICE_JOB && program > 0 && story->runs[program].finished_us == 0 &&
@@ -548,10 +572,10 @@ void update_check_exit(Ctl *ctl) {
         if (ctl->exit_code != 0 && ctl->exit_code != 1 && ctl->exit_code != CTL_KILLED)
                 update_story_fail(story, "%s exits with %d: %.200s", command->label, ctl->exit_code,
                                   ctl->output.data ?: "");
-        if (ctl->exit_code != 0 || command->verb == UPDATE_OTHER)
+        if (ctl->exit_code != 0 || command->verb == VERB_OTHER)
                 return;
         for (size_t i = 0; i < SITE_SERVICES_MAX; i++)
                 if (command->folder[i].program > 0 &&
-                    (command->verb <= UPDATE_ROLLBACK_SET || i == command->service))
+                    (command->verb <= VERB_ROLLBACK_SET || i == command->service))
                         check_service(story, command, i);
 }

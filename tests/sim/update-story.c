@@ -129,10 +129,10 @@ static UpdateCommand *command_new(UpdateStory *story, UpdateVerb verb) {
 
 static void command_start(UpdateCommand *command) {
         static const char *const words[] = {
-                [UPDATE_APPLY] = "apply",           [UPDATE_ROLLBACK_SET] = "rollback --set=site",
-                [UPDATE_ROLLBACK] = "rollback",     [UPDATE_RESTART] = "restart",
-                [UPDATE_START] = "start --replace", [UPDATE_LOAD] = "load --replace",
-                [UPDATE_SCALE] = "scale",
+                [VERB_APPLY] = "apply",           [VERB_ROLLBACK_SET] = "rollback --set=site",
+                [VERB_ROLLBACK] = "rollback",     [VERB_RESTART] = "restart",
+                [VERB_START] = "start --replace", [VERB_LOAD] = "load --replace",
+                [VERB_SCALE] = "scale",
         };
         Site *site = &command->story->site;
         _cleanup_(buf_done) Buf line = buf_make(2048);
@@ -143,51 +143,53 @@ static void command_start(UpdateCommand *command) {
                 (void)buf_printf(&line, " --parallel=%u", command->n_parallel);
         if (command->n_canaries > 0)
                 (void)buf_printf(&line, " --canary=%u", command->n_canaries);
+        if (command->verb <= VERB_ROLLBACK)
+                (void)buf_printf(&line, " --by=%s", command->label);
         if (command->prunes)
                 (void)buf_append_string(&line, " --prune=all");
-        if (command->verb == UPDATE_START || command->verb == UPDATE_LOAD)
+        if (command->verb == VERB_START || command->verb == VERB_LOAD)
                 (void)snprintf(prefix, sizeof(prefix), "%s/", site->folder);
 
-        if (command->verb == UPDATE_APPLY)
+        if (command->verb == VERB_APPLY)
                 (void)buf_printf(&line, " %s", site->folder);
-        else if (command->verb == UPDATE_SCALE)
+        else if (command->verb == VERB_SCALE)
                 (void)buf_printf(&line, " %c@.service=%u", (char)('a' + command->service),
                                  command->folder[command->service].n_instances);
-        else if (command->verb != UPDATE_ROLLBACK_SET)
+        else if (command->verb != VERB_ROLLBACK_SET)
                 site_append_units(site, command->service, prefix, &line);
         site_start(site, &command->ctl, command->label, line.data);
 }
 
 static bool verb_suits(UpdateVerb verb, ServiceKind kind) {
-        if (verb == UPDATE_LOAD)
+        if (verb == VERB_LOAD)
                 return kind == SERVICE_SOCKET || kind == SERVICE_TIMER;
-        if (verb == UPDATE_SCALE)
+        if (verb == VERB_SCALE)
                 return kind == SERVICE_INSTANCES;
         return kind <= SERVICE_GLOBAL ||
-               kind == (verb == UPDATE_ROLLBACK ? SERVICE_SOCKET : SERVICE_JOB);
+               kind == (verb == VERB_ROLLBACK ? SERVICE_SOCKET : SERVICE_JOB);
 }
 
 static UpdateCommand *start_some_command(UpdateStory *story, bool is_apply) {
         const size_t service = draw(story, 2);
-        UpdateVerb verb = is_apply ? UPDATE_APPLY : (UpdateVerb)draw(story, UPDATE_OTHER);
+        UpdateVerb verb = is_apply ? VERB_APPLY : (UpdateVerb)draw(story, VERB_OTHER);
         UpdateCommand *command;
 
-        if (verb > UPDATE_ROLLBACK_SET && !verb_suits(verb, story->site.services[service].kind))
-                verb = UPDATE_APPLY;
+        if (verb > VERB_ROLLBACK_SET && !verb_suits(verb, story->site.services[service].kind))
+                verb = VERB_APPLY;
         command = command_new(story, verb);
         command->service = service;
-        if (verb != UPDATE_LOAD && one_in(story, 4))
+        if (verb != VERB_LOAD && one_in(story, 4))
                 command->n_parallel = 1 + draw(story, 3);
-        if (verb == UPDATE_APPLY && one_in(story, 8))
+        if (verb == VERB_APPLY && one_in(story, 8))
                 command->n_canaries = 1 + draw(story, 2);
-        else if (verb == UPDATE_APPLY)
+        else if (verb == VERB_APPLY)
                 command->prunes = one_in(story, 2);
         command_start(command);
         return command;
 }
 
 static void set_drained(UpdateStory *story, size_t machine, bool is_drained) {
-        UpdateCommand *command = command_new(story, UPDATE_OTHER);
+        UpdateCommand *command = command_new(story, VERB_OTHER);
         char line[64];
 
         story->is_drained[machine] = is_drained;
@@ -284,8 +286,7 @@ static void make_trouble(UpdateStory *story, UpdateCommand *command) {
                 break;
         case 4:
                 /* These two read their files only after their first requests. */
-                if (one_in(story, 2) && command->verb != UPDATE_START &&
-                    command->verb != UPDATE_LOAD)
+                if (one_in(story, 2) && command->verb != VERB_START && command->verb != VERB_LOAD)
                         change_folder(story);
                 (void)start_some_command(story, true);
                 break;
@@ -342,7 +343,7 @@ static void play_end(UpdateStory *story) {
                         give_version(story, i, true);
         site_write_folder(&story->site);
 
-        command = command_new(story, UPDATE_APPLY);
+        command = command_new(story, VERB_APPLY);
         command->prunes = true;
         command_start(command);
         await_commands(story);
@@ -356,9 +357,10 @@ bool update_story_play(UpdateStory *story, uint64_t seed, bool is_traced) {
         virtual_env_init(&story->dice, ~seed);
         site_init(&story->site, seed, is_traced);
         story->site.on_event = update_check_event;
+        story->site.on_child = update_check_child;
 
         draw_folder(story);
-        command_start(command_new(story, UPDATE_APPLY));
+        command_start(command_new(story, VERB_APPLY));
         await_commands(story);
         if (story->commands[0].ctl.exit_code != 0)
                 update_story_fail(story, "the first apply fails");

@@ -13,14 +13,14 @@ enum {
 };
 
 typedef enum UpdateVerb {
-        UPDATE_APPLY,
-        UPDATE_ROLLBACK_SET,
-        UPDATE_ROLLBACK, /* these concern one service */
-        UPDATE_RESTART,
-        UPDATE_START, /* with --replace, as is the next */
-        UPDATE_LOAD,
-        UPDATE_SCALE,
-        UPDATE_OTHER, /* drain, undrain */
+        VERB_APPLY,
+        VERB_ROLLBACK_SET,
+        VERB_ROLLBACK, /* these concern one service */
+        VERB_RESTART,
+        VERB_START, /* with --replace, as is the next */
+        VERB_LOAD,
+        VERB_SCALE,
+        VERB_OTHER, /* drain, undrain */
 } UpdateVerb;
 
 typedef struct UpdateStory UpdateStory;
@@ -99,7 +99,8 @@ bool update_check_is_away(const UpdateStory *story, size_t machine);
 /* Call this before a machine goes away, and before it returns. */
 void update_check_trouble(UpdateStory *story, size_t machine);
 
-/* For Site.on_event, Ctl.on_request and Ctl.on_exit. */
+/* For Site.on_event, Site.on_child, Ctl.on_request and Ctl.on_exit. */
 void update_check_event(Site *site, Copy copy, FakeEvent event, const Process *before);
+void update_check_child(Site *site, SiteChild *child, bool has_ended);
 void update_check_request(Ctl *ctl, const char *method, const char *target, const char *body);
 void update_check_exit(Ctl *ctl);

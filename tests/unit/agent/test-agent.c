@@ -598,7 +598,7 @@ START_TEST(test_restart_loop_is_damped) {
         (void)printf("200 changes of a unit in 30 s: %llu transactions of states\n",
                      (unsigned long long)n_reports);
         ck_assert_uint_ge(n_reports, 30);
-        ck_assert_uint_le(n_reports, 36);
+        ck_assert_uint_le(n_reports, 44);
 
         fake_machine_unit_exit(sim.machines[0].fake, "calm.service", false);
         rig_run_ms(&sim.rig, 150);

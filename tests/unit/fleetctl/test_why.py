@@ -89,7 +89,7 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.state("a.service", M2, "active", "running")
         self.says("a", "a.service: running on m2")
         for _, path, _ in self.cluster.requests:
-            self.assertRegex(urllib.parse.unquote(path), "a.service|" + M2)
+            self.assertRegex(urllib.parse.unquote(path), "a.service|/updates$|" + M2)
 
     def test_why_outlasts_a_silent_machine_and_an_old_server(self):
         self.cluster.history = None

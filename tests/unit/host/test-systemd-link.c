@@ -39,7 +39,7 @@ static void tell_new_owner(Harness *harness) {
 START_TEST(test_message_bus_as_second_way) {
         Harness *harness = open_on_a_bus();
 
-        ck_assert_uint_eq(fake_systemd_count(harness->systemd, "AddMatch"), 4);
+        ck_assert_uint_eq(fake_systemd_count(harness->systemd, "AddMatch"), 5);
         harness_refuse(harness, "AddMatch", 1);
         tell_new_owner(harness);
         harness_pass(harness, 500);
