@@ -219,39 +219,33 @@ static const ClusterUnit *block_narrowest(Layout *layout, const LayoutBlock *blo
         return narrowest;
 }
 
-/* The domain of a block with MachineID: one machine, or a few that share a short ID. */
-static int block_find_named(Layout *layout, LayoutBlock *block, const char *machine_id) {
-        size_t first, n;
-
-        candidates_named(layout->candidates, machine_id, &first, &n);
-        block->domain = malloc((n + 1) * sizeof(uint32_t));
-        if (!block->domain)
-                return -ENOMEM;
-        for (size_t rank = first; rank < first + n; rank++)
-                if (block_is_allowed(block, layout->cluster->by_id[rank]))
-                        block->domain[block->n_domain++] = (uint32_t)rank;
-        block->n_allowed = block->n_domain;
-        return 0;
-}
-
+/* With MachineID, the domain is one machine, or a few that share a short ID. */
 static int block_find_domain(Layout *layout, LayoutBlock *block) {
-        const uint32_t *ranks;
-        size_t n;
+        const uint32_t *ranks = NULL;
+        const char *machine_id;
+        size_t first = 0, n;
 
         block->narrowest = block_narrowest(layout, block);
         if (!block->narrowest)
                 return -ENOMEM;
-        if (block->narrowest->requirements->machine_id)
-                return block_find_named(layout, block, block->narrowest->requirements->machine_id);
 
-        if (candidates_open(layout->candidates, block->narrowest, &ranks, &n) < 0)
+        machine_id = block->narrowest->requirements->machine_id;
+        if (machine_id)
+                candidates_named(layout->candidates, machine_id, &first, &n);
+        else if (candidates_open(layout->candidates, block->narrowest, &ranks, &n) < 0)
                 return -ENOMEM;
+
         block->domain = malloc((n + 1) * sizeof(uint32_t));
         if (!block->domain)
                 return -ENOMEM;
-        for (size_t i = 0; i < n; i++)
-                if (block_is_allowed(block, layout->cluster->by_id[ranks[i]]))
-                        block->domain[block->n_domain++] = ranks[i];
+        for (size_t i = 0; i < n; i++) {
+                const uint32_t rank = machine_id ? (uint32_t)(first + i) : ranks[i];
+
+                if (block_is_allowed(block, layout->cluster->by_id[rank]))
+                        block->domain[block->n_domain++] = rank;
+        }
+        if (machine_id)
+                block->n_allowed = block->n_domain;
         return 0;
 }
 
