@@ -73,8 +73,6 @@ static void doctor_write(Doctor *doctor, const char *store_version) {
                 usages_done(&report.memory);
         if (doctor->memory_asked <= doctor->answered)
                 doctor->memory_asked = 0;
-        if (doctor->source.lead)
-                doctor->source.lead(&report, doctor->source.userdata);
         if (doctor->delayed_us > 0)
                 report.waited_ms = (uint32_t)((env_now_us(loop_env(loop)) - doctor->delayed_us) /
                                               US_PER_MS);

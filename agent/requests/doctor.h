@@ -15,14 +15,12 @@ typedef struct Doctor Doctor;
 
 /* How a doctor run gets the daemon's answer. */
 typedef struct DoctorSource {
-        /* Fill in every field except `asked`, `memory`, `wall_ms` and `store_version`. Strings are
-         * borrowed until the next turn of the loop. Returns the lease to answer on; 0 = none, so no
-         * answer is sent. */
+        /* Fill in every field except `asked`, `memory`, `wall_ms` and `store_version`. The caller frees
+         * `unplaced`; other strings are borrowed until the next turn of the loop. Returns the lease to
+         * answer on; 0 = none, so no answer is sent, and nothing is freed. */
         int64_t (*fill)(ReportRecord *ret_report, void *userdata);
         /* Fill the empty list, for a doctor run that wants memory. Returns 0 or -ENOMEM. */
         int (*measure)(Usages *ret_usages, void *userdata);
-        /* Add what the leader knows, which a quick doctor run needs (engine_report()); or NULL. */
-        void (*lead)(ReportRecord *report, void *userdata);
         /* The record asks for no report, but notifies this machine (agent/requests/reboot.h). */
         void (*on_notify)(void *userdata);
         void *userdata;

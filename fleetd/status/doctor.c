@@ -176,15 +176,15 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
         daemon_report_backups(daemon, ret_report);
 }
 
+/* A quick doctor run also needs what the leader knows. */
 static int64_t on_doctor(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
+        const int64_t lease = daemon->membership ? membership_held_lease(daemon->membership) : 0;
 
         daemon_report(ret_report, daemon);
-        return daemon->membership ? membership_held_lease(daemon->membership) : 0;
-}
-
-static void add_view(ReportRecord *report, void *userdata) {
-        engine_report(((Daemon *)userdata)->engine, report);
+        if (lease != 0)
+                engine_report(daemon->engine, ret_report);
+        return lease;
 }
 
 int daemon_read_local(ApiLocal *ret_local, void *userdata) {
@@ -230,7 +230,6 @@ static void on_notified(void *userdata) {
 int daemon_start_doctor(Daemon *daemon) {
         const DoctorSource source = { .fill = on_doctor,
                                       .measure = daemon_measure,
-                                      .lead = add_view,
                                       .on_notify = on_notified,
                                       .userdata = daemon };
 

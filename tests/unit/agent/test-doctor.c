@@ -19,7 +19,7 @@ typedef struct Fixture {
 static int64_t fill(ReportRecord *ret_report, void *userdata) {
         Fixture *f = userdata;
 
-        (void)ret_report;
+        ret_report->has_view = true;
         f->n_fills++;
         return f->lease;
 }
@@ -28,11 +28,6 @@ static int measure(Usages *ret_usages, void *userdata) {
         (void)ret_usages;
         ((Fixture *)userdata)->n_measures++;
         return 0;
-}
-
-static void lead(ReportRecord *report, void *userdata) {
-        (void)userdata;
-        report->has_view = true;
 }
 
 typedef struct Grant {
@@ -62,7 +57,7 @@ static void set_up(Fixture *f) {
         f->lease = grant(f);
         rig_set(&f->rig, "checkup/ask", "{}"); /* an earlier one: nobody waits for it any more */
         ck_assert_int_eq(doctor_new(&f->doctor, f->rig.registries[0], "m1",
-                                    &(DoctorSource){ fill, measure, lead, .userdata = f }),
+                                    &(DoctorSource){ fill, measure, .userdata = f }),
                          0);
         rig_run_ms(&f->rig, 5000);
         ck_assert_uint_eq(f->n_fills, 0);
