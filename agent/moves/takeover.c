@@ -170,10 +170,8 @@ Takeover *takeover_free(Takeover *takeover) {
 
         registry_follow_stop(&takeover->follow);
         loop_defer_cancel(&takeover->change);
-        FOREACH_IN_MAP_SAFE (TakeoverUnit, unit, &takeover->units, node) {
-                hash_map_remove(&takeover->units, &unit->node);
+        FOREACH_IN_MAP_SAFE (TakeoverUnit, unit, &takeover->units, node)
                 free(unit);
-        }
         hash_map_done(&takeover->units);
         free(takeover);
         return NULL;
