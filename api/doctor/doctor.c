@@ -77,21 +77,20 @@ static DoctorCall *doctor_of(ApiCall *call) {
         return container_of(call, DoctorCall, call);
 }
 
+static void doctor_cancel(ApiCall *call) {
+        timer_clear(&doctor_of(call)->timer);
+        timer_clear(&doctor_of(call)->tick);
+}
+
 static void doctor_done(ApiCall *call) {
         DoctorCall *doctor = doctor_of(call);
 
-        timer_clear(&doctor->timer);
-        timer_clear(&doctor->tick);
+        doctor_cancel(call);
         FOREACH_IN_ARRAY (Event, loss, doctor->view.losses, doctor->view.n_losses)
                 event_done(loss);
         free(doctor->view.losses);
         doctor_view_done(&doctor->view);
         free(doctor->after);
-}
-
-static void doctor_cancel(ApiCall *call) {
-        timer_clear(&doctor_of(call)->timer);
-        timer_clear(&doctor_of(call)->tick);
 }
 
 static int doctor_read(ApiCall *call);

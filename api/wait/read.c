@@ -29,8 +29,7 @@ void wait_want_machine(WaitCall *wait, const char *id) {
 }
 
 void wait_reread_machine(WaitCall *wait, const char *id) {
-        HashNode *node = hash_map_get(&wait->machines, id);
-        WaitMachine *machine = node ? container_of(node, WaitMachine, node) : NULL;
+        WaitMachine *machine = wait_machine(wait, id);
 
         if (!machine || !machine->is_known)
                 return;
@@ -84,7 +83,7 @@ static int read_machine(WaitCall *wait) {
         return api_call_get(&wait->call, key, on_machine);
 }
 
-const WaitMachine *wait_machine(const WaitCall *wait, const char *id) {
+WaitMachine *wait_machine(const WaitCall *wait, const char *id) {
         HashNode *node = id ? hash_map_get(&wait->machines, id) : NULL;
 
         return node ? container_of(node, WaitMachine, node) : NULL;

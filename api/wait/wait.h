@@ -176,7 +176,7 @@ void wait_reread_machine(WaitCall *wait, const char *id);
 void wait_poll_machine(WaitCall *wait, const char *id);
 
 /* What is known about a machine, or NULL. `id` may be NULL. */
-const WaitMachine *wait_machine(const WaitCall *wait, const char *id);
+WaitMachine *wait_machine(const WaitCall *wait, const char *id);
 
 /* Start the reads that are due. */
 void wait_read(WaitCall *wait);
