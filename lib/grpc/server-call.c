@@ -119,19 +119,18 @@ static void call_decide(GrpcServerCall *call, GrpcCode code, const char *message
         call_mark(call);
 }
 
-static void call_note_gone(GrpcServerCall *call, GrpcGone why) {
+static void call_note_gone(GrpcServerCall *call) {
         if (!call->is_held || call->is_gone)
                 return;
 
         call->is_gone = true;
-        call->why_gone = why;
         call_note_event(call);
 }
 
-void grpc_server_call_lose(GrpcServerCall *call, GrpcGone why, GrpcCode code, const char *message) {
+void grpc_server_call_lose(GrpcServerCall *call, GrpcCode code, const char *message) {
         if (call->code < 0)
                 call_decide(call, code, message);
-        call_note_gone(call, why);
+        call_note_gone(call);
 }
 
 /* Time is up for what the call was waiting for: the request, the service's answer, or the client to
@@ -147,7 +146,7 @@ static void call_on_timer(LoopTimer *timer) {
                                                 call->stream_id, NGHTTP2_CANCEL);
                 grpc_connection_mark(connection);
         } else {
-                grpc_server_call_lose(call, GRPC_GONE_DEADLINE, GRPC_DEADLINE_EXCEEDED,
+                grpc_server_call_lose(call, GRPC_DEADLINE_EXCEEDED,
                                       loop_now_us(connection->server->loop) >= call->deadline_us
                                               ? "the deadline of the call has passed"
                                               : "the request took too long to arrive");
@@ -236,7 +235,7 @@ void grpc_server_call_on_header(GrpcServerCall *call, nghttp2_vec name, nghttp2_
 /* Refuses a request before the service sees it, or ends it for a broken rule. */
 static void call_refuse(GrpcServerCall *call, int http_status, GrpcCode code, const char *message) {
         call->http_status = http_status;
-        grpc_server_call_lose(call, GRPC_GONE_CANCELLED, code, message);
+        grpc_server_call_lose(call, code, message);
 }
 
 void grpc_server_call_on_headers_end(GrpcServerCall *call) {
@@ -315,7 +314,7 @@ void grpc_server_call_on_closed(GrpcServerCall *call) {
         call_drop_output(call);
         if (call->code < 0)
                 call->code = GRPC_CANCELLED;
-        call_note_gone(call, GRPC_GONE_CANCELLED);
+        call_note_gone(call);
 }
 
 /* Reporting to the service. */
@@ -348,7 +347,7 @@ static void call_report_finished(GrpcServerCall *call, void *service) {
         if (call->method->takes_one)
                 return;
         if (!call->method->finished) {
-                grpc_server_call_lose(call, GRPC_GONE_CANCELLED, GRPC_OK, "");
+                grpc_server_call_lose(call, GRPC_OK, "");
                 return;
         }
         call->is_held = true;
@@ -383,7 +382,7 @@ void grpc_server_call_report(GrpcServerCall *call) {
         if (connection->reporting == call && call->is_gone) {
                 call->is_held = call->is_gone = false;
                 if (call->method->gone)
-                        call->method->gone(call, call->why_gone, service);
+                        call->method->gone(call, service);
         }
         if (connection->reporting == call && !call->is_held && !call->is_open)
                 call_free(call);

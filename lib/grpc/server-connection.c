@@ -208,7 +208,7 @@ static void connection_free(GrpcConnection *connection) {
         grpc_server_note_end(server);
 }
 
-void grpc_connection_drop(GrpcConnection *connection, GrpcGone why) {
+void grpc_connection_drop(GrpcConnection *connection) {
         ListNode *node;
 
         assert(!connection->server->is_calling_out);
@@ -217,7 +217,7 @@ void grpc_connection_drop(GrpcConnection *connection, GrpcGone why) {
         while ((node = list_first(&connection->calls))) {
                 GrpcServerCall *call = container_of(node, GrpcServerCall, node);
 
-                grpc_server_call_lose(call, why, GRPC_CANCELLED, "");
+                grpc_server_call_lose(call, GRPC_CANCELLED, "");
                 call->is_open = false;
                 grpc_server_call_report(call);
         }
@@ -229,7 +229,7 @@ void grpc_connection_drop(GrpcConnection *connection, GrpcGone why) {
 static void connection_give_up(GrpcConnection *connection, const char *why) {
         if (why && *why)
                 grpc_server_report(connection->server, connection->peer, "%s", why);
-        grpc_connection_drop(connection, GRPC_GONE_CANCELLED);
+        grpc_connection_drop(connection);
 }
 
 /* Has the HTTP/2 session ended, by our GOAWAY or an error of the client's, and has everything been
@@ -330,7 +330,7 @@ void grpc_connection_close(GrpcConnection *connection) {
         connection->is_closing = true;
         FOREACH_IN_LIST (GrpcServerCall, call, &connection->calls, node)
                 if (call->code < 0 && !(call->method && call->method->takes_one))
-                        grpc_server_call_lose(call, GRPC_GONE_SHUTDOWN, GRPC_UNAVAILABLE,
+                        grpc_server_call_lose(call, GRPC_UNAVAILABLE,
                                               "the server is shutting down");
         if (!connection->session ||
             nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,

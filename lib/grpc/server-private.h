@@ -42,7 +42,6 @@ struct GrpcServerCall {
         int http_status;         /* of the answer */
         int code;                /* GRPC_*; -1 until the end is decided */
         char *status_message;    /* owned; percent-encoded; or NULL */
-        GrpcGone why_gone;       /* if `is_gone` */
         bool is_post : 1;        /* from the request's headers... */
         bool is_grpc : 1;
         bool is_encoded : 1;
@@ -124,9 +123,9 @@ void grpc_server_note_end(GrpcServer *server);
 /* Serve a connected socket; takes the descriptor, also on error. Returns 0 or a negative errno. */
 int grpc_connection_new(GrpcServer *server, int fd, const StreamTlsServer *tls);
 
-/* End the connection at once: its calls are gone for the reason `why`, and it is freed. Only from
- * the loop, and not from a callback of the service. */
-void grpc_connection_drop(GrpcConnection *connection, GrpcGone why);
+/* End the connection at once: its calls are gone, and it is freed. Only from the loop, and not from a
+ * callback of the service. */
+void grpc_connection_drop(GrpcConnection *connection);
 
 /* Tell the client to go away, and end its streaming calls. */
 void grpc_connection_close(GrpcConnection *connection);
@@ -151,9 +150,9 @@ void grpc_server_call_on_closed(GrpcServerCall *call);
 /* Report to the service what has been noted. This may free the call. */
 void grpc_server_call_report(GrpcServerCall *call);
 
-/* End the call without the service, for the reason `why`, unless it has already ended. The client
- * gets `code` and `message`. */
-void grpc_server_call_lose(GrpcServerCall *call, GrpcGone why, GrpcCode code, const char *message);
+/* End the call without the service, unless it has already ended. The client gets `code` and
+ * `message`. */
+void grpc_server_call_lose(GrpcServerCall *call, GrpcCode code, const char *message);
 
 /* Submit what is new in the call to HTTP/2. Returns 0 or -ENOMEM. */
 int grpc_server_call_submit(GrpcServerCall *call);

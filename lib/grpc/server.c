@@ -336,7 +336,7 @@ static void server_drop_all(GrpcServer *server) {
         ListNode *node;
 
         while ((node = list_first(&server->connections)))
-                grpc_connection_drop(container_of(node, GrpcConnection, node), GRPC_GONE_SHUTDOWN);
+                grpc_connection_drop(container_of(node, GrpcConnection, node));
 }
 
 static void server_on_bound(LoopTimer *timer) {

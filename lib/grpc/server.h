@@ -47,13 +47,6 @@ enum {
         GRPC_SERVER_ALL_OUTPUT_MAX_BYTES = 64 << 20,        /* ...and of all connections */
 };
 
-/* Why a call is gone. */
-typedef enum GrpcGone {
-        GRPC_GONE_CANCELLED, /* the client cancelled it, broke a rule, or has disconnected */
-        GRPC_GONE_DEADLINE,  /* the client's deadline has passed; it has been told */
-        GRPC_GONE_SHUTDOWN,  /* the server is closing; the client has been told */
-} GrpcGone;
-
 /* A method of a service. The strings and the row are static. */
 typedef struct GrpcMethod {
         const char *path; /* "/package.Service/Method" */
@@ -65,7 +58,7 @@ typedef struct GrpcMethod {
         void (*message)(GrpcServerCall *call, GrpcMessage *message, void *service);
 
         /* The client of a streaming method sends no more. NULL = the server ends the call with
-         * GRPC_OK, and reports it as gone (GRPC_GONE_CANCELLED). Not called if `takes_one`. */
+         * GRPC_OK, and reports it as gone. Not called if `takes_one`. */
         void (*finished)(GrpcServerCall *call, void *service);
 
         /* The output, which was full (-ENOBUFS), has room again. May be NULL. */
@@ -73,7 +66,7 @@ typedef struct GrpcMethod {
 
         /* The call has ended without the service. Only called if the service has had another
          * callback of the call before. May be NULL. */
-        void (*gone)(GrpcServerCall *call, GrpcGone why, void *service);
+        void (*gone)(GrpcServerCall *call, void *service);
 } GrpcMethod;
 
 /* What a server serves. */

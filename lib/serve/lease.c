@@ -222,10 +222,9 @@ void serve_on_keep_alive_finished(GrpcServerCall *call, void *service) {
         renewals_maybe_end(renewals);
 }
 
-void serve_on_keep_alive_gone(GrpcServerCall *call, GrpcGone why, void *service) {
+void serve_on_keep_alive_gone(GrpcServerCall *call, void *service) {
         Renewals *renewals = grpc_server_call_data(call);
 
-        (void)why;
         (void)service;
         if (!renewals)
                 return;

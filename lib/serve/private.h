@@ -79,7 +79,7 @@ void serve_request_start(ServeRequest *request, SqliteTask task);
 void serve_request_free(ServeRequest *request);
 
 /* The client of a call with a single request has disconnected (GrpcMethod.gone). */
-void serve_request_gone(GrpcServerCall *call, GrpcGone why, void *service);
+void serve_request_gone(GrpcServerCall *call, void *service);
 
 /* Send a message. Returns 0, or an error as grpc_server_call_add_message() does. */
 int serve_send(GrpcServerCall *call, const ProtobufCMessage *message);
@@ -116,13 +116,13 @@ void serve_on_query(GrpcServerCall *call, GrpcMessage *message, void *service);
 void serve_on_leases(GrpcServerCall *call, GrpcMessage *message, void *service);
 void serve_on_keep_alive(GrpcServerCall *call, GrpcMessage *message, void *service);
 void serve_on_keep_alive_finished(GrpcServerCall *call, void *service);
-void serve_on_keep_alive_gone(GrpcServerCall *call, GrpcGone why, void *service);
+void serve_on_keep_alive_gone(GrpcServerCall *call, void *service);
 
 /* watch.c */
 void serve_on_watch(GrpcServerCall *call, GrpcMessage *message, void *service);
 void serve_on_watch_finished(GrpcServerCall *call, void *service);
 void serve_on_watch_drained(GrpcServerCall *call, void *service);
-void serve_on_watch_gone(GrpcServerCall *call, GrpcGone why, void *service);
+void serve_on_watch_gone(GrpcServerCall *call, void *service);
 
 /* member.c */
 void serve_on_status(GrpcServerCall *call, GrpcMessage *message, void *service);

@@ -217,10 +217,9 @@ void serve_request_done(SqliteRequest *sqlite_request, int status, SqliteReply *
         serve_request_free(request);
 }
 
-void serve_request_gone(GrpcServerCall *call, GrpcGone why, void *service) {
+void serve_request_gone(GrpcServerCall *call, void *service) {
         ServeRequest *request = grpc_server_call_data(call);
 
-        (void)why;
         (void)service;
         request->call = NULL;
         sqlite_request_cancel(&request->request);

@@ -507,10 +507,9 @@ void serve_on_watch_finished(GrpcServerCall *call, void *service) {
         grpc_server_call_end(call, GRPC_OK, "");
 }
 
-void serve_on_watch_gone(GrpcServerCall *call, GrpcGone why, void *service) {
+void serve_on_watch_gone(GrpcServerCall *call, void *service) {
         WatchStream *stream = grpc_server_call_data(call);
 
-        (void)why;
         (void)service;
         if (stream)
                 watch_stream_free(stream);

@@ -69,9 +69,8 @@ static void on_finished(GrpcServerCall *call, void *userdata) {
         let_go(call, userdata);
 }
 
-static void on_gone(GrpcServerCall *call, GrpcGone why, void *userdata) {
+static void on_gone(GrpcServerCall *call, void *userdata) {
         (void)call;
-        (void)why;
         ((Service *)userdata)->n_held--;
 }
 

@@ -61,14 +61,13 @@ static void on_drained(GrpcServerCall *call, void *service) {
         f->n_drained++;
 }
 
-static void on_gone(GrpcServerCall *call, GrpcGone why, void *service) {
+static void on_gone(GrpcServerCall *call, void *service) {
         ServerFixture *f = service;
 
         if (f->other == call)
                 f->other = NULL;
         f->is_gone = true;
         f->n_gone++;
-        f->why = why;
 }
 
 static void on_trouble(const char *peer, const char *words, void *service) {

@@ -27,7 +27,6 @@ typedef struct ServerFixture {
         unsigned n_messages, n_gone, n_finished, n_drained, n_troubles;
         char text[64];     /* the last message, as far as it fits */
         char trouble[512]; /* the last */
-        GrpcGone why;
 } ServerFixture;
 
 void server_fixture_init(ServerFixture *f);

@@ -53,7 +53,6 @@ START_TEST(test_server_connections_silence) {
         ck_assert_uint_eq(h.f.n_gone, 0);
         h.f.env.now_us += 20 * US_PER_S;
         turn_until(h.f.loop, &h.f.is_gone);
-        ck_assert_int_eq(h.f.why, GRPC_GONE_CANCELLED);
         ck_assert_uint_eq(grpc_server_connections(h.f.server), 0);
         ck_assert_str_eq(h.f.trouble, "a local socket: it no longer answers");
         tear_down(&h);

@@ -244,7 +244,6 @@ START_TEST(test_gone_clients) {
         turn_until(f.loop, &f.has_message);
         grpc_call_done(&call.grpc);
         turn_until(f.loop, &f.is_gone);
-        ck_assert_int_eq(f.why, GRPC_GONE_CANCELLED);
         ck_assert_uint_eq(f.n_gone, 1);
 
         f.has_message = f.is_gone = false;
@@ -253,7 +252,6 @@ START_TEST(test_gone_clients) {
         server_fixture_answer(&f, "half of an answer");
         client.channel = grpc_channel_free(client.channel);
         turn_until(f.loop, &f.is_gone);
-        ck_assert_int_eq(f.why, GRPC_GONE_CANCELLED);
         turn_until_idle(f.loop);
         ck_assert_uint_eq(f.n_gone, 2);
         ck_assert_uint_eq(grpc_server_connections(f.server), 0);
@@ -309,7 +307,6 @@ START_TEST(test_server_deadline) {
         ck_assert_uint_eq(f.n_gone, 0);
         f.env.now_us += 200 * US_PER_MS;
         turn_until(f.loop, &f.is_gone);
-        ck_assert_int_eq(f.why, GRPC_GONE_DEADLINE);
         ck_assert(server_fixture_await(&f, &client, RAW_HEADERS, 1, &frame));
         ck_assert(raw_has_header(&client, "grpc-status", "4"));
         raw_client_done(&client);
@@ -419,7 +416,6 @@ START_TEST(test_server_close) {
         grpc_server_close(f.server, server_fixture_on_closed);
         ck_assert_uint_eq(f.n_gone, 0);
         turn_until(f.loop, &f.is_gone);
-        ck_assert_int_eq(f.why, GRPC_GONE_SHUTDOWN);
         turn_until(f.loop, &stream.has_ended);
         ck_assert_int_eq(stream.code, GRPC_UNAVAILABLE);
         server_fixture_answer(&f, "answer");
@@ -451,7 +447,6 @@ START_TEST(test_close_is_bounded) {
         ck_assert(!f.is_closed);
         f.env.now_us += 1 * US_PER_S;
         turn_until(f.loop, &f.is_gone);
-        ck_assert_int_eq(f.why, GRPC_GONE_SHUTDOWN);
         turn_until(f.loop, &f.is_closed);
         turn_until(f.loop, &unary.has_ended);
         ck_assert_int_eq(unary.code, GRPC_UNAVAILABLE);
@@ -472,7 +467,6 @@ START_TEST(test_grpc_server_free) {
         turn_until(f.loop, &f.has_message);
         f.server = grpc_server_free(f.server);
         ck_assert_uint_eq(f.n_gone, 1);
-        ck_assert_int_eq(f.why, GRPC_GONE_SHUTDOWN);
         turn_until(f.loop, &call.has_ended);
         grpc_call_done(&call.grpc);
         finish(&f, &client);
