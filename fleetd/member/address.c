@@ -62,8 +62,7 @@ bool daemon_find_address(Daemon *daemon) {
         if (daemon->renewal)
                 renewal_set_address(daemon->renewal, daemon->address.own.text);
         daemon->address.looked_us = loop_now_us(daemon->loop);
-        daemon->address.n_seen_clients = daemon->serve ? serve_stats(daemon->serve).n_connections
-                                                       : 0;
+        daemon->address.n_seen_clients = daemon->serve ? serve_connections(daemon->serve) : 0;
         return !streq(known.text, daemon->address.own.text);
 }
 
@@ -108,7 +107,7 @@ static void check_clock(Daemon *daemon) {
 
 void daemon_check_address(Daemon *daemon) {
         bool has_news = daemon->serve && daemon->address.own.origin < ADDRESS_STORE &&
-                        serve_stats(daemon->serve).n_connections != daemon->address.n_seen_clients;
+                        serve_connections(daemon->serve) != daemon->address.n_seen_clients;
 
         renew_hostname(daemon);
         check_clock(daemon);

@@ -494,39 +494,29 @@ static void channel_on_event(Stream *stream, StreamEvent event, void *userdata) 
         }
 }
 
-/* Constructors and destructor. */
-
-static GrpcChannel *channel_new(Loop *loop, const char *authority, GrpcChannelLostFn lost,
-                                void *userdata) {
-        GrpcChannel *channel = calloc(1, sizeof *channel);
-
-        if (!channel)
-                return NULL;
-
-        channel->loop = loop;
-        channel->lost = lost;
-        channel->silence_us = GRPC_SILENCE_US;
-        channel->userdata = userdata;
-        channel->hook.prepare = channel_on_prepare;
-        channel->pending.fn = channel_on_pending;
-        channel->silence.fn = channel_on_silence;
-        channel->ping_answer.fn = channel_on_ping_answer;
-        loop_hook_add_last(loop, &channel->hook);
-        channel->authority = strdup(authority);
-        return channel->authority ? channel : grpc_channel_free(channel);
-}
+/* Constructor and destructor. */
 
 int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget *target,
                          uint64_t timeout_us, GrpcChannelLostFn lost, void *userdata) {
-        _cleanup_(grpc_channel_freep) GrpcChannel *channel = channel_new(
-                loop, address_join_port(target->host, target->port).text, lost, userdata);
+        _cleanup_(grpc_channel_freep) GrpcChannel *channel = malloc(sizeof *channel);
         int r;
 
         if (!channel)
                 return -ENOMEM;
-
-        if (target->silence_us > 0)
-                channel->silence_us = target->silence_us;
+        *channel = (GrpcChannel){
+                .loop = loop,
+                .lost = lost,
+                .userdata = userdata,
+                .authority = strdup(address_join_port(target->host, target->port).text),
+                .silence_us = target->silence_us ?: GRPC_SILENCE_US,
+                .hook.prepare = channel_on_prepare,
+                .pending.fn = channel_on_pending,
+                .silence.fn = channel_on_silence,
+                .ping_answer.fn = channel_on_ping_answer,
+        };
+        if (!channel->authority)
+                return -ENOMEM;
+        loop_hook_add_last(loop, &channel->hook);
         if (target->tls) {
                 StreamTls tls = *target->tls;
 
@@ -553,23 +543,6 @@ int grpc_channel_error(const GrpcChannel *channel) {
 
 uint64_t grpc_channel_silence_us(const GrpcChannel *channel) {
         return channel->silence_us;
-}
-
-int grpc_channel_from_fd(GrpcChannel **ret_channel, Loop *loop, int fd, const char *authority,
-                         GrpcChannelLostFn lost, void *userdata) {
-        _cleanup_(grpc_channel_freep)
-                GrpcChannel *channel = channel_new(loop, authority, lost, userdata);
-        int r;
-
-        if (!channel) {
-                close(fd);
-                return -ENOMEM;
-        }
-
-        r = stream_from_fd(&channel->stream, loop, fd, channel_on_event, channel);
-        if (r == 0)
-                *ret_channel = TAKE(channel);
-        return r;
 }
 
 GrpcChannel *grpc_channel_free(GrpcChannel *channel) {

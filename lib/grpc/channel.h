@@ -97,11 +97,6 @@ void grpc_channel_set_slack(GrpcChannel *channel, uint64_t slack_us);
  * early as it allows one, and 2 s to answer. */
 void grpc_channel_probe(GrpcChannel *channel);
 
-/* Make a channel over a connected socket; takes the descriptor, also on error. `authority` is the
- * server's name. Returns as stream_from_fd(). */
-int grpc_channel_from_fd(GrpcChannel **ret_channel, Loop *loop, int fd, const char *authority,
-                         GrpcChannelLostFn lost, void *userdata);
-
 /* Close and free; calls are detached without a callback. Must not be called from a callback of the
  * channel or its calls. Takes NULL; returns NULL. */
 GrpcChannel *grpc_channel_free(GrpcChannel *channel);

@@ -75,7 +75,6 @@ static void call_free(GrpcServerCall *call) {
         list_remove(&call->event_node);
         list_remove(&call->ready_node);
         list_remove(&call->full_node);
-        connection->server->n_calls--;
         free(call->status_message);
         free(call);
 }
@@ -185,7 +184,6 @@ GrpcServerCall *grpc_server_call_new(GrpcConnection *connection, int32_t stream_
                 .is_open = true,
         };
         list_append(&connection->calls, &call->node);
-        connection->server->n_calls++;
         return call;
 }
 

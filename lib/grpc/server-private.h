@@ -86,6 +86,17 @@ struct GrpcConnection {
         const char *refusal;                     /* static; why no call is served; or NULL */
 };
 
+/* A listening socket. */
+struct GrpcListener {
+        GrpcServer *server; /* borrowed */
+        int fd;             /* owned */
+        LoopIo io;
+        bool is_tls;
+        StreamTlsServer tls; /* its paths are owned */
+        List silent;         /* SilentClient */
+        ListNode node;
+};
+
 /* The server. */
 struct GrpcServer {
         Loop *loop; /* borrowed */
@@ -95,8 +106,7 @@ struct GrpcServer {
         List dirty;       /* GrpcConnection.dirty_node */
         List full;        /* GrpcServerCall.full_node */
         unsigned n_connections;
-        unsigned n_silent; /* of all listeners: clients that are not connections yet */
-        unsigned n_calls;
+        unsigned n_silent;    /* of all listeners: clients that are not connections yet */
         size_t n_input_bytes; /* of all connections */
         size_t n_output_bytes;
         LoopHook hook;     /* sends output before every wait */
@@ -105,7 +115,6 @@ struct GrpcServer {
         LoopDeferred done; /* reports that everything is closed */
         void (*closed)(GrpcServer *server, void *service); /* or NULL */
         bool is_closing;
-        bool admits_plain;
         bool is_calling_out; /* a callback of the service is on the stack */
         RateLimit troubles;
 };

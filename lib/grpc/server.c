@@ -28,17 +28,6 @@ enum {
         TROUBLES_MAX = 5, /* per minute */
 };
 
-/* A listening socket. */
-struct GrpcListener {
-        GrpcServer *server; /* borrowed */
-        int fd;             /* owned */
-        LoopIo io;
-        bool is_tls;
-        StreamTlsServer tls; /* its paths are owned */
-        List silent;         /* SilentClient */
-        ListNode node;
-};
-
 /* A client of a listener that takes both TLS and plain, until its first byte shows which it speaks. */
 typedef struct SilentClient {
         GrpcListener *listener; /* borrowed */
@@ -166,10 +155,6 @@ static int silent_new(GrpcListener *listener, int fd) {
         return r;
 }
 
-void grpc_server_admit_plain(GrpcServer *server) {
-        server->admits_plain = true;
-}
-
 static void listener_serve(GrpcListener *listener, int fd) {
         GrpcServer *server = listener->server;
         int r;
@@ -182,7 +167,7 @@ static void listener_serve(GrpcListener *listener, int fd) {
                 return;
         }
 
-        if (listener->is_tls && server->admits_plain)
+        if (listener->is_tls && server->service.admits_plain)
                 r = silent_new(listener, fd);
         else
                 r = grpc_connection_new(server, fd, listener->is_tls ? &listener->tls : NULL);
@@ -286,22 +271,6 @@ int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
         return listener_new(server, fd, tls, diag);
 }
 
-uint16_t grpc_server_port(const GrpcServer *server) {
-        const ListNode *node = list_first(&server->listeners);
-        Address address = { 0 };
-        socklen_t n_address = sizeof address;
-
-        if (!node ||
-            getsockname(container_of(node, GrpcListener, node)->fd, &address.any, &n_address) < 0)
-                return 0;
-        return ntohs(address.any.sa_family == AF_INET6 ? address.v6.sin6_port
-                                                       : address.v4.sin_port);
-}
-
-int grpc_server_add_fd(GrpcServer *server, int fd) {
-        return grpc_connection_new(server, fd, NULL);
-}
-
 bool grpc_server_client(const GrpcServer *server, char ret_address[static ADDRESS_BYTES]) {
         Address peer;
 
@@ -315,10 +284,6 @@ bool grpc_server_client(const GrpcServer *server, char ret_address[static ADDRES
 
 unsigned grpc_server_connections(const GrpcServer *server) {
         return server->n_connections;
-}
-
-unsigned grpc_server_calls(const GrpcServer *server) {
-        return server->n_calls;
 }
 
 /* Sending and closing. */

@@ -85,6 +85,10 @@ typedef struct GrpcService {
         /* Why the client with this key, whose certificate is valid, is refused; static, or NULL if it
          * is not. Its calls then end with UNAVAILABLE and these words. May be NULL. */
         const char *(*refusal)(const char *fingerprint, void *service);
+
+        /* Listeners with TLS also serve clients that begin without it, and so without a
+         * certificate. */
+        bool admits_plain;
 } GrpcService;
 
 /* Make a server that does not listen yet. Returns 0 or -ENOMEM. */
@@ -95,27 +99,15 @@ int grpc_server_new(GrpcServer **ret_server, Loop *loop, const GrpcService *serv
 int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                        const StreamTlsServer *tls, Diag *diag);
 
-/* Serve a connected socket, plain; takes the descriptor, also on error. Returns 0 or a negative
- * errno. */
-int grpc_server_add_fd(GrpcServer *server, int fd);
-
-/* From now on, listeners with TLS also serve clients that begin without it, and so without a
- * certificate. */
-void grpc_server_admit_plain(GrpcServer *server);
-
 /* Ask GrpcService.refusal again, and drop the connections that it now refuses in the next turn. */
 void grpc_server_check_clients(GrpcServer *server);
-
-/* The port of the first listening socket; 0 if there is none. */
-uint16_t grpc_server_port(const GrpcServer *server);
 
 /* The address of a connected client on another machine. Returns false, and writes "", if there is
  * none. */
 bool grpc_server_client(const GrpcServer *server, char ret_address[static ADDRESS_BYTES]);
 
-/* The number of connections, and of calls on them. For /metrics. */
+/* The number of connections. */
 unsigned grpc_server_connections(const GrpcServer *server);
-unsigned grpc_server_calls(const GrpcServer *server);
 
 /* Close the server, once: stop listening, tell the clients to go away (GOAWAY), and end streaming
  * calls with UNAVAILABLE. Calls that take one message may still be answered for a second. `closed`

@@ -95,8 +95,6 @@ static int serve_note_url(Serve *serve, const ServeAddress *address, const Serve
 }
 
 static int serve_listen(Serve *serve, const ServeOptions *options, Diag *diag) {
-        if (options->admits_plain)
-                grpc_server_admit_plain(serve->grpc);
         for (size_t i = 0; i < options->addresses->n_items; i++) {
                 ServeAddress address;
                 int r = serve_address_parse(options->addresses->items[i], &address, diag);
@@ -136,6 +134,7 @@ int serve_new(Serve **ret_serve, Loop *loop, Builtin *builtin, const ServeOption
                 .trouble = serve_on_trouble,
                 .service = serve,
                 .refusal = serve_refusal,
+                .admits_plain = options->admits_plain,
         };
         int r;
 
@@ -161,16 +160,8 @@ int serve_new(Serve **ret_serve, Loop *loop, Builtin *builtin, const ServeOption
         return 0;
 }
 
-int serve_add_fd(Serve *serve, int fd) {
-        return grpc_server_add_fd(serve->grpc, fd);
-}
-
-ServeStats serve_stats(const Serve *serve) {
-        return (ServeStats){
-                .n_connections = grpc_server_connections(serve->grpc),
-                .n_calls = grpc_server_calls(serve->grpc),
-                .n_watches = serve->n_watches,
-        };
+unsigned serve_connections(const Serve *serve) {
+        return grpc_server_connections(serve->grpc);
 }
 
 bool serve_network(const Serve *serve, char ret_address[static ADDRESS_BYTES]) {

@@ -57,22 +57,11 @@ int serve_address_parse(const char *text, ServeAddress *ret_address, Diag *diag)
 int serve_new(Serve **ret_serve, Loop *loop, Builtin *builtin, const ServeOptions *options,
               Diag *diag);
 
-/* Serve a connected socket, without TLS. Takes ownership of the descriptor, even on error. Returns
- * 0 or a negative errno. */
-int serve_add_fd(Serve *serve, int fd);
-
 /* Disconnect the clients that ServeOptions.refusal now refuses. */
 void serve_check_clients(Serve *serve);
 
-/* The resources that clients use now. */
-typedef struct ServeStats {
-        unsigned n_connections;
-        unsigned n_calls; /* in progress */
-        size_t n_watches;
-} ServeStats;
-
-/* Return the current numbers. */
-ServeStats serve_stats(const Serve *serve);
+/* How many clients are connected. */
+unsigned serve_connections(const Serve *serve);
 
 /* Find an address that shows which network the clients are on, so that a machine can tell which of
  * its own addresses they reach: the first specific address that the server listens on, else the

@@ -210,8 +210,7 @@ void connect_client(void) {
         ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds),
                          0);
         ck_assert_int_eq(serve_add_fd(f.serve, fds[0]), 0);
-        ck_assert_int_eq(grpc_channel_from_fd(&f.channel, f.client, fds[1], "test", on_lost, NULL),
-                         0);
+        ck_assert_int_eq(grpc_channel_from_fd(&f.channel, f.client, fds[1], on_lost, NULL), 0);
 }
 
 static void set_up(void) {

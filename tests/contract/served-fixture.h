@@ -10,6 +10,7 @@
 #include "lib/grpc/channel.h"
 #include "lib/serve/codec.h"
 #include "lib/serve/serve.h"
+#include "tests/contract/serve-inside.h"
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/builtin/sqlite-file.h"
 

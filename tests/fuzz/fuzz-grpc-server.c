@@ -13,6 +13,7 @@
 #include "lib/base/macro.h"
 #include "lib/grpc/server.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/grpc/inside.h"
 
 enum { TURNS = 12, ANSWER_BYTES = 100 << 10 };
 

@@ -8,6 +8,7 @@
 
 #include "lib/etcd/client.h"
 #include "lib/store/watch.h"
+#include "tests/contract/serve-inside.h"
 #include "tests/contract/wire/server.h"
 #include "tests/contract/wire/wire.h"
 #include "tests/unit/fault.h"

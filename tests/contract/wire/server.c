@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/builtin/serving.h"
+#include "tests/contract/serve-inside.h"
 
 static void check(int r, const char *what) {
         if (r >= 0)

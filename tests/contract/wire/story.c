@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "lib/etcd/client.h"
+#include "tests/contract/serve-inside.h"
 
 enum {
         TROUBLE_S = 60,

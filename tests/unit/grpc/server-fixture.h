@@ -7,6 +7,7 @@
 
 #include "lib/grpc/server.h"
 #include "tests/unit/grpc/fake-server.h"
+#include "tests/unit/grpc/inside.h"
 #include "tests/unit/grpc/raw-client.h"
 
 #define PATH_UNARY  "/test.Test/Unary"

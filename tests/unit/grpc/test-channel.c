@@ -9,6 +9,7 @@
 #include "lib/grpc/channel.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/grpc/fake-server.h"
+#include "tests/unit/grpc/inside.h"
 
 /* A client's call, and its outcome. */
 typedef struct Call {
@@ -66,7 +67,7 @@ static void set_up(Fixture *f) {
         test_env_init(&f->env);
         ck_assert_int_eq(loop_new(&f->loop, &f->env.env), 0);
         f->server = fake_server_on_socketpair(f->loop, on_request, f, &fd);
-        ck_assert_int_eq(grpc_channel_from_fd(&f->channel, f->loop, fd, "test:1", on_lost, f), 0);
+        ck_assert_int_eq(grpc_channel_from_fd(&f->channel, f->loop, fd, on_lost, f), 0);
 }
 
 static void tear_down(Fixture *f) {
@@ -466,7 +467,7 @@ START_TEST(test_channel_meets_broken_rules) {
         test_env_init(&f.env);
         ck_assert_int_eq(loop_new(&f.loop, &f.env.env), 0);
         ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
-        ck_assert_int_eq(grpc_channel_from_fd(&f.channel, f.loop, fds[0], "test", on_lost, &f), 0);
+        ck_assert_int_eq(grpc_channel_from_fd(&f.channel, f.loop, fds[0], on_lost, &f), 0);
         call_start(&f, &call, false, 0);
         ck_assert_int_eq(write(fds[1], frames, sizeof frames - 1), sizeof frames - 1);
         turn_until(f.loop, &f.is_lost);
@@ -554,8 +555,7 @@ START_TEST(test_long_request_to_a_silent_server) {
         test_env_init(&f.env);
         ck_assert_int_eq(loop_new(&f.loop, &f.env.env), 0);
         ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
-        ck_assert_int_eq(grpc_channel_from_fd(&f.channel, f.loop, fds[0], "test:1", on_lost, &f),
-                         0);
+        ck_assert_int_eq(grpc_channel_from_fd(&f.channel, f.loop, fds[0], on_lost, &f), 0);
         /* Room for one part. Linux allows 208 KiB by default, and doubles that. */
         ck_assert_int_eq(
                 setsockopt(fds[0], SOL_SOCKET, SO_SNDBUF, &(int){ 200 << 10 }, sizeof(int)), 0);

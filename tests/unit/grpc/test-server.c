@@ -65,9 +65,8 @@ static void connect_client(ServerFixture *f, Client *client) {
         *client = (Client){ 0 };
         server_fixture_pair(fds);
         ck_assert_int_eq(grpc_server_add_fd(f->server, fds[0]), 0);
-        ck_assert_int_eq(
-                grpc_channel_from_fd(&client->channel, f->loop, fds[1], "test", on_lost, client),
-                0);
+        ck_assert_int_eq(grpc_channel_from_fd(&client->channel, f->loop, fds[1], on_lost, client),
+                         0);
 }
 
 static void add(Call *call, size_t n_bytes, const char *text) {
