@@ -101,13 +101,6 @@ static void serving_on_end(SqliteCall *call) {
         request->done(request, call->status, call->status == 0 ? &call->reply : NULL);
 }
 
-int sqlite_request_command(SqliteRequest *request, Builtin *builtin, const StoreCommand *command,
-                           uint64_t timeout_us, SqliteRequestDone done) {
-        return sqlite_request_task(request, builtin,
-                                   (SqliteTask){ CALL_COMMAND, .command = command }, timeout_us,
-                                   done);
-}
-
 int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
                         uint64_t timeout_us, SqliteRequestDone done) {
         assert(!request->call);

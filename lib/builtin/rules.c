@@ -88,20 +88,16 @@ StoreTest store_test_of(const StoreCompare *compare) {
         };
 }
 
-static int compare_numbers(int64_t a, int64_t b) {
-        return (a > b) - (a < b);
-}
-
 static int compare_with(const StoreTest *test, const StoreKv *kv) {
         switch (test->target) {
         case STORE_TEST_VERSION:
-                return compare_numbers(kv->version, test->number);
+                return store_numbers_compare(kv->version, test->number);
         case STORE_TEST_CREATE:
-                return compare_numbers(kv->create_revision, test->number);
+                return store_numbers_compare(kv->create_revision, test->number);
         case STORE_TEST_MOD:
-                return compare_numbers(kv->mod_revision, test->number);
+                return store_numbers_compare(kv->mod_revision, test->number);
         case STORE_TEST_LEASE:
-                return compare_numbers(kv->lease, test->number);
+                return store_numbers_compare(kv->lease, test->number);
         case STORE_TEST_VALUE:
                 break;
         }

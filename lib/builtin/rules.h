@@ -21,6 +21,11 @@
 /* Compare in byte order. */
 int store_bytes_compare(StoreBytes a, StoreBytes b);
 
+/* The same for numbers. */
+static inline int store_numbers_compare(int64_t a, int64_t b) {
+        return (a > b) - (a < b);
+}
+
 /* Copy the bytes to `to`, which must have room for them, and return the copy. */
 StoreBytes store_bytes_copy(char *to, StoreBytes from);
 

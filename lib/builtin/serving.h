@@ -72,15 +72,9 @@ struct SqliteRequest {
         void *call; /* the store's state for it; NULL while idle */
 };
 
-/* ---- starting a request. `timeout_us` > 0 is the deadline from now. Arguments are copied. Each
- * returns 0 (started) or -ENOMEM. */
-
-/* Carry out a command. An invalid command ends with what store_command_check() returns for it and
- * STORE_TXN_OPS_MAX, and nothing is carried out. */
-int sqlite_request_command(SqliteRequest *request, Builtin *builtin, const StoreCommand *command,
-                           uint64_t timeout_us, SqliteRequestDone done);
-
-/* Carry out any task. */
+/* Start a request. `timeout_us` > 0 is the deadline from now. Arguments are copied. An invalid command
+ * ends with what store_command_check() returns for it and STORE_TXN_OPS_MAX, and nothing is carried
+ * out. Returns 0 (started) or -ENOMEM. */
 int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
                         uint64_t timeout_us, SqliteRequestDone done);
 

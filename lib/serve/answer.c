@@ -49,10 +49,6 @@ static bool range_has(const Etcd__RangeRequest *request, const StoreKv *kv) {
                 kv->create_revision <= request->max_create_revision);
 }
 
-static int compare_numbers(int64_t a, int64_t b) {
-        return (a > b) - (a < b);
-}
-
 /* For qsort_r(3). Equal rows stay in key order. */
 static int compare_kvs(const void *left, const void *right, void *userdata) {
         const Etcd__RangeRequest *request = userdata;
@@ -61,13 +57,13 @@ static int compare_kvs(const void *left, const void *right, void *userdata) {
 
         switch (request->sort_target) {
         case ETCD__RANGE_REQUEST__SORT_TARGET__VERSION:
-                r = compare_numbers(a->version, b->version);
+                r = store_numbers_compare(a->version, b->version);
                 break;
         case ETCD__RANGE_REQUEST__SORT_TARGET__CREATE:
-                r = compare_numbers(a->create_revision, b->create_revision);
+                r = store_numbers_compare(a->create_revision, b->create_revision);
                 break;
         case ETCD__RANGE_REQUEST__SORT_TARGET__MOD:
-                r = compare_numbers(a->mod_revision, b->mod_revision);
+                r = store_numbers_compare(a->mod_revision, b->mod_revision);
                 break;
         case ETCD__RANGE_REQUEST__SORT_TARGET__VALUE:
                 r = store_bytes_compare(a->value, b->value);

@@ -24,9 +24,9 @@ static void kv_start(Serve *serve, GrpcServerCall *call, GrpcMessage *message,
         if (r == 0 && request->n_bytes > SERVE_REQUEST_MAX_BYTES && store_command_writes(&command))
                 r = STORE_E_TOO_LARGE;
         if (r == 0)
-                r = sqlite_request_command(&request->request, serve->builtin, &command,
-                                           SERVE_TIMEOUT_US, serve_request_done);
-        serve_request_started(request, r);
+                serve_request_start(request, (SqliteTask){ CALL_COMMAND, .command = &command });
+        else
+                serve_request_end(request, r);
 }
 
 void serve_on_range(GrpcServerCall *call, GrpcMessage *message, void *service) {

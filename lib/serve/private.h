@@ -67,13 +67,9 @@ struct ServeRequest {
 ServeRequest *serve_request_new(Serve *serve, GrpcServerCall *call, GrpcMessage *message,
                                 const ProtobufCMessageDescriptor *type, ServeAnswerFn answer);
 
-/* Handle the result of starting the request with the store (0, or the status to end with), and its
- * completion by the store. Both take over the request. */
-void serve_request_started(ServeRequest *request, int r);
-void serve_request_done(SqliteRequest *request, int status, SqliteReply *reply);
-
-/* Start a request other than a command. Takes over the request. */
+/* Start a request in the store, or end it with this status. Both take over the request. */
 void serve_request_start(ServeRequest *request, SqliteTask task);
+void serve_request_end(ServeRequest *request, int status);
 
 /* Free a request that the store has completed. */
 void serve_request_free(ServeRequest *request);

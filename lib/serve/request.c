@@ -131,7 +131,7 @@ void serve_request_free(ServeRequest *request) {
                 loop_defer(serve->loop, &serve->closing);
 }
 
-static void serve_request_end(ServeRequest *request, int status) {
+void serve_request_end(ServeRequest *request, int status) {
         if (request->call && request->failed)
                 request->failed(request, status);
         else if (request->call)
@@ -195,18 +195,7 @@ ServeRequest *serve_request_new(Serve *serve, GrpcServerCall *call, GrpcMessage 
         return request;
 }
 
-void serve_request_started(ServeRequest *request, int r) {
-        if (r != 0)
-                serve_request_end(request, r);
-}
-
-void serve_request_start(ServeRequest *request, SqliteTask task) {
-        serve_request_started(request,
-                              sqlite_request_task(&request->request, request->serve->builtin, task,
-                                                  SERVE_TIMEOUT_US, serve_request_done));
-}
-
-void serve_request_done(SqliteRequest *sqlite_request, int status, SqliteReply *reply) {
+static void serve_request_done(SqliteRequest *sqlite_request, int status, SqliteReply *reply) {
         ServeRequest *request = container_of(sqlite_request, ServeRequest, request);
 
         if (status != 0 || !request->call) {
@@ -215,6 +204,14 @@ void serve_request_done(SqliteRequest *sqlite_request, int status, SqliteReply *
         }
         request->answer(request, reply);
         serve_request_free(request);
+}
+
+void serve_request_start(ServeRequest *request, SqliteTask task) {
+        const int r = sqlite_request_task(&request->request, request->serve->builtin, task,
+                                          SERVE_TIMEOUT_US, serve_request_done);
+
+        if (r != 0)
+                serve_request_end(request, r);
 }
 
 void serve_request_gone(GrpcServerCall *call, void *service) {

@@ -144,7 +144,9 @@ static int await(Asked *to) {
 
 static int command(const StoreCommand *what) {
         asked = (Asked){ 0 };
-        ck_assert_int_eq(sqlite_request_command(&asked.request, builtin, what, LIMIT_US, on_done),
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin,
+                                             (SqliteTask){ CALL_COMMAND, .command = what },
+                                             LIMIT_US, on_done),
                          0);
         return await(&asked);
 }
@@ -578,7 +580,9 @@ START_TEST(test_cancel_and_reopen) {
         identity = builtin_state(builtin).identity;
         ck_assert_uint_ne(identity, 0);
         asked = (Asked){ 0 };
-        ck_assert_int_eq(sqlite_request_command(&asked.request, builtin, &put, LIMIT_US, on_done),
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin,
+                                             (SqliteTask){ CALL_COMMAND, .command = &put },
+                                             LIMIT_US, on_done),
                          0);
         ck_assert(asked.request.call);
         sqlite_request_cancel(&asked.request);

@@ -75,9 +75,10 @@ static int await(Opened *opened) {
 
 static int command(Opened *opened, const StoreCommand *what) {
         opened->is_done = false;
-        ck_assert_int_eq(
-                sqlite_request_command(&opened->request, opened->builtin, what, LIMIT_US, on_done),
-                0);
+        ck_assert_int_eq(sqlite_request_task(&opened->request, opened->builtin,
+                                             (SqliteTask){ CALL_COMMAND, .command = what },
+                                             LIMIT_US, on_done),
+                         0);
         return await(opened);
 }
 

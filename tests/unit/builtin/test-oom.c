@@ -190,7 +190,9 @@ static void on_done(SqliteRequest *request, int status, SqliteReply *reply) {
 
 static int ask(Loop *loop, Builtin *builtin, const StoreCommand *command) {
         Asked asked = { 0 };
-        int r = sqlite_request_command(&asked.request, builtin, command, LIMIT_US, on_done);
+        int r = sqlite_request_task(&asked.request, builtin,
+                                    (SqliteTask){ CALL_COMMAND, .command = command }, LIMIT_US,
+                                    on_done);
 
         if (r < 0)
                 return r;
