@@ -18,31 +18,17 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/etcd/private.h"
 
-static void finish_canceled(LoopDeferred *deferred) {
-        store_request_finish(container_of(deferred, StoreRequest, completion), -ECANCELED, NULL);
-}
+static void on_completion(LoopDeferred *deferred) {
+        StoreRequest *request = container_of(deferred, StoreRequest, completion);
 
-static void finish_unreachable(LoopDeferred *deferred) {
-        store_request_finish(container_of(deferred, StoreRequest, completion), STORE_E_UNREACHABLE,
-                             NULL);
-}
-
-static void finish_too_large(LoopDeferred *deferred) {
-        store_request_finish(container_of(deferred, StoreRequest, completion), STORE_E_TOO_LARGE,
-                             NULL);
+        store_request_finish(request, request->status, NULL);
 }
 
 void etcd_finish_later(StoreRequest *request, int status) {
         request->backend = NULL;
+        request->status = status;
+        request->completion.fn = on_completion;
         timer_clear(&request->deadline);
-        if (status == -ECANCELED)
-                request->completion.fn = finish_canceled;
-        else if (status == STORE_E_TOO_LARGE)
-                request->completion.fn = finish_too_large;
-        else
-                request->completion.fn = finish_unreachable;
-        assert(status == -ECANCELED || status == STORE_E_TOO_LARGE ||
-               status == STORE_E_UNREACHABLE);
         loop_defer(request->store->loop, &request->completion);
 }
 

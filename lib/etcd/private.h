@@ -189,8 +189,7 @@ static inline EtcdStore *etcd_of(Store *store) {
         return container_of(store, EtcdStore, store);
 }
 
-/* Finish a request in the next turn, with -ECANCELED, STORE_E_TOO_LARGE or STORE_E_UNREACHABLE. The
- * backend must have dropped it already. */
+/* Finish a request with an error in the next turn. The backend must have dropped it already. */
 void etcd_finish_later(StoreRequest *request, int status);
 
 /* Free the contents. */

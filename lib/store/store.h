@@ -162,6 +162,7 @@ struct StoreRequest {
         Store *store;  /* borrowed; NULL while idle */
         void *backend; /* the backend's state of this request */
         StoreKind kind;
+        int status;              /* for the backend */
         uint64_t started_us;     /* loop_now_us() when it was started */
         ListNode node;           /* for the backend */
         LoopTimer deadline;      /* for the backend */
