@@ -153,7 +153,9 @@ static bool parse_route_v6(const char *line, Route *ret_route) {
         return true;
 }
 
-static char *best_interface(char *routes, bool (*parse)(const char *line, Route *ret_route)) {
+char *default_route_interface(char *routes, int family) {
+        bool (*const parse)(const char *, Route *) = family == AF_INET ? parse_route
+                                                                       : parse_route_v6;
         char *best = NULL, *position = NULL;
         unsigned best_metric = UINT_MAX;
 
@@ -172,24 +174,16 @@ static char *best_interface(char *routes, bool (*parse)(const char *line, Route 
         return best;
 }
 
-char *default_route_interface(char *routes) {
-        return best_interface(routes, parse_route);
-}
-
-char *default_route_interface_v6(char *routes) {
-        return best_interface(routes, parse_route_v6);
-}
-
 bool address_of_default_route(char ret_address[static ADDRESS_BYTES]) {
         static const struct {
                 const char *path;
-                char *(*find)(char *routes);
+                int family;
                 /* reserved for documentation, so only the default route leads there: RFC 5737,
                  * RFC 3849 */
                 const char *far;
         } tables[] = {
-                { "/proc/net/route", default_route_interface, "192.0.2.1" },
-                { "/proc/net/ipv6_route", default_route_interface_v6, "2001:db8::1" },
+                { "/proc/net/route", AF_INET, "192.0.2.1" },
+                { "/proc/net/ipv6_route", AF_INET6, "2001:db8::1" },
         };
 
         *ret_address = '\0';
@@ -197,7 +191,7 @@ bool address_of_default_route(char ret_address[static ADDRESS_BYTES]) {
                 _cleanup_(freep) char *routes = NULL, *interface = NULL;
 
                 if (file_read(tables[i].path, ROUTES_MAX_BYTES, &routes, NULL) == 0)
-                        interface = tables[i].find(routes);
+                        interface = default_route_interface(routes, tables[i].family);
                 if (interface)
                         (void)find_source(tables[i].far, interface, false, ret_address);
         }

@@ -43,11 +43,10 @@ bool address_towards(const char *peer, char ret_address[static ADDRESS_BYTES]);
  * Returns it, or a negative errno. */
 int address_watch(void);
 
-/* Find the interface of the default route with the lowest metric in the text of /proc/net/route or
- * /proc/net/ipv6_route (proc(5)), which is modified. Returns its name, which the caller frees, or
- * NULL if there is none or on out of memory. */
-char *default_route_interface(char *routes);
-char *default_route_interface_v6(char *routes);
+/* Find the interface of the default route with the lowest metric in the text of /proc/net/route
+ * (AF_INET) or /proc/net/ipv6_route (AF_INET6, proc(5)), which is modified. Returns its name, which the
+ * caller frees, or NULL if there is none or on out of memory. */
+char *default_route_interface(char *routes, int family);
 
 /* Find an address, reachable from other machines, of the interface with the IPv4 default route, or
  * else with the IPv6 one. Returns false, and writes "", if there is none at the moment. */

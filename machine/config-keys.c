@@ -206,10 +206,7 @@ static int config_value_string(const char *text, void *target, Diag *diag) {
 
 /* char *: an IPv4 or IPv6 address, or nothing. */
 static int config_value_address(const char *text, void *target, Diag *diag) {
-        struct in6_addr address;
-
-        if (*text && inet_pton(AF_INET, text, &address) != 1 &&
-            inet_pton(AF_INET6, text, &address) != 1)
+        if (*text && !address_is_numeric(text))
                 return diag_set(diag, -EINVAL, "\"%s\" is neither an IPv4 nor an IPv6 address",
                                 text);
         return config_value_string(text, target, diag);

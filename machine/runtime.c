@@ -33,25 +33,21 @@ static const struct {
         { "files", offsetof(Runtime, files_directory) },
 };
 
-static int lock(const char *directory, Diag *diag) {
+static int lock(Runtime *runtime, const char *directory, Diag *diag) {
         _cleanup_(freep) char *path = text_format("%s/lock", directory);
-        int fd, r;
 
         if (!path)
                 return -ENOMEM;
 
-        fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-        if (fd < 0)
+        runtime->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+        if (runtime->lock_fd < 0)
                 return diag_set(diag, -errno, "cannot write %s: %s", path, strerror(errno));
-        if (flock(fd, LOCK_EX | LOCK_NB) < 0) {
-                r = -errno;
-                (void)close(fd);
-                if (r == -EWOULDBLOCK)
-                        return diag_set(diag, r, "another fleetd runs on this machine: it holds %s",
-                                        path);
-                return diag_set(diag, r, "cannot lock %s: %s", path, strerror(-r));
-        }
-        return fd;
+        if (flock(runtime->lock_fd, LOCK_EX | LOCK_NB) == 0)
+                return 0;
+        if (errno == EWOULDBLOCK)
+                return diag_set(diag, -errno, "another fleetd runs on this machine: it holds %s",
+                                path);
+        return diag_set(diag, -errno, "cannot lock %s: %s", path, strerror(errno));
 }
 
 static char **path_of(Runtime *runtime, size_t i) {
@@ -76,11 +72,10 @@ int runtime_open(Runtime *ret_runtime, const char *path, Diag *diag) {
                 if (!*path_of(&runtime, i))
                         return -ENOMEM;
         }
-        r = lock(directory, diag);
+        r = lock(&runtime, directory, diag);
         if (r < 0)
                 return r;
 
-        runtime.lock_fd = r;
         *ret_runtime = runtime;
         runtime = (Runtime){ .lock_fd = -1 };
         return 0;

@@ -47,6 +47,10 @@ HostAndPort address_join_port(const char *host, uint16_t port) {
         return joined;
 }
 
+bool address_is_numeric(const char *text) {
+        return address_list_parse(text, 1).n_items > 0;
+}
+
 bool address_is_reachable(const char *text) {
         struct in6_addr v6;
         struct in_addr v4;

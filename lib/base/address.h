@@ -51,6 +51,9 @@ typedef struct HostAndPort {
 } HostAndPort;
 HostAndPort address_join_port(const char *host, uint16_t port);
 
+/* Is this an IPv4 or IPv6 address, as opposed to a name? */
+bool address_is_numeric(const char *text);
+
 /* Can another machine reach this address? Private networks count, since clusters live there;
  * loopback, link-local, multicast and "any" do not, nor does text that is not a numeric address. */
 bool address_is_reachable(const char *text);

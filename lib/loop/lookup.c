@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/loop/child.h"
 
 #define RESOLV_CONF "/etc/resolv.conf"
@@ -38,17 +39,10 @@ static void fail(Lookup *lookup, int error, const char *words) {
 /* In the child */
 
 static bool has_name_server(void) {
-        char *line = NULL;
-        size_t n_allocated = 0;
-        bool is_found = false;
-        FILE *file = fopen(RESOLV_CONF, "re");
+        _cleanup_(freep) char *text = NULL;
 
-        while (file && !is_found && getline(&line, &n_allocated, file) > 0)
-                is_found = strncmp(line, "nameserver", strlen("nameserver")) == 0;
-        free(line);
-        if (file)
-                (void)fclose(file);
-        return is_found;
+        return file_read(RESOLV_CONF, SIZE_MAX / 2, &text, NULL) == 0 &&
+               (begins_with(text, "nameserver") || strstr(text, "\nnameserver"));
 }
 
 /* `code` is an error of getaddrinfo(3). */

@@ -69,10 +69,7 @@ void strlist_remove(StrList *list, const char *string) {
 }
 
 bool strlist_has(const StrList *list, const char *string) {
-        for (size_t i = 0; i < list->n_items; i++)
-                if (streq(list->items[i], string))
-                        return true;
-        return false;
+        return streq_any(string, (const char *const *)list->items, list->n_items);
 }
 
 bool strlist_equals(const StrList *a, const StrList *b) {

@@ -97,7 +97,6 @@ int systemd_names_address(const Host *base, const char *name, char ret_address[I
         const char *files = systemd_of(base)->files_directory, *address;
         const char *last = files ? strrchr(files, '/') : NULL;
         _cleanup_(freep) char *text = NULL;
-        struct in6_addr parsed;
         char path[PATH_MAX];
         QuadletName room;
         int r;
@@ -109,7 +108,7 @@ int systemd_names_address(const Host *base, const char *name, char ret_address[I
         if (r < 0)
                 return r;
         address = text_trim(text);
-        if (inet_pton(AF_INET, address, &parsed) != 1 && inet_pton(AF_INET6, address, &parsed) != 1)
+        if (!address_is_numeric(address))
                 return -EBADMSG;
         (void)snprintf(ret_address, INET6_ADDRSTRLEN, "%s", address);
         return 0;

@@ -101,17 +101,6 @@ static bool is_service_or_container(const UnitFile *file, const char *name) {
         return true;
 }
 
-/* Returns 0, or -EINVAL with the setting to change. */
-static int check_path(const UnitFile *file, const char *path, bool executes, Diag *diag) {
-        const SandboxRule *rule = sandbox_forbids(file, path, executes);
-
-        if (!rule)
-                return 0;
-        return diag_set(diag, -EINVAL, "HealthCheck= needs %.200s, which %s= forbids: %s %s=", path,
-                        rule->setting, rule->exception ? "add it to" : "take it out of",
-                        rule->exception ?: rule->setting);
-}
-
 static int check_unit(const UnitFile *file, const char *name, Diag *diag) {
         if (!is_service_or_container(file, name))
                 return diag_set(
@@ -315,6 +304,7 @@ int health_check_validate(const UnitFile *file, const char *name, Diag *diag) {
 
 bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, Diag *ret_hint) {
         const char *own_network = sandbox_own_network(file), *command = check->argument;
+        const SandboxRule *rule = NULL;
         char program[PATH_MAX];
 
         if (check->kind == HEALTH_CHECK_EXEC) {
@@ -322,8 +312,15 @@ bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, 
                 (void)snprintf(program, sizeof(program), "%s%.*s",
                                *command == '/' ? "" : "/usr/bin/",
                                (int)strcspn(command, " \t\r\n\\"), command);
-                return !unit_file_has_section(file, "Container") && *command != '%' &&
-                       check_path(file, program, true, ret_hint) < 0;
+                if (!unit_file_has_section(file, "Container") && *command != '%')
+                        rule = sandbox_forbids(file, program, true);
+                if (rule)
+                        (void)diag_set(
+                                ret_hint, 0,
+                                "HealthCheck= needs %.200s, which %s= forbids: %s %s=", program,
+                                rule->setting, rule->exception ? "add it to" : "take it out of",
+                                rule->exception ?: rule->setting);
+                return rule;
         }
         if (check->kind == HEALTH_CHECK_NONE)
                 return false;

@@ -172,7 +172,7 @@ START_TEST(test_default_route) {
                 char text[1024];
 
                 (void)snprintf(text, sizeof(text), "%s%s", heading, cases[i].rows);
-                interface = default_route_interface(text);
+                interface = default_route_interface(text, AF_INET);
                 if (cases[i].interface)
                         ck_assert_str_eq(interface, cases[i].interface);
                 else
@@ -205,7 +205,7 @@ START_TEST(test_default_route_v6) {
         for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
                 _cleanup_(freep) char *text = strdup(cases[i].rows), *interface = NULL;
 
-                interface = default_route_interface_v6(text);
+                interface = default_route_interface(text, AF_INET6);
                 ck_assert_msg(streq_optional(interface, cases[i].interface), "%zu: %s", i,
                               interface ? interface : "none");
         }
