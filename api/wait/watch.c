@@ -267,12 +267,6 @@ static const RegistryFollowFns state_fns = { .on_reset = on_state_reset,
                                              .on_record = on_state_record,
                                              .on_synced = on_state_synced };
 
-/* The leader and the agent often answer a request between the list and the watch. With several units,
- * the writes for one would make the lists of all the others be repeated. */
-static bool is_urgent(const WaitUnit *unit) {
-        return unit->wait->n_units == 1;
-}
-
 /* Adds a machine on which the unit's state is followed. Returns 1 if it was not in the list yet,
  * else 0; or -ENOMEM. */
 static int narrow_add_machine(WaitNarrow *narrow, const char *machine) {
@@ -317,10 +311,8 @@ void wait_watch_follow_machines(WaitUnit *unit) {
         unit_clear_states(unit);
         narrow->state_is_synced = false;
         for (size_t i = 0; i < narrow->machines.n_items; i++)
-                keys[i] = (RegistryFollowKey){
-                        { RECORD_STATE, narrow->machines.items[i], unit->name },
-                        .is_urgent = is_urgent(unit),
-                };
+                keys[i] = (RegistryFollowKey){ { RECORD_STATE, narrow->machines.items[i],
+                                                 unit->name } };
         narrow->state = (RegistryFollow){ 0 };
         r = registry_follow_start(unit->wait->call.api->registry, &narrow->state, keys,
                                   narrow->machines.n_items, &state_fns);
@@ -331,8 +323,7 @@ void wait_watch_follow_machines(WaitUnit *unit) {
 static int narrow_start(WaitUnit *unit) {
         RegistryFollowKey keys[4] = {
                 { .key = { .kind = RECORD_UNIT, .unit = unit->name } },
-                { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name },
-                  .is_urgent = is_urgent(unit) },
+                { .key = { .kind = RECORD_PLACEMENT, .unit = unit->name } },
         };
         size_t n_keys = 2;
 

@@ -337,14 +337,6 @@ static int watches_take(EtcdWatches *watches, GrpcMessage **message) {
                 return 0;
         }
 
-        if (reply.created && w->watch->is_urgent) {
-                w->watch->is_urgent = false; /* once it is on, it resumes like any other */
-                if (reply.revision >= w->watch->next_revision) {
-                        store_watch_report(w->watch,
-                                           &(StoreWatchReport){ .kind = STORE_WATCH_BEHIND });
-                        return 0;
-                }
-        }
         if (reply.n_events == 0 && !reply.created && !reply.is_fragment)
                 watch_on_progress(w, reply.revision);
         if (reply.n_events == 0)

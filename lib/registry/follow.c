@@ -38,7 +38,6 @@
 #include "lib/store/load.h"
 
 enum {
-        FOLLOW_URGENT_LISTS = 3,  /* a busy store may have moved on after every list */
         FOLLOW_BEHIND_MAX = 1000, /* revisions */
         FOLLOW_HELD_UP_US = 10 * US_PER_S,
         FOLLOW_BACKOFF_MIN_US = 100 * US_PER_MS,
@@ -207,8 +206,6 @@ static int follow_watch(RegistryFollow *follow, bool resumes) {
                         store_watch_skip(&part->watch, follow->revision + 1);
                 if (part->is_list_only || part->watch.store)
                         continue;
-                part->watch.is_urgent = !resumes && part->n_urgent > 0;
-                part->n_urgent -= part->watch.is_urgent;
                 r = store_watch_start(
                         follow->registry->store, &part->watch,
                         part->is_long ? part_mark(part, mark) : store_bytes_of(&part->key),
@@ -594,7 +591,6 @@ static int follow_add_part(RegistryFollow *follow, const RegistryFollowKey *key)
                 .splits = key->splits,
                 .is_list_only = key->is_list_only,
                 .is_noticed = key->is_noticed,
-                .n_urgent = key->is_urgent ? FOLLOW_URGENT_LISTS : 0,
                 .is_long = key->is_long,
         };
         return record_key_range(follow->registry, &key->key, &part->key, &part->end);

@@ -38,7 +38,6 @@ typedef struct RegistryFollowPart {
         Buf end;                /* encoded end, empty for a single key */
         const StrList *splits;  /* as in RegistryFollowKey */
         StoreWatch watch;
-        uint8_t n_urgent; /* how many more of its watches are urgent */
         bool is_list_only;
         bool is_noticed;
         bool is_long;
@@ -96,7 +95,6 @@ typedef struct RegistryFollowKey {
         const StrList *splits;
         bool is_list_only;
         bool is_noticed;
-        bool is_urgent; /* a user waits: rather list again, a few times, than watch from the past */
         bool is_long;
 } RegistryFollowKey;
 

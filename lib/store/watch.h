@@ -24,7 +24,6 @@ typedef struct StoreWatchReport {
                 STORE_WATCH_COMPACTED, /* the revision to resume from was compacted away: the watch
                                           has ended; list and watch again */
                 STORE_WATCH_DENIED,    /* not permitted: the watch has ended */
-                STORE_WATCH_BEHIND,    /* see `is_urgent`: the watch has ended */
         } kind;
         const StoreEvent *events; /* borrowed until the callback returns; all events of one revision
                                      come in one report */
@@ -45,9 +44,6 @@ struct StoreWatch {
         /* set it before the start if the watch may have a long history to report: other watches then do
          * not wait for it */
         bool is_background;
-        /* etcd reports to a watch that begins in the past only after up to 100 ms. Set this before the
-         * start to get STORE_WATCH_BEHIND instead. */
-        bool is_urgent;
 };
 
 /* Watch [key, end), or `key` alone if `end` is empty, from `start_revision` (>= 1) on. After a lost

@@ -372,35 +372,6 @@ START_TEST(test_stopped_watch) {
 }
 END_TEST
 
-/* It ends if the store is past its first revision, and is cancelled. */
-START_TEST(test_urgent_watch) {
-        for (int64_t revision = 4; revision <= 5; revision++) {
-                Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
-                Etcd__Header header = ETCD__HEADER__INIT;
-                int32_t stream;
-                Fixture f;
-                Watch w;
-
-                set_up(&f, NULL);
-                start_watch(&f, &w, "k", 5);
-                w.watch.is_urgent = true;
-                stream = wait_seen(&f, 1)->stream;
-                header.revision = revision;
-                response.header = &header;
-                response.watch_id = 1;
-                response.created = true;
-                send_message(&f, stream, &response.base);
-                send_events(&f, stream, 1, false, (int64_t[]){ 5, 0 }, 10);
-                turn_until(f.loop, &w.was_told);
-                ck_assert_int_eq(w.last.kind,
-                                 revision == 5 ? STORE_WATCH_BEHIND : STORE_WATCH_EVENTS);
-                if (revision == 5)
-                        ck_assert_ptr_nonnull(wait_seen(&f, 2)->watch->cancel);
-                tear_down(&f);
-        }
-}
-END_TEST
-
 int main(void) {
         const TTest *const tests[] = {
                 test_watches_fragments,
@@ -414,7 +385,6 @@ int main(void) {
                 test_resume,
                 test_resume_after_progress,
                 test_background_watch,
-                test_urgent_watch,
                 test_last_revision,
                 test_unconfirmed_watch,
                 test_stopped_watch,
