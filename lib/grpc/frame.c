@@ -101,7 +101,7 @@ void grpc_frame_reader_done(GrpcFrameReader *reader) {
         *reader = (GrpcFrameReader){ .n_max_bytes = reader->n_max_bytes };
 }
 
-int grpc_message_new_framed(GrpcMessage **ret_message, size_t n_payload_bytes) {
+int grpc_output_add(GrpcOutput *output, size_t n_payload_bytes, uint8_t **ret_payload) {
         GrpcMessage *message;
 
         if (n_payload_bytes > GRPC_MESSAGE_MAX_BYTES)
@@ -115,18 +115,6 @@ int grpc_message_new_framed(GrpcMessage **ret_message, size_t n_payload_bytes) {
         message->bytes[0] = 0; /* not compressed */
         for (int i = 0; i < 4; i++)
                 message->bytes[1 + i] = (uint8_t)(n_payload_bytes >> (24 - 8 * i));
-
-        *ret_message = message;
-        return 0;
-}
-
-int grpc_output_add(GrpcOutput *output, size_t n_payload_bytes, uint8_t **ret_payload) {
-        GrpcMessage *message;
-        int r;
-
-        r = grpc_message_new_framed(&message, n_payload_bytes);
-        if (r < 0)
-                return r;
 
         list_append(&output->messages, &message->node);
         output->n_bytes += message->n_bytes;

@@ -50,11 +50,6 @@ bool grpc_frame_reader_is_midway(const GrpcFrameReader *reader);
 /* Free all messages that were not taken; the reader is ready for another stream. */
 void grpc_frame_reader_done(GrpcFrameReader *reader);
 
-/* Make a message to send: `bytes` begins with the frame's header, already written, and the caller
- * fills the `n_payload_bytes` after it. Returns 0, -ENOMEM, or -EMSGSIZE above
- * GRPC_MESSAGE_MAX_BYTES. */
-int grpc_message_new_framed(GrpcMessage **ret_message, size_t n_payload_bytes);
-
 /* Messages waiting to be sent; zeroed is empty. */
 typedef struct GrpcOutput {
         List messages;  /* owned; framed */
@@ -62,8 +57,8 @@ typedef struct GrpcOutput {
         size_t n_taken; /* how many bytes of the first one have been taken */
 } GrpcOutput;
 
-/* Add a message of `n_payload_bytes` at the end; the caller fills it at once. Returns as
- * grpc_message_new_framed(). */
+/* Add a message of `n_payload_bytes` at the end; the caller fills it at once. Returns 0, -ENOMEM, or
+ * -EMSGSIZE above GRPC_MESSAGE_MAX_BYTES. */
 int grpc_output_add(GrpcOutput *output, size_t n_payload_bytes, uint8_t **ret_payload);
 
 /* Copy the next bytes to `target`, as many as there is room for, and free the messages that are

@@ -372,13 +372,14 @@ void fake_server_send_raw(FakeServer *server, int32_t id, const void *bytes, siz
 }
 
 void fake_server_send(FakeServer *server, int32_t id, const void *bytes, size_t n_bytes) {
-        GrpcMessage *message;
+        GrpcOutput output = { 0 };
+        uint8_t *payload;
 
-        ck_assert_int_eq(grpc_message_new_framed(&message, n_bytes), 0);
+        ck_assert_int_eq(grpc_output_add(&output, n_bytes, &payload), 0);
         if (n_bytes > 0)
-                memcpy(message->bytes + GRPC_FRAME_HEADER_BYTES, bytes, n_bytes);
-        fake_server_send_raw(server, id, message->bytes, message->n_bytes);
-        free(message);
+                memcpy(payload, bytes, n_bytes);
+        fake_server_send_raw(server, id, payload - GRPC_FRAME_HEADER_BYTES, output.n_bytes);
+        grpc_output_done(&output);
 }
 
 void fake_server_end(FakeServer *server, int32_t id, const char *code, const char *text) {

@@ -89,10 +89,13 @@ END_TEST
 /* A message that is framed for sending reads back unchanged. */
 START_TEST(test_frame_round_trip) {
         GrpcFrameReader reader = { 0 };
+        GrpcOutput output = { 0 };
         GrpcMessage *message;
+        uint8_t *payload;
 
-        ck_assert_int_eq(grpc_message_new_framed(&message, 70000), 0);
-        memset(message->bytes + GRPC_FRAME_HEADER_BYTES, 'q', 70000);
+        ck_assert_int_eq(grpc_output_add(&output, 70000, &payload), 0);
+        memset(payload, 'q', 70000);
+        message = container_of(list_pop(&output.messages), GrpcMessage, node);
         ck_assert_int_eq(grpc_frame_reader_feed(&reader, message->bytes, message->n_bytes), 0);
         free(message);
         message = grpc_frame_reader_pop(&reader);
@@ -100,7 +103,7 @@ START_TEST(test_frame_round_trip) {
         ck_assert_int_eq(message->bytes[69999], 'q');
         free(message);
 
-        ck_assert_int_eq(grpc_message_new_framed(&message, GRPC_MESSAGE_MAX_BYTES + 1), -EMSGSIZE);
+        ck_assert_int_eq(grpc_output_add(&output, GRPC_MESSAGE_MAX_BYTES + 1, &payload), -EMSGSIZE);
 }
 END_TEST
 
