@@ -128,11 +128,6 @@ static int on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
         return lines_split(&fetch->line, bytes, n_bytes, on_line);
 }
 
-static int on_tick(HttpStream *stream) {
-        (void)stream;
-        return 0;
-}
-
 /* Returns FETCH_ENDED, or a negative errno with a message. */
 static int ask(Fetch *fetch) {
         _cleanup_(buf_done) Buf path = xbuf_make();
@@ -207,7 +202,7 @@ static int follow(Fetch *fetch, uint64_t resume_ms) {
 }
 
 int logs_fetch(const Options *options, const char *machine, const LogsRequest *logs, Diag *diag) {
-        _cleanup_(fetch_done) Fetch fetch = { .stream = { on_bytes, on_tick },
+        _cleanup_(fetch_done) Fetch fetch = { .stream = { on_bytes },
                                               .machine = machine,
                                               .is_local = options->local,
                                               .logs = *logs,

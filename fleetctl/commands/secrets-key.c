@@ -117,11 +117,6 @@ static void on_end(Fan *fan, size_t job, int code) {
         (void)on_err(fan, job, &(Buf){ .data = text, .n_bytes = strlen(text) });
 }
 
-static int on_tick(Fan *fan) {
-        (void)fan;
-        return 0;
-}
-
 /* Returns EXIT_OK, even if machines have failed, or an exit code after printing an error. */
 static int run_round(Round *round, const char *subcommand) {
         Diag diag = { 0 };
@@ -135,8 +130,7 @@ static int run_round(Round *round, const char *subcommand) {
                             .run = run_job,
                             .on_out = on_out,
                             .on_err = on_err,
-                            .on_end = on_end,
-                            .on_tick = on_tick };
+                            .on_end = on_end };
         if (r == 0)
                 r = fan_run(&round->fan, ssh);
         return r < 0 ? cli_fail_because("Unable to proceed", r, &diag) : EXIT_OK;

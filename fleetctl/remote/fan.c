@@ -15,6 +15,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/ssh/child.h"
 #include "fleetctl/ssh/scratch.h"
+#include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
 
 enum { READ_BYTES = 16 * 1024 };
@@ -99,15 +100,13 @@ static int pool_start_one(Pool *pool) {
         if (r == 0)
                 r = worker_fork(pool, worker, write_fds);
         for (size_t i = 0; i < OUTPUTS; i++)
-                if (write_fds[i] >= 0)
-                        (void)close(write_fds[i]);
+                fd_closep(&write_fds[i]);
         pool->n_started++;
         return r;
 }
 
 static void output_close(Output *output) {
-        if (output->fd >= 0)
-                (void)close(output->fd);
+        fd_closep(&output->fd);
         output->fd = -1;
         buf_done(&output->line);
 }
@@ -174,7 +173,7 @@ static int pool_turn(Pool *pool) {
                 if (fds[i].revents)
                         r = output_read(&pool->workers[i / OUTPUTS].outputs[i % OUTPUTS]);
         pool_reap(pool);
-        if (r == 0)
+        if (r == 0 && fan->on_tick)
                 r = fan->on_tick(fan);
         ask_on_poll(ask, fds + n);
         return r;

@@ -30,7 +30,7 @@ struct Fan {
         void (*on_end)(Fan *fan, size_t job, int code);
         /* Should its stdout be paused? NULL = never. */
         bool (*is_held)(Fan *fan, size_t job);
-        /* After each round of the above, and at least every FAN_TICK_MS. */
+        /* After each round of the above, and at least every FAN_TICK_MS. May be NULL. */
         int (*on_tick)(Fan *fan);
 };
 

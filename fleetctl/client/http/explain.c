@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/http/http.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 
@@ -311,24 +310,16 @@ bool http_failure_is_of_connection(const HttpFailure *failure) {
                failure->code == CURLE_OPERATION_TIMEDOUT;
 }
 
-int http_explain(const HttpFailure *failure, Diag *diag) {
-        bool may_pass = http_failure_is_of_connection(failure);
-        Diag cause = { 0 };
-
-        http_cause(failure, &cause);
-        return diag_set(diag, may_pass ? -EHOSTUNREACH : -EPROTO,
-                        "unable to talk to fleet at %s: %s; %s", failure->endpoint->text,
-                        cause.message, remedy_of(failure).text);
-}
-
-int http_explain_login(const HttpFailure *failure, const char *cluster, Diag *diag) {
-        bool may_pass = http_failure_is_of_connection(failure);
+int http_explain(const HttpFailure *failure, const char *cluster, Diag *diag) {
+        const int r = http_failure_is_of_connection(failure) ? -EHOSTUNREACH : -EPROTO;
         const Remedy remedy = remedy_of(failure);
         Diag cause = { 0 };
 
         http_cause(failure, &cause);
-        return diag_set(diag, may_pass ? -EHOSTUNREACH : -EPROTO,
-                        "unable to talk to the cluster %s at %s: %s; %s", cluster,
+        if (!cluster)
+                return diag_set(diag, r, "unable to talk to fleet at %s: %s; %s",
+                                failure->endpoint->text, cause.message, remedy.text);
+        return diag_set(diag, r, "unable to talk to the cluster %s at %s: %s; %s", cluster,
                         failure->endpoint->text, cause.message, remedy.for_login ?: remedy.text);
 }
 

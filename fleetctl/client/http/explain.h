@@ -35,11 +35,9 @@ bool http_failure_is_of_connection(const HttpFailure *failure);
 void http_cause(const HttpFailure *failure, Diag *ret_cause);
 
 /* Put the endpoint, the cause and a remedy into `diag`. Returns -EHOSTUNREACH if the failure may be
- * temporary, or else -EPROTO. */
-int http_explain(const HttpFailure *failure, Diag *diag);
-
-/* The same for an endpoint of the login for `cluster`, whose user has set no flags and no files. */
-int http_explain_login(const HttpFailure *failure, const char *cluster, Diag *diag);
+ * temporary, or else -EPROTO. `cluster` names the login that the endpoint is from, whose user has set
+ * no flags and no files; NULL = there is none. */
+int http_explain(const HttpFailure *failure, const char *cluster, Diag *diag);
 
 /* Returns 0 if the reply may be fleet's. Otherwise its status says nothing about the cluster: then
  * returns -EHOSTUNREACH if the failure may be temporary, or else -EPROTO, with a message. */

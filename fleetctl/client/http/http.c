@@ -20,13 +20,11 @@
 #include <assert.h>
 #include <curl/curl.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/client/http/explain.h"
 #include "fleetctl/client/http/tls.h"
 #include "fleetctl/client/login.h"
@@ -332,10 +330,9 @@ static int slot_explain(const Slot *slot, const HttpFailure *failure) {
         HttpTunnel *relay = slot->http->relay;
         Diag cause = { 0 };
 
-        if (login && !relay)
-                return http_explain_login(failure, login->name, slot->batch->diag);
         if (!relay || !http_failure_is_of_connection(failure))
-                return http_explain(failure, slot->batch->diag);
+                return http_explain(failure, login && !relay ? login->name : NULL,
+                                    slot->batch->diag);
         http_cause(failure, &cause);
         return relay->explain(relay, &slot->http->endpoint, cause.message, slot->batch->diag);
 }
@@ -613,7 +610,7 @@ static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, 
                         r = TAKE(requests->meanwhile)(requests);
                         batch.life_us = env_now_us(env_system());
                 }
-                if (r == 0 && stream && batch.n_open > 0)
+                if (r == 0 && stream && stream->on_tick && batch.n_open > 0)
                         r = stream->on_tick(stream);
                 if (r == 0 && batch.result == 0 && batch.n_open > 0)
                         (void)curl_multi_poll(http->multi, NULL, 0, HTTP_TICK_MS, NULL);

@@ -6,7 +6,6 @@
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
 
 #include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/options/options.h"
@@ -82,7 +81,7 @@ struct HttpRequest {
 struct HttpStream {
         int (*on_bytes)(HttpStream *stream, const char *bytes,
                         size_t n_bytes);    /* part of the body of a reply with status 200 */
-        int (*on_tick)(HttpStream *stream); /* at least every HTTP_TICK_MS */
+        int (*on_tick)(HttpStream *stream); /* at least every HTTP_TICK_MS; or NULL */
 };
 
 /* Prepare to talk to the endpoint in `options`; this does not connect yet. `options` and its

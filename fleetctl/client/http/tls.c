@@ -11,7 +11,6 @@
 #include <stdbool.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "fleetctl/print/text.h"
 #include "lib/base/buf.h"

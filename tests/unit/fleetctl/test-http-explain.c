@@ -84,7 +84,7 @@ START_TEST(test_http_explain_failures) {
                 };
                 const char *cause, *remedy;
                 Diag diag = { 0 };
-                int r = http_explain(&failure, &diag);
+                int r = http_explain(&failure, NULL, &diag);
 
                 ck_assert_int_eq(http_failure_is_transient(&failure), failures[i].is_passing);
                 ck_assert_int_eq(r,
@@ -133,7 +133,7 @@ START_TEST(test_http_explain_silence) {
                 };
                 Diag diag = { 0 };
 
-                ck_assert_int_eq(http_explain(&failure, &diag), -EHOSTUNREACH);
+                ck_assert_int_eq(http_explain(&failure, NULL, &diag), -EHOSTUNREACH);
                 ck_assert_ptr_nonnull(strstr(diag.message, cases[i].cause));
                 ck_assert_ptr_nonnull(strstr(diag.message, cases[i].remedy));
         }
@@ -153,10 +153,10 @@ START_TEST(test_broken_changes) {
         };
         Diag diag = { 0 };
 
-        ck_assert_int_eq(http_explain(&failure, &diag), -EHOSTUNREACH);
+        ck_assert_int_eq(http_explain(&failure, NULL, &diag), -EHOSTUNREACH);
         ck_assert_ptr_nonnull(strstr(diag.message, "may have been made"));
         failure.is_sent = false;
-        ck_assert_int_eq(http_explain(&failure, &diag), -EHOSTUNREACH);
+        ck_assert_int_eq(http_explain(&failure, NULL, &diag), -EHOSTUNREACH);
         ck_assert_ptr_null(strstr(diag.message, "may have been made"));
 }
 END_TEST
