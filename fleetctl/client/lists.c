@@ -137,15 +137,6 @@ int client_go_local(Client *client, Diag *diag) {
         return 0;
 }
 
-/* The server sends no other members. */
-static void copy_unit(const Unit *unit, Unit *ret_copy) {
-        ret_copy->name = xstrdup_optional(unit->name);
-        ret_copy->desired_state = xstrdup_optional(unit->desired_state);
-        ret_copy->current_state = xstrdup_optional(unit->current_state);
-        ret_copy->machine_id = xstrdup_optional(unit->machine_id);
-        ret_copy->why = xstrdup_optional(unit->why);
-}
-
 /* With a `unit`, only its states. */
 static void local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page) {
         if (kind == LIST_MACHINES || kind == LIST_MACHINES_AND_FACTS) {
@@ -158,7 +149,8 @@ static void local_list(const Page *local, ListKind kind, const char *unit, Page 
                         must(schema_copy(&unit_state_schema, &local->states[i],
                                          XARRAY_APPEND(ret_page->states, ret_page->n_states)));
         for (size_t i = 0; kind != LIST_STATES && i < local->n_units; i++)
-                copy_unit(&local->units[i], XARRAY_APPEND(ret_page->units, ret_page->n_units));
+                must(schema_copy(&unit_schema, &local->units[i],
+                                 XARRAY_APPEND(ret_page->units, ret_page->n_units)));
 }
 
 void local_get_units(const Page *local, const StrList *names, Unit *ret_units) {
@@ -167,7 +159,7 @@ void local_get_units(const Page *local, const StrList *names, Unit *ret_units) {
                                            local->n_units, sizeof(*unit), sort_units);
 
                 if (unit)
-                        copy_unit(unit, &ret_units[i]);
+                        must(schema_copy(&unit_schema, unit, &ret_units[i]));
         }
 }
 

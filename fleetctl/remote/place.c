@@ -145,10 +145,7 @@ static int add_reporting(Cli *cli, const Unit *unit, Places *places) {
                 (void)cli_fail_because("Error retrieving states of the unit", r, &diag);
                 return r;
         }
-        if (places->states.n_states == 0)
-                return 0;
-
-        qsort(places->states.states, places->states.n_states, sizeof(UnitState), sort_states);
+        sort_page(&places->states);
         for (size_t i = 0; i < places->states.n_states; i++)
                 places_add(places, places->states.states[i].machine_id);
         return 0;

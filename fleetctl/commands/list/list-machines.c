@@ -25,25 +25,21 @@ static void append_hostname(Cell *cell, const void *row) {
         cell_append(cell, machine_hostname(row));
 }
 
+static bool is_on_earlier_machine(const void *state, const void *key) {
+        return sort_states_by_machine(state, key) < 0;
+}
+
 /* How many units the machine reports. */
 static void append_units(Cell *cell, const void *row) {
         const Page *page = &((const ListContext *)cell->context)->states;
-        const UnitState key = { .machine_id = ((const Machine *)row)->id }, *first = NULL, *last;
+        const UnitState key = { .machine_id = ((const Machine *)row)->id };
+        const size_t first = sorted_position(&key, page->states, page->n_states, sizeof(key),
+                                             is_on_earlier_machine);
+        size_t end = first;
 
-        if (page->n_states > 0)
-                first = bsearch(&key, page->states, page->n_states, sizeof(key),
-                                sort_states_by_machine);
-        if (!first) {
-                cell_append(cell, "0");
-                return;
-        }
-
-        last = first;
-        while (first > page->states && sort_states_by_machine(first - 1, &key) == 0)
-                first--;
-        while (last < page->states + page->n_states && sort_states_by_machine(last, &key) == 0)
-                last++;
-        cell_printf(cell, "%td", last - first);
+        while (end < page->n_states && sort_states_by_machine(&page->states[end], &key) == 0)
+                end++;
+        cell_printf(cell, "%zu", end - first);
 }
 
 static void append_machine(Cell *cell, const void *row) {
