@@ -159,7 +159,6 @@ static bool wait_may_resume(ApiWait *wait, int error, uint64_t resume_ms) {
 
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter,
                       Diag *diag) {
-        Diag local = { 0 };
         ApiWait wait = {
                 .stream = { wait_on_bytes, wait_on_tick },
                 .client = client,
@@ -168,7 +167,7 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
                 .n_open = request->n_units,
                 .line = buf_make(LINE_MAX_BYTES),
                 .begin_us = env_now_us(env_system()),
-                .diag = diag ? diag : &local,
+                .diag = diag,
         };
         int r;
 

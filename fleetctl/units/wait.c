@@ -494,12 +494,10 @@ static size_t count_distinct(const Unit *units, size_t n_units) {
 
 int wait_for_units(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
                    Diag *diag) {
-        Diag unwanted = { 0 };
         WaitTally tally = { 0 };
         int r = 0;
 
         assert(client);
-        diag = diag ? diag : &unwanted; /* its message is also printed during the wait */
 
         for (size_t i = 0, n; r == 0 && i < n_units; i += n) {
                 n = count_distinct(units + i, n_units - i);

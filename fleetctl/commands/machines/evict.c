@@ -55,7 +55,7 @@ static int wait_for(const Cli *cli, const Page *units, const StrList *ids, const
                     streq_optional(unit->desired_state, state))
                         moving[n++] = (Unit){ .name = unit->name };
         }
-        return n > 0 ? wait_for_units(cli->client, &spec, moving, n, diag) : 0;
+        return wait_for_units(cli->client, &spec, moving, n, diag);
 }
 
 static int evict_all(const Cli *cli, const Page *machines, const StrList *chosen,

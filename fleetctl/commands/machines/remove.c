@@ -398,7 +398,7 @@ static int await_units(Remove *self) {
                     streq_optional(unit->desired_state, "launched"))
                         moving[n++] = (Unit){ .name = unit->name };
         }
-        r = n > 0 ? wait_for_units(self->client, &spec, moving, n, &self->maintenance.diag) : 0;
+        r = wait_for_units(self->client, &spec, moving, n, &self->maintenance.diag);
         return r == WAIT_E_UNITS ? 0 : r;
 }
 
