@@ -3,8 +3,6 @@
 
 /* Changes single keys in the text of a fleet.conf, and keeps all else, comments included. Pure. */
 
-#include "lib/base/diag.h"
-
 /* A text that is being changed. After a failure further changes do nothing, so check only at the
  * end. */
 typedef struct Edit {

@@ -16,7 +16,7 @@
 
 enum { PORTS_MAX = 3, WAIT_US = 2 * US_PER_S, POLL_MS = 20 };
 
-const char ports_remedy[] =
+static const char remedy[] =
         "if that machine is up and runs fleet, let the other one through its firewall; firewalld and ufw know the ports as fleet-store";
 
 /* A machine, and the ports that it must have open. */
@@ -204,7 +204,7 @@ static uint16_t authority_port(void) {
         return port;
 }
 
-int ports_list_closed(const Setup *setup, StrList *messages) {
+static int list_closed(const Setup *setup, StrList *messages) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         const Config *config = &setup->config;
         Target target = { .n_ports = 2, .ports = { 0, authority_port() } };
@@ -229,10 +229,10 @@ void ports_print_closed(const Setup *setup, const char *prefix) {
         /* A member restarts after a revocation, and refuses connections for a moment. */
         do {
                 strlist_done(&messages);
-                (void)ports_list_closed(setup, &messages);
+                (void)list_closed(setup, &messages);
         } while (messages.n_items > 0 && retry_pause(&retry));
         for (size_t i = 0; i < messages.n_items; i++)
-                (void)fprintf(stderr, "%s: %s; %s\n", prefix, messages.items[i], ports_remedy);
+                (void)fprintf(stderr, "%s: %s; %s\n", prefix, messages.items[i], remedy);
 }
 
 int command_ports(int argc, char **argv, Diag *diag) {
@@ -243,8 +243,8 @@ int command_ports(int argc, char **argv, Diag *diag) {
         if (r == 0 && (argc != 2 || !streq(argv[1], setup.identity.machine)))
                 return 0;
         r = r ?: config_load(&setup.config, NULL, (char *[]){ NULL }, NULL, diag);
-        r = r ?: ports_list_closed(&setup, &messages);
+        r = r ?: list_closed(&setup, &messages);
         for (size_t i = 0; i < messages.n_items; i++)
-                (void)printf("%s\t%s\n", messages.items[i], ports_remedy);
+                (void)printf("%s\t%s\n", messages.items[i], remedy);
         return r;
 }

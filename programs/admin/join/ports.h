@@ -19,12 +19,6 @@ int ports_check_inbound(const Setup *setup, const char *other, Diag *diag);
  * longer has? Does not block. */
 bool ports_has_dead_connection(void);
 
-/* Append a message for each machine with ports that this one needs and cannot reach. Returns 0 or
- * -ENOMEM. */
-int ports_list_closed(const Setup *setup, StrList *messages);
-
-/* Print these messages to standard error, each after `prefix`. */
+/* Print to standard error a message for each machine with ports that this one needs and cannot reach,
+ * each after `prefix`. */
 void ports_print_closed(const Setup *setup, const char *prefix);
-
-/* What to do about them. */
-extern const char ports_remedy[];
