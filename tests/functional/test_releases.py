@@ -204,10 +204,10 @@ class WaysBack(UpdateTest):
         self.deploy({"filler.service": pinned(1, self.here)})
         first = {**data, "redis.service": server(1), "web@.service": server(1, fleet=["Instances=2", "WaitFor=redis.service"]), "idle.service": server(1),
                  "fleet.states": "idle.service loaded\n"}
-        self.apply(first, "--prune", "--healthy-for=0")
+        self.apply(first, "--prune=all", "--healthy-for=0")
         (db,) = (process for process in self.processes() if process.unit == "db")
         second = {"cache.service": pinned(2, f"MachineMetadata=hostname={db.machine}"), "web@.service": server(2, fleet=["Instances=3"]), "idle.service": server(2)}
-        self.apply(second, "--prune", "--healthy-for=0")
+        self.apply(second, "--prune=all", "--healthy-for=0")
 
         self.assertRegex(self.fleetctl("rollback", "--set=site", code=1), r"run: fleetctl rollback --set=site --release=\d+ --exact")
         self.fleetctl("rollback", "--set=site", "--exact", "--healthy-for=0")
@@ -232,5 +232,5 @@ class WaysBack(UpdateTest):
     def test_a_failed_successor_gives_way_to_the_unit_that_it_conflicts_with(self):
         old = {"old.service": pinned(1, self.here)}
         self.deploy(old)
-        self.apply({"new.service": server(2, EXITS_1_SOON, unit=["Conflicts=old.service"], fleet=[self.here])}, "--prune", code=1)
+        self.apply({"new.service": server(2, EXITS_1_SOON, unit=["Conflicts=old.service"], fleet=[self.here])}, "--prune=all", code=1)
         self.assert_alive([("old", 1)])

@@ -52,7 +52,7 @@ class Owners(TakeoverTest):
         self.await_update("failed")
         self.assertEqual(self.runs_of("web"), [1, 2, 1])
         for command in ["list-services"], ["history", "--set=site"], ["why", "web"]:
-            self.assertRegex(self.desk.fleetctl(*command).err, r"update \d+ \(fleetctl apply .*\) has failed; last error: web.service has failed")
+            self.assertRegex(self.fleetctl(*command), r"update \d+ \(fleetctl apply .*\) has failed; last error: web.service has failed")
 
     def test_a_repeated_command_joins(self):
         self.assertIn("The cluster continues the update", self.begin_migration().end(signal.SIGINT))
@@ -114,13 +114,13 @@ class Owners(TakeoverTest):
 
     def test_active_updates_have_a_limit(self):
         def begin(number):
-            return self.desk.api("POST", "/fleet/v1/updates", {"kind": "apply", "state": "running", "request": f"{number:040x}", "description": "0" * 40})
+            return self.desk.api("POST", "/fleet/v1/updates", {"by": "test", "kind": "apply", "request": f"{number:040x}", "description": "0" * 40})
 
         begun = [begin(number).body for number in range(32)]
         self.assert_refused(begin(32), 429, "32 updates are under way")
         for update in begun:
             path = f"/fleet/v1/updates/{update['number']}"
-            self.assertEqual(self.desk.api("PUT", path, {**update, "state": "paused", "owner": None}).status, 204)
+            self.assertEqual(self.desk.api("PUT", path, {**{key: update[key] for key in update if key != "owner"}, "state": "paused"}).status, 204)
             self.assert_refused(self.desk.api("PUT", path, update), 410, "paused")
 
 
