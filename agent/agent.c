@@ -18,7 +18,6 @@
 #include "agent/agent.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "agent/boot/boot.h"
 #include "agent/core/state.h"

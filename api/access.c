@@ -5,7 +5,6 @@
 
 #include "api/access.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/buf.h"

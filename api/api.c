@@ -7,7 +7,6 @@
 #include "api/api.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "api/api-private.h"
 #include "lib/base/collections/foreach.h"

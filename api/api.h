@@ -4,7 +4,6 @@
 /* The HTTP API of the cluster (docs/api.md): routes, validation, paging, waiting. Reads and writes
  * records; knows no store and no socket. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "api/access.h"

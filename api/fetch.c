@@ -11,7 +11,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/api-private.h"

@@ -7,7 +7,6 @@
  * that a port scan cannot hide the use of a revoked key.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/api-private.h"

@@ -6,7 +6,6 @@
  *   LEVEL_OF_LEADER:   the leader ─> its machine
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/api-private.h"

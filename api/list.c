@@ -3,7 +3,6 @@
 #include "api/list.h"
 
 #include <ctype.h>
-#include <errno.h>
 
 #include "lib/unit/unit-name.h"
 

@@ -8,8 +8,6 @@
  * has the same effect as once, so if an answer never arrives, the write is simply repeated.
  */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/list.h"
 #include "lib/base/collections/foreach.h"

@@ -10,7 +10,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 
 #include "api/list.h"
 

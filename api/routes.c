@@ -10,7 +10,6 @@
 
 #include "api/routes.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/api-private.h"

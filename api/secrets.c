@@ -2,8 +2,6 @@
 
 /* The requests that list, set, revert, encrypt again and remove secrets (docs/api.md). */
 
-#include <errno.h>
-
 #include "api/list.h"
 #include "lib/base/collections/array.h"
 #include "lib/loop/cipher.h"

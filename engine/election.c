@@ -24,7 +24,6 @@
 #include "engine/election.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 #include "lib/base/backoff.h"

@@ -5,7 +5,6 @@
 #include "engine/engine.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "engine/standby.h"
 #include "engine/state.h"

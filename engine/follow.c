@@ -13,8 +13,6 @@
  * by a leader that polls.
  */
 
-#include <errno.h>
-
 #include "engine/state.h"
 #include "engine/view/cluster-refresh.h"
 #include "lib/base/log.h"

@@ -2,8 +2,6 @@
 
 #include "engine/reread.h"
 
-#include <errno.h>
-
 #include "engine/view/cluster-refresh.h"
 
 void reread_stop(Reread *reread, bool is_due) {

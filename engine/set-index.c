@@ -11,8 +11,6 @@
 
 #include "engine/set-index.h"
 
-#include <errno.h>
-
 #include "engine/keyed.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"

@@ -19,8 +19,6 @@
  *                        copy is refused; then lead again
  */
 
-#include <errno.h>
-
 #include "engine/schedule/placement.h"
 #include "engine/standby.h"
 #include "engine/state.h"

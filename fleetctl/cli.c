@@ -8,10 +8,8 @@
 #include "fleetctl/cli.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "fleetctl/client/login.h"
 #include "fleetctl/options/suggest.h"

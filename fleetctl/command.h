@@ -5,7 +5,6 @@
  * file in commands/ defines one row, or several related ones; commands.c lists them. */
 
 #include <limits.h>
-#include <stddef.h>
 #include <stdio.h>
 
 #include "fleetctl/options/flags.h"

@@ -4,10 +4,8 @@
  * help or reports a usage error. commands/NAME.c implements each command; client/client.h is the
  * connection to the cluster. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 

@@ -22,10 +22,7 @@
 
 #include <link.h>
 #include <malloc.h>
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 

@@ -14,7 +14,6 @@
 
 #include "machine/address.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>

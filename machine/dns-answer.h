@@ -13,9 +13,6 @@
  * "-" stands for an empty field. The resolver reads the first three; the others let the next fleetd
  * continue. Since files hold all state, either program may restart at any time. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/unit/options/endpoint.h"
 
 /* A file that the resolver makes once it has asked for the names of its previous run. Until then, a

@@ -15,7 +15,6 @@
 
 #include "machine/notify.h"
 
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/socket.h>

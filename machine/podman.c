@@ -2,7 +2,6 @@
 
 #include "machine/podman.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>

@@ -19,7 +19,6 @@
 
 #include "agent/boot/boot.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -2,8 +2,6 @@
 
 #include "agent/boot/choose.h"
 
-#include <errno.h>
-
 #include "agent/core/plan.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/needs.h"

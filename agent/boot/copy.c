@@ -2,7 +2,6 @@
 
 #include "agent/boot/copy.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

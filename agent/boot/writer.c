@@ -2,8 +2,6 @@
 
 #include "agent/boot/writer.h"
 
-#include <errno.h>
-
 #include "agent/core/step.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"

@@ -4,7 +4,6 @@
 /* Decides the next step for one unit: a pure function of the schedule, the host and what was
  * done. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/model/record/record.h"

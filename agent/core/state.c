@@ -24,7 +24,6 @@
 #include "agent/core/state.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 #include "agent/core/feature.h"

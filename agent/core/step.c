@@ -12,7 +12,6 @@
 #include "agent/core/step.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/core/feature.h"

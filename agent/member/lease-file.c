@@ -10,11 +10,9 @@
 
 #include "agent/member/lease-file.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "lib/base/macro.h"

@@ -35,7 +35,6 @@
  * revoked (identity-change.h).
  */
 
-#include <errno.h>
 #include <unistd.h>
 
 #include "agent/member/lease-file.h"

@@ -8,7 +8,6 @@
  * unit waits.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/feature-table.h"

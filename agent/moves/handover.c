@@ -37,7 +37,6 @@
  * deleted is at least as new as that deletion.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/moves/wait.h"

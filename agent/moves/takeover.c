@@ -12,7 +12,6 @@
 
 #include "agent/moves/takeover.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/core/plan.h"

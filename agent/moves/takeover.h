@@ -4,8 +4,6 @@
 /* Tells a leaving machine that serves the store when the others no longer need it to take over its
  * units. It reads the schedule and the states of the whole cluster, so it is for small ones only. */
 
-#include <stdbool.h>
-
 #include "lib/registry/registry.h"
 
 typedef struct Takeover Takeover;

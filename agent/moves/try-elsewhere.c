@@ -13,8 +13,6 @@
  * or of another request, is overwritten.
  */
 
-#include <errno.h>
-
 #include "agent/feature-table.h"
 #include "lib/unit/options/data.h"
 #include "lib/unit/options/health-check.h"

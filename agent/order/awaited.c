@@ -14,8 +14,6 @@
 
 #include "agent/order/awaited.h"
 
-#include <errno.h>
-
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"

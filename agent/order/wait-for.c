@@ -21,8 +21,6 @@
 
 #include "lib/unit/options/wait-for.h"
 
-#include <errno.h>
-
 #include "agent/feature-table.h"
 #include "agent/order/awaited.h"
 #include "lib/base/backoff.h"

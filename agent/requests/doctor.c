@@ -12,10 +12,8 @@
 
 #include "agent/requests/doctor.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/log.h"

@@ -12,7 +12,6 @@
 
 #include "agent/requests/reboot.h"
 
-#include <errno.h>
 #include <unistd.h>
 
 #include "lib/base/log.h"

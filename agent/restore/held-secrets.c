@@ -3,7 +3,6 @@
 /* The agent: the state of a unit that differs from a restored store names the versions of its secrets.
  * The store lacks the unit's content, so nothing else shows that a secret was set after the backup. */
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "agent/restore/restore.h"

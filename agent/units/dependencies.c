@@ -19,7 +19,6 @@
  * or is moved by a drain or rebalance.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/core/step.h"

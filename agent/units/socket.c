@@ -9,8 +9,6 @@
  * service is stopped once: if something else starts it at once, systemd's refusal is reported.
  */
 
-#include <errno.h>
-
 #include "agent/core/step.h"
 #include "agent/units/units.h"
 #include "lib/unit/activation.h"

@@ -11,7 +11,6 @@
  * does not have it, or the machine has one of its own.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/core/step.h"

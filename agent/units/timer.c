@@ -25,8 +25,6 @@
  * the same order, so that its service can end a run.
  */
 
-#include <errno.h>
-
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
 #include "lib/base/log.h"

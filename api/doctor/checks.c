@@ -3,9 +3,6 @@
 /* Runs all checks on what a doctor run has read. Those for the leader, the units and the records are in
  * this file. Pure: it depends on the view alone. */
 
-#include <errno.h>
-#include <string.h>
-
 #include "api/doctor/checks.h"
 #include "lib/base/text.h"
 #include "lib/model/health.h"

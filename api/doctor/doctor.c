@@ -14,9 +14,7 @@
  * allows only one full run at a time, because it holds the records of the whole cluster in memory.
  */
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "api/api-private.h"

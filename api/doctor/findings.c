@@ -3,11 +3,8 @@
 /* Collects what the checks of a doctor run find. */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "api/doctor/checks.h"
 #include "lib/base/collections/array.h"

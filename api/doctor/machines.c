@@ -2,9 +2,7 @@
 
 /* Checks the machines that a doctor run has found, and what their daemons have answered. */
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "api/doctor/checks.h"
 #include "lib/model/cluster-ttl.h"

@@ -9,9 +9,6 @@
  * this holds data of the whole cluster, so only one of the two may run at a time.
  */
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
 #include "lib/base/collections/array.h"

@@ -2,7 +2,6 @@
 
 /* Checks the store. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/doctor/checks.h"

@@ -3,8 +3,6 @@
 /* Finds updates that have not finished, and what the machines have that is newer than a restored store.
  * Pure. */
 
-#include <errno.h>
-
 #include "api/doctor/checks.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/health.h"

@@ -4,9 +4,6 @@
  * as they arrive. */
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "api/doctor/doctor.h"
 #include "api/list.h"

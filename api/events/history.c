@@ -9,8 +9,6 @@
  * page's worth of events. All reads use one revision, which the page token carries; the daemon
  * keeps nothing between two pages. */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/events/query.h"
 #include "lib/base/collections/array.h"

@@ -2,7 +2,6 @@
 
 #include "api/events/query.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

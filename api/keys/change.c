@@ -7,7 +7,6 @@
  * stored its key. If more records change than fit into one transaction, further attempts follow.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/api-private.h"

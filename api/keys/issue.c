@@ -7,7 +7,6 @@
  * that knows the hash learns anything about a token. The messages are for the holder of the key.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/keys/routes.h"

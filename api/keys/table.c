@@ -2,7 +2,6 @@
 
 #include "api/keys/table.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/collections/array.h"

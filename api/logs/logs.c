@@ -12,8 +12,6 @@
  * one piece of memory, and one piece of work per turn, however much the program prints.
  */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/logs/redact.h"
 #include "api/logs/wire.h"

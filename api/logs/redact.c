@@ -9,8 +9,6 @@
 
 #include "api/logs/redact.h"
 
-#include <errno.h>
-
 #include "lib/base/macro.h"
 
 #define VERBOSE_INDENT  "    "

@@ -5,9 +5,6 @@
  * from readers of the journal who are not admins. journalctl cannot leave out fields, only list those
  * to show, so its output is filtered as it passes. Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/model/entity/logs.h"
 
 enum { REDACT_HELD_BYTES = 96 }; /* a field's name has at most 64, and some punctuation before it */

@@ -2,8 +2,6 @@
 
 #include "api/logs/wire.h"
 
-#include <errno.h>
-
 #include "api/events/query.h"
 #include "lib/base/text.h"
 #include "lib/http/server.h"

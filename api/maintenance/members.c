@@ -5,8 +5,6 @@
 
 #include "api/maintenance/members.h"
 
-#include <errno.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 

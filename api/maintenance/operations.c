@@ -6,8 +6,6 @@
  *        ^---------------------------- conflict, or no answer --------'
  */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/list.h"
 #include "api/maintenance/members.h"

@@ -14,8 +14,6 @@
  * unit, with unitPrefix= those with that prefix.
  */
 
-#include <errno.h>
-
 #include "api/list.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

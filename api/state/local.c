@@ -3,8 +3,6 @@
 /* GET local/units and GET local/memory (docs/api.md). They are answered at once and never ask the
  * store, so a store that hangs cannot delay them. */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/list.h"
 

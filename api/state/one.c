@@ -5,8 +5,6 @@
  * 404.
  */
 
-#include <errno.h>
-
 #include "api/list.h"
 #include "lib/unit/unit-name.h"
 

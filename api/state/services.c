@@ -10,7 +10,6 @@
 
 #include "lib/model/entity/service.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/list.h"

@@ -6,7 +6,6 @@
  *   names that are not known yet --> their units --> their contents --> more names
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/units/write.h"

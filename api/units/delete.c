@@ -9,8 +9,6 @@
  * it is gone then, that is success, whoever removed it.
  */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 
 typedef struct DeleteCall {

@@ -14,8 +14,6 @@
 
 #include "api/units/read.h"
 
-#include <errno.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/requirements.h"
 

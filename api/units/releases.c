@@ -7,8 +7,6 @@
  *
  * The texts come first, like attached files, so the leader does not take them for unused. */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/list.h"
 #include "lib/unit/options/attached.h"

@@ -16,9 +16,6 @@
  * on that machine. The 2.0.0 preview carries that out, too.
  */
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 

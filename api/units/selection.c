@@ -8,8 +8,6 @@
  * All is read at one revision.
  */
 
-#include <errno.h>
-
 #include "api/units/read.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

@@ -7,8 +7,6 @@
  * written while one is a member.
  */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 
 typedef struct SetCall {

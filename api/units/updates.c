@@ -9,8 +9,6 @@
  *
  * Other requests of an owner name their update and term, and api_call_check_owner() fences them. */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/list.h"
 #include "lib/base/collections/array.h"

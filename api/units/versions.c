@@ -8,8 +8,6 @@
  * listed without its options.
  */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/versions.h"

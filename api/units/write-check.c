@@ -18,8 +18,6 @@
 
 #include "api/units/write.h"
 
-#include <errno.h>
-
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/secret.h"

@@ -10,8 +10,6 @@
  * content compares that it still exists.
  */
 
-#include <errno.h>
-
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 

@@ -9,7 +9,6 @@
  * unit that was destroyed.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/units/write.h"

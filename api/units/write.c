@@ -11,7 +11,6 @@
 
 #include "api/units/write.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/api-private.h"

@@ -3,8 +3,6 @@
 /* What a wait reads in addition to its watches: the records of machines, and the files of units that
  * may be global. A read that fails is repeated by wait.c. */
 
-#include <errno.h>
-
 #include "api/wait/wait.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/options/requirements.h"

@@ -15,7 +15,6 @@
 #include "api/wait/wait.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/api-private.h"

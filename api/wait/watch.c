@@ -11,8 +11,6 @@
  * machine. Hence states are stored by machine.
  */
 
-#include <errno.h>
-
 #include "api/wait/wait.h"
 #include "lib/base/collections/array.h"
 

@@ -3,9 +3,6 @@
 /* generate TEMPLATE: prints a manual page or the completion script, with its markers replaced by
  * text from the programs' tables. A marker is @NAME@, anywhere in a line. */
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "docs/manual/manual.h"
 #include "lib/base/macro.h"
 

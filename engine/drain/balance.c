@@ -10,7 +10,6 @@
 #include "engine/drain/balance.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 enum { HEIGHT_FULL = 1 << 16 /* of a machine's whole memory */ };

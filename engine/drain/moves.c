@@ -6,7 +6,6 @@
 
 #include "engine/drain/moves.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "engine/schedule/fit.h"

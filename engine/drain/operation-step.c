@@ -6,8 +6,6 @@
 
 #include "engine/drain/operation-step.h"
 
-#include <errno.h>
-
 #include "engine/schedule/placement.h"
 
 enum {

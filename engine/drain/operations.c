@@ -13,7 +13,6 @@
 
 #include "engine/drain/operations.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "engine/drain/operation-step.h"

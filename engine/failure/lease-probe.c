@@ -11,7 +11,6 @@
 #include "engine/failure/lease-probe.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 #include "lib/model/cluster-ttl.h"

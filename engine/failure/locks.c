@@ -17,7 +17,6 @@
 #include "engine/failure/locks.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <sys/param.h>
 

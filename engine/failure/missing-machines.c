@@ -5,7 +5,6 @@
 
 #include "engine/failure/missing-machines.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "engine/keyed.h"

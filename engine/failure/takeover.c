@@ -2,7 +2,6 @@
 
 #include "engine/failure/takeover.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/collections/foreach.h"

@@ -3,8 +3,6 @@
 /* A compaction cannot be made conditional on leadership, and need not be: whoever asks for it, the
  * revision is a period old. A failure is retried in the next period. */
 
-#include <errno.h>
-
 #include "engine/gc/gc.h"
 #include "lib/base/log.h"
 #include "lib/store/space.h"

@@ -5,8 +5,6 @@
  * that takes long to end is read at polls 2, 4, 8, ..., then at every POLL_GAP_MAX-th.
  */
 
-#include <errno.h>
-
 #include "engine/gc/gc.h"
 
 enum {

@@ -12,7 +12,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 
 #include "engine/gc/gc.h"
 #include "engine/keyed.h"

@@ -8,7 +8,6 @@
  * still return to it. When only current versions are left, the notice in kept/ is removed too, and
  * the scans end. */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>

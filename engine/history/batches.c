@@ -6,7 +6,6 @@
 
 #include "engine/history/batches.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "lib/base/collections/array.h"

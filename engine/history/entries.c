@@ -5,7 +5,6 @@
 
 #include "engine/history/entries.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 

@@ -28,7 +28,6 @@
 
 #include "engine/history/recorder.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "engine/history/entries.h"

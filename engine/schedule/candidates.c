@@ -11,7 +11,6 @@
 
 #include "engine/schedule/candidates.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <sys/param.h>
 

@@ -29,7 +29,6 @@
  * The search changes nothing in the view but `ClusterUnit.block`, which it clears again.
  */
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "engine/schedule/fit.h"

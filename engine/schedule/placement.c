@@ -32,7 +32,6 @@
 
 #include "engine/schedule/placement.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "engine/schedule/activation-pairs.h"

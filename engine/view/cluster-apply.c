@@ -2,8 +2,6 @@
 
 /* Applying records to the view. Each change marks the units that it concerns. */
 
-#include <errno.h>
-
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"

@@ -15,7 +15,6 @@
 
 #include "engine/view/cluster-refresh.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "engine/keyed.h"

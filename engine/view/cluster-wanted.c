@@ -7,7 +7,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 #include "engine/view/cluster-private.h"

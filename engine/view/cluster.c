@@ -9,7 +9,6 @@
  */
 
 #include <ctype.h>
-#include <errno.h>
 
 #include "engine/keyed.h"
 #include "engine/view/cluster-private.h"

@@ -9,7 +9,6 @@
  * large cluster each would then cost the store a watch's report, a read and a write of its own. So a
  * machine that gets a unit also gets the others that are waiting for it. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "engine/view/cluster-private.h"

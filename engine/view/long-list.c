@@ -3,7 +3,6 @@
 #include "engine/view/long-list.h"
 
 #include <assert.h>
-#include <errno.h>
 
 enum {
         /* Two pages are in memory beside the whole view; but etcd needs longer for many small ones. */

@@ -2,7 +2,6 @@
 
 #include "engine/view/records.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "engine/keyed.h"

@@ -6,8 +6,6 @@
  * An update that is pausing does not claim the set's releases, since a later update may have them. It
  * only records the outcome of its own release. */
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/update.h"
 #include "lib/base/collections/foreach.h"

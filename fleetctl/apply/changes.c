@@ -8,8 +8,6 @@
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"

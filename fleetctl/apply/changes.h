@@ -3,9 +3,6 @@
 
 /* What has to change for a cluster to match a folder, unit by unit. Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/rollout/change.h"
 #include "lib/base/buf.h"

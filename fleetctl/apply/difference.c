@@ -5,9 +5,6 @@
 
 #include "fleetctl/apply/difference.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/foreach.h"

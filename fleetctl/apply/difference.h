@@ -4,9 +4,6 @@
 /* What differs between two contents of a unit, directive by directive, and between two attached
  * files, line by line. Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/base/buf.h"
 #include "lib/unit/unit-file.h"
 

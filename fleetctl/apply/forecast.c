@@ -13,8 +13,6 @@
 
 #include "fleetctl/apply/intent.h"
 
-#include <stdlib.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"

@@ -6,7 +6,6 @@
 #include "fleetctl/apply/intent.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 

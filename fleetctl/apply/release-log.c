@@ -4,7 +4,6 @@
  * written it meanwhile. If two commands run at once, the record's latest update belongs to the
  * later command. The earlier command still records the outcome of its own release. */
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"

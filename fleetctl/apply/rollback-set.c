@@ -3,7 +3,6 @@
 /* `rollback --set`: returns to a release. If the last apply has recorded no release, it returns to
  * the contents in the record set/. */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

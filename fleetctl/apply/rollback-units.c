@@ -2,7 +2,6 @@
 
 /* `rollback UNIT...`. Without --to, versions that differ only in the values of secrets count as one. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

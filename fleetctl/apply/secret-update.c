@@ -7,7 +7,6 @@
  * A rollout reverts only the service that has failed. The others follow in a second one, after the
  * secret's former version has become current again. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

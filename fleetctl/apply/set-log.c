@@ -2,8 +2,6 @@
 
 #include "fleetctl/apply/release.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "lib/base/collections/foreach.h"

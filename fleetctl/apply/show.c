@@ -3,8 +3,6 @@
 /* The changes are sorted by name, so the instances of a template follow each other. Each joins the
  * row of an earlier one that changes in the same way. */
 
-#include <stdlib.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
 #include "fleetctl/apply/difference.h"

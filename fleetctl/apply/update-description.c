@@ -3,7 +3,6 @@
 /* The description has every unit of the intent, changed or not, since the unchanged ones order the others
  * and count as their replicas. It is stored like an attached file. */
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"

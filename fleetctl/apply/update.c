@@ -2,8 +2,6 @@
 
 #include "fleetctl/apply/update.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/text.h"

@@ -2,8 +2,6 @@
 
 #include "fleetctl/apply/versions.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"

@@ -2,8 +2,6 @@
 
 #include "fleetctl/client/access.h"
 
-#include <errno.h>
-
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 

@@ -9,8 +9,6 @@
  * section 2.5 of tests/compatibility.md, "googleapi: Error 404: ..."; one that it cannot answer at
  * the moment (503) returns -EAGAIN. */
 
-#include <stddef.h>
-
 #include "fleetctl/client/http/http.h"
 #include "fleetctl/options/options.h"
 #include "lib/backup/file.h"

@@ -2,7 +2,6 @@
 
 /* Reads one reply of GET events (docs/api.md). */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -3,7 +3,6 @@
 /* The server sends the latest events first. A list that does not fit into a request is left out of it,
  * and applied here. */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <strings.h>
 

@@ -4,10 +4,6 @@
  * preview ignores prefixes, and answers each query with everything; the first such answer is
  * enough. */
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "lib/base/collections/array.h"

@@ -3,7 +3,6 @@
 #include "fleetctl/client/login.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -6,7 +6,6 @@
 
 #include "fleetctl/client/logs.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -2,8 +2,6 @@
 
 #include "fleetctl/client/machines.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/array.h"

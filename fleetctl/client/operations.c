@@ -3,7 +3,6 @@
 #include "fleetctl/client/operations.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"

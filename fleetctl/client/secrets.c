@@ -2,8 +2,6 @@
 
 #include "fleetctl/client/secrets.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "lib/unit/options/secret.h"

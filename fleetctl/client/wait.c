@@ -10,9 +10,6 @@
  * arrives or a reply has lasted longer than that time limit. With other outcomes, which every reply
  * repeats, a tenth of it is enough. */
 
-#include <errno.h>
-#include <string.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"

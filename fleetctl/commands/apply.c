@@ -3,7 +3,6 @@
 /* plan shows what differs between a folder and the cluster. apply prints the same, and then makes
  * the cluster match the folder. */
 
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 

@@ -6,7 +6,6 @@
  * Makes a plan, then a Change per unit for the rollout. The desired state is sent even if the unit
  * already has it, because that starts a unit that has died. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/rollout/newer.h"

@@ -3,7 +3,6 @@
 /* The contents of a unit. cat prints the present one, history lists the latest ones with what each
  * changed, and diff shows what differs between two. history also lists the releases of a set. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

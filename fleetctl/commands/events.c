@@ -4,7 +4,6 @@
  * history that the leader writes. The store's latest revisions add what it has not recorded yet,
  * and take its place where there is none. */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -3,7 +3,6 @@
 /* export: writes the cluster as a folder. It is put together in a hidden directory and moved into
  * place as a whole, so that a failure leaves no half of a folder for --prune to act on. */
 
-#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>

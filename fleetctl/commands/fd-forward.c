@@ -6,10 +6,8 @@
  * At the end of stdin, it shuts down the writing side of the socket and still forwards what the
  * socket sends. It exits when the socket closes or stdout has no reader. */
 
-#include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 

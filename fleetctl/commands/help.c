@@ -8,7 +8,6 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "fleetctl/cli.h"
 #include "lib/base/macro.h"

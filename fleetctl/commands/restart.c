@@ -6,8 +6,6 @@
  * global unit. A global unit that is only loaded is started on all machines at once, because no
  * running copy needs to be spared. */
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/rollout/newer.h"

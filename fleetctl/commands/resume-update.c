@@ -2,8 +2,6 @@
 
 /* resume-update: continues a stored update for the leader (engine/failure/takeover.h). */
 
-#include <errno.h>
-
 #include "fleetctl/apply/update.h"
 #include "lib/unit/options/secret.h"
 

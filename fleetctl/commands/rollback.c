@@ -3,7 +3,6 @@
 /* rollback: returns units to an earlier content. That content is put into a Folder, and rolled out
  * as apply would. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -3,9 +3,7 @@
 /* scale: gives templates the instances 1 to N. They are put into a Folder, and brought up as apply
  * would. Only when all are healthy are the instances beyond N destroyed, highest first. */
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"

@@ -3,7 +3,6 @@
 /* secret: sets, lists and removes the cluster's secrets. No message quotes the word after the name:
  * it may be a value that was typed there by mistake. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>

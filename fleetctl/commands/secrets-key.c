@@ -7,7 +7,6 @@
  * The keys pass through pipes and this process's memory only. No key is lost before the last step,
  * so an interrupted command can be repeated. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>

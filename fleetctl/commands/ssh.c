@@ -3,7 +3,6 @@
 /* ssh: opens a shell or runs a command on a machine of the cluster, chosen by name or by a unit
  * on it (section 3 of tests/compatibility.md). */
 
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 

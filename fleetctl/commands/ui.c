@@ -2,7 +2,6 @@
 
 /* ui: the cluster on a page for the workstation's browser, kept current by its events. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/ui/site.h"

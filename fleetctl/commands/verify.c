@@ -3,9 +3,6 @@
 /* verify: finds what fleet or systemd would refuse, ignore or misunderstand in unit files. It does
  * not contact the cluster. */
 
-#include <errno.h>
-#include <stdbool.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -2,7 +2,6 @@
 
 /* why: explains the state of a unit or a machine (docs/history.md). */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

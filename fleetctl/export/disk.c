@@ -3,7 +3,6 @@
 #include "fleetctl/export/disk.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <limits.h>

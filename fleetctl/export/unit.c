@@ -5,7 +5,6 @@
 
 #include "fleetctl/export/set.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>

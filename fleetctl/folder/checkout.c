@@ -4,7 +4,6 @@
 
 #include "fleetctl/folder/source.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -3,9 +3,6 @@
 
 /* Drop-ins: files that add to a unit's own, or override it (systemd.unit(5)). Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/base/collections/strlist.h"
 #include "lib/unit/unit-file.h"
 

@@ -3,8 +3,6 @@
 
 /* A folder of unit files that says what a cluster is to run. Its rules are in docs/folder.md. */
 
-#include <stddef.h>
-
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/model/job-state.h"

@@ -3,7 +3,6 @@
 #include "fleetctl/folder/instances.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

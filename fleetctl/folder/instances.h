@@ -4,8 +4,6 @@
 /* Instances= in the [X-Fleet] section of a template: how many instances it has, or which. It is for
  * fleetctl, and not part of what the cluster stores. Pure. */
 
-#include <stdbool.h>
-
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"

@@ -6,7 +6,6 @@
 
 #include "fleetctl/folder/tree.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>

@@ -3,7 +3,6 @@
 
 /* The relevant files of a folder, as found on disk. What it means is decided in folder.c. */
 
-#include <stddef.h>
 #include <sys/stat.h>
 
 #include "fleetctl/folder/drop-ins.h"

@@ -6,7 +6,6 @@
 
 #include "fleetctl/live/feed.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "fleetctl/client/deadline.h"

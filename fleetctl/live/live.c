@@ -4,8 +4,6 @@
 
 #include "fleetctl/live/live.h"
 
-#include <errno.h>
-
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"

@@ -2,8 +2,6 @@
 
 #include "fleetctl/maintenance/maintenance.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/health.h"

@@ -2,7 +2,6 @@
 
 #include "fleetctl/maintenance/maintenance.h"
 
-#include <errno.h>
 #include <fnmatch.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <errno.h>
-
 #include "fleetctl/maintenance/maintenance.h"
 
 enum {

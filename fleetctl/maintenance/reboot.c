@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <errno.h>
-
 #include "fleetctl/client/machines.h"
 #include "fleetctl/maintenance/maintenance.h"
 #include "fleetctl/print/text.h"

@@ -3,8 +3,6 @@
 
 /* Tables of flags, and the one parser for them (sections 2.1 and 2.2 of tests/compatibility.md). */
 
-#include <stddef.h>
-
 #include "fleetctl/options/options.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"

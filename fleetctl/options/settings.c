@@ -5,7 +5,6 @@
 
 #include "fleetctl/options/settings.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -5,9 +5,7 @@
 
 #include "fleetctl/options/suggest.h"
 
-#include <stdbool.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 

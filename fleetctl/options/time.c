@@ -2,7 +2,6 @@
 
 #include "fleetctl/options/flags.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <time.h>
 

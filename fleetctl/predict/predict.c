@@ -15,8 +15,6 @@
 
 #include "fleetctl/predict/predict.h"
 
-#include <errno.h>
-
 #include "engine/schedule/fit.h"
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/predict/simulation.h"

@@ -2,8 +2,6 @@
 
 /* Formats machine labels. */
 
-#include <string.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 

@@ -11,9 +11,7 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <errno.h>
 #include <inttypes.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"

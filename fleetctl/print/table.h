@@ -3,8 +3,6 @@
 
 /* Text tables with columns that the user selects (section 2.4 of tests/compatibility.md). */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdio.h>
 
 #include "fleetctl/options/options.h"

@@ -3,8 +3,6 @@
 
 /* Text for people. First what comes from units and machines, made safe to show. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 

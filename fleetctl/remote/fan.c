@@ -3,7 +3,6 @@
 #include "fleetctl/remote/fan.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>

@@ -8,7 +8,6 @@
 
 #include "fleetctl/remote/journals.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 

@@ -3,8 +3,6 @@
 
 /* The journals of several units or machines as one, in chronological order. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "fleetctl/remote/place.h"

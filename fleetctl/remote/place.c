@@ -6,7 +6,6 @@
 #include "fleetctl/remote/place.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"

@@ -3,8 +3,6 @@
 
 /* Finds machines for status, journal and ssh: by name, and as the places of a unit. */
 
-#include <stddef.h>
-
 #include "fleetctl/cli.h"
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/entity.h"

@@ -2,7 +2,6 @@
 
 #include "fleetctl/remote/remote.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

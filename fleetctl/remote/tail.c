@@ -2,7 +2,6 @@
 
 #include "fleetctl/remote/tail.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -3,7 +3,6 @@
 /* /etc/machine-id shows which machine this is. For SSH the words are quoted for the remote shell
  * that sshd starts. */
 
-#include <errno.h>
 #include <poll.h>
 #include <unistd.h>
 

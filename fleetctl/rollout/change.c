@@ -2,8 +2,6 @@
 
 #include "fleetctl/rollout/change.h"
 
-#include <stdlib.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"

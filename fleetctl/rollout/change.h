@@ -4,9 +4,6 @@
 /* What a command wants of each unit, and what is known of that unit in the cluster. Every command that
  * brings units up makes such a list, and hands it to the rollout (run.h). */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/rollout/snapshot.h"
 #include "lib/unit/change.h"
 #include "lib/unit/options/update.h"

@@ -2,8 +2,6 @@
 
 #include "fleetctl/rollout/step.h"
 
-#include <stdlib.h>
-
 #include "fleetctl/alloc/alloc.h"
 
 void copies_done(Copies *copies) {

@@ -17,8 +17,6 @@
 #include "fleetctl/rollout/step.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -2,8 +2,6 @@
 
 #include "fleetctl/rollout/graph.h"
 
-#include <stdlib.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"

@@ -2,8 +2,6 @@
 
 /* Makes the steps of a rollout: their services and their pace. */
 
-#include <stdlib.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"

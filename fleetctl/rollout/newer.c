@@ -2,8 +2,6 @@
 
 #include "fleetctl/rollout/newer.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/access.h"

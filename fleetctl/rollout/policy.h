@@ -3,9 +3,6 @@
 
 /* How the commands differ in carrying out their changes. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/options/flags.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/diag.h"

@@ -4,8 +4,6 @@
 
 #include "fleetctl/rollout/rollout.h"
 
-#include <stdlib.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 

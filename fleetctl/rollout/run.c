@@ -2,9 +2,7 @@
 
 /* The loop that is drawn in rollout.h, and what follows it: the verdicts, pruning, and the summary. */
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -6,7 +6,6 @@
  * refused. Instances are changed one by one, though. So before each further one, those that are done
  * are read again: whoever began last continues, and the other one stops at once. */
 
-#include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 

@@ -2,9 +2,6 @@
 
 #include "fleetctl/rollout/snapshot.h"
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "lib/base/collections/array.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/quadlet.h"

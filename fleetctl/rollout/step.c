@@ -5,7 +5,6 @@
 #include "fleetctl/rollout/step.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"

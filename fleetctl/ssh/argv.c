@@ -9,9 +9,7 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <errno.h>
 #include <inttypes.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"

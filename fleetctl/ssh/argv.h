@@ -4,7 +4,6 @@
 /* Builds command lines for the OpenSSH client and quotes words for a remote shell (section 3 of
  * tests/compatibility.md, SSH transport). All functions are pure; ssh.h runs the commands. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"

@@ -8,11 +8,8 @@
 
 #include "fleetctl/ssh/ask.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <termios.h>

@@ -10,7 +10,6 @@
  * has the user's stdin; the stdin of an ssh behind a proxy is a connection. */
 
 #include <poll.h>
-#include <stdbool.h>
 
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"

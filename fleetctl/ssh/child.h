@@ -3,7 +3,6 @@
 
 /* Programs that fleetctl runs: ssh, systemctl, journalctl, systemd-analyze. */
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "fleetctl/ssh/ask.h"

@@ -8,11 +8,8 @@
 #include "fleetctl/ssh/scratch.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"

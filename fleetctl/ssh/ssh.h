@@ -5,7 +5,6 @@
  * and logins on machines, and connects to the API through a tunnel. ssh itself handles keys,
  * agents, certificates, ~/.ssh/config and jump hosts; fleetctl's flags are added to that. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "fleetctl/client/http/http.h"

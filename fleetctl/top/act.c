@@ -2,7 +2,6 @@
 
 #include "fleetctl/top/act.h"
 
-#include <errno.h>
 #include <limits.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -4,7 +4,6 @@
 
 #include "fleetctl/top/terminal.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>

@@ -3,8 +3,6 @@
 
 /* What the user of top has chosen to see, and the keys that change it. Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "fleetctl/live/live.h"

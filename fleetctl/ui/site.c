@@ -7,7 +7,6 @@
 
 #include "fleetctl/ui/site.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/socket.h>

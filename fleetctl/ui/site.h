@@ -3,8 +3,6 @@
 
 /* The web server of `fleetctl ui`: one page on a loopback port, and the data that it asks for. */
 
-#include <stdbool.h>
-
 #include "fleetctl/cli.h"
 #include "fleetctl/live/live.h"
 

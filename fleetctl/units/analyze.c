@@ -10,9 +10,7 @@
  * Its messages quote values, which may be secret: whole or in part, unescaped, at any place in the
  * sentence. So a message about a line of a file is replaced, unless it is known to quote none. */
 
-#include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"

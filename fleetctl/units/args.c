@@ -8,8 +8,6 @@
 
 #include "fleetctl/units/args.h"
 
-#include <string.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/hash-map.h"

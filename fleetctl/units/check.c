@@ -8,10 +8,8 @@
 
 #include "fleetctl/units/check.h"
 
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/instances.h"

@@ -4,9 +4,6 @@
 /* Expands words as a shell does if they are not quoted: braces produce several words, and patterns
  * match names. Pure: nothing here knows the cluster. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"

@@ -5,10 +5,6 @@
 
 #include "fleetctl/units/filter.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "lib/base/macro.h"

@@ -4,9 +4,6 @@
 /* Selects the rows of a list by name, state, machine and metadata. Criteria that the user does not
  * give select everything. Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/options/options.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/strlist.h"

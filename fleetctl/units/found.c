@@ -11,8 +11,6 @@
 #include "fleetctl/units/found.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/args.h"

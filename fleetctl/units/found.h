@@ -4,9 +4,6 @@
 /* The units in the cluster that a command's arguments mean: a name means itself, a pattern all
  * units that match. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/cli.h"
 #include "fleetctl/client/client.h"
 

@@ -6,7 +6,6 @@
  * desired states and each command sets a different one. */
 
 #include <stdio.h>
-#include <string.h>
 #include <strings.h>
 #include <unistd.h>
 

@@ -29,8 +29,6 @@
 #include "fleetctl/units/plan.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -5,9 +5,6 @@
  * cluster has it, where its content comes from, and whether that replaces the content in the
  * cluster (section 2.6 of tests/compatibility.md). Planning changes nothing. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/units/found.h"

@@ -4,7 +4,6 @@
  * a time, with the files that it names. */
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>

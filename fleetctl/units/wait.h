@@ -4,9 +4,6 @@
 /* Waits for units and reports their progress to the user (section 2.7 of tests/compatibility.md,
  * docs/api.md). */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/cli.h"
 #include "fleetctl/options/flags.h"
 #include "fleetctl/print/progress.h"

@@ -5,8 +5,6 @@
 
 #include "fleetctl/why/why.h"
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/machines.h"

@@ -2,7 +2,6 @@
 
 #include "fleetd/log/output.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>

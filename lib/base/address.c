@@ -5,7 +5,6 @@
 #include "lib/base/address.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <linux/in6.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
 
 /* A growing byte buffer. Its limit is set when it is made, so that no peer can fill the memory. */
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/macro.h"

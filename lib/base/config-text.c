@@ -10,8 +10,6 @@
 #include "lib/base/config-text.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"

@@ -5,7 +5,6 @@
  * (https://prometheus.io/docs/instrumenting/exposition_formats/), and histograms of durations. Only
  * metrics_append_labelled() escapes text. */
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"

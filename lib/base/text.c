@@ -2,7 +2,6 @@
 
 #include "lib/base/text.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <strings.h>
 

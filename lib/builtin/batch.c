@@ -13,8 +13,6 @@
  * lease must not expire because it could not be renewed.
  */
 
-#include <errno.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"
 

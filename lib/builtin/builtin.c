@@ -13,7 +13,6 @@
 #include "lib/builtin/builtin.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 

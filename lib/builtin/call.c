@@ -11,7 +11,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/builtin/private.h"
 

@@ -4,7 +4,6 @@
  * transactions become commands that use only some of the options. */
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"

@@ -3,7 +3,6 @@
 #include "lib/builtin/command.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/base/collections/array.h"
 #include "lib/builtin/rules.h"

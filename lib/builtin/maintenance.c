@@ -2,10 +2,8 @@
 
 #include "lib/builtin/maintenance.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

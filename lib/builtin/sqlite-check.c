@@ -5,7 +5,6 @@
  */
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/builtin/sqlite-private.h"

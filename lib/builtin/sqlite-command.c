@@ -8,8 +8,6 @@
  * them in.
  */
 
-#include <errno.h>
-
 #include "lib/builtin/rules.h"
 #include "lib/builtin/sqlite-private.h"
 

@@ -8,7 +8,6 @@
  * FILE exists at every moment: a daemon that found it missing would create an empty one.
  */
 
-#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

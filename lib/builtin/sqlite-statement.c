@@ -2,9 +2,6 @@
 
 /* The statements of the SQLite engine, and the meaning of its errors. */
 
-#include <errno.h>
-#include <string.h>
-
 #include "lib/builtin/rules.h"
 #include "lib/builtin/sqlite-private.h"
 

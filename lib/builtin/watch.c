@@ -8,8 +8,6 @@
  * it in portions.
  */
 
-#include <errno.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"
 #include "lib/builtin/rules.h"

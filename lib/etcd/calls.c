@@ -13,9 +13,6 @@
  * encoded message for as long as it may be resent and is freed when the request ends.
  */
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"

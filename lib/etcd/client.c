@@ -11,9 +11,6 @@
 #include "lib/etcd/client.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/etcd/private.h"

@@ -4,10 +4,7 @@
 
 #include "lib/etcd/codec.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/etcd/message.h"
 #include "lib/etcd/outcome.h"

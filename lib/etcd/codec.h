@@ -9,8 +9,6 @@
  * decoders return 0, -ENOMEM, or -EBADMSG if the bytes are not a valid message.
  */
 
-#include <stdbool.h>
-
 #include "lib/base/address.h"
 #include "lib/base/collections/arena.h"
 #include "lib/grpc/channel.h"

@@ -5,9 +5,6 @@
 #include "lib/etcd/endpoints.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/backoff.h"
 #include "lib/base/macro.h"

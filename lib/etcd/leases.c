@@ -18,9 +18,6 @@
  * ask the same leader, so the client stays; the keep-alives fail, and calls pause.
  */
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"

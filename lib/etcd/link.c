@@ -28,9 +28,7 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/base/log.h"
 #include "lib/base/revoked.h"

@@ -13,10 +13,7 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"

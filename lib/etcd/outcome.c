@@ -9,7 +9,6 @@
 #include "lib/etcd/outcome.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 #include "lib/store/store.h"

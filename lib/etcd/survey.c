@@ -8,9 +8,6 @@
  *
  * The connections cannot be freed in their own callbacks, so the request ends in the next turn. */
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "lib/etcd/message.h"
 #include "lib/etcd/private.h"
 

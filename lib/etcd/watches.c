@@ -26,9 +26,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

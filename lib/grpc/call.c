@@ -12,9 +12,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/grpc/http2.h"
 #include "lib/grpc/private.h"

@@ -10,7 +10,6 @@
  * except for grpc_channel_abort().
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/address.h"

@@ -11,10 +11,6 @@
 
 #include "lib/grpc/frame.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "lib/base/macro.h"
 
 /* Starts the message whose header is complete. */

@@ -4,7 +4,6 @@
 /* What the client and the server both do with nghttp2. */
 
 #include <nghttp2/nghttp2.h>
-#include <string.h>
 
 #include "lib/loop/stream.h"
 

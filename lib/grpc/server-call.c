@@ -19,10 +19,7 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/grpc/http2.h"

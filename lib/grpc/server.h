@@ -14,8 +14,6 @@
  * ones, and messages over the limit (RESOURCE_EXHAUSTED).
  */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/address.h"

@@ -6,10 +6,8 @@
 #include "lib/grpc/status.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"

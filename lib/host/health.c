@@ -3,8 +3,6 @@
 /* A service manager that is not connected cannot be pinged, so that time is counted from the first
  * check that finds it disconnected. */
 
-#include <errno.h>
-
 #include "lib/host/backend.h"
 #include "lib/host/host.h"
 

@@ -18,7 +18,6 @@
 #include "lib/host/host.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdarg.h>
 #include <unistd.h>
 

@@ -13,8 +13,6 @@
  */
 
 #include <netinet/in.h>
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/collections/hash-map.h"

@@ -10,7 +10,6 @@
  * none.
  */
 
-#include <errno.h>
 #include <event2/listener.h>
 #include <fcntl.h>
 #include <sys/socket.h>

@@ -13,7 +13,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <event2/buffer.h>
 #include <event2/http.h>
 #include <event2/http_struct.h>

@@ -8,7 +8,6 @@
  * cached, and root needs no look-up.
  */
 
-#include <errno.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>

@@ -14,7 +14,6 @@
  * connection: it "lingers", and still counts as one.
  */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>

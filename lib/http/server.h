@@ -10,8 +10,6 @@
  * closed. The process must ignore SIGPIPE (signal(7)), since a client may disconnect at any time.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"

@@ -6,8 +6,6 @@
  * of its signal handlers. It ends when its function returns, and dies with its parent.
  */
 
-#include <stddef.h>
-
 #include "lib/base/macro.h"
 #include "lib/loop/loop.h"
 

@@ -2,7 +2,6 @@
 
 #include "lib/loop/cipher.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <sys/prctl.h>
 #include <unistd.h>

@@ -4,7 +4,6 @@
 /* Encrypts and decrypts secrets, each in a child process, one after the other. Only the child loads
  * OpenSSL (lib/tls/cipher.c) and reads the keyring, and what it decrypts does not come back. */
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/collections/list.h"

@@ -7,11 +7,8 @@
 
 #include "lib/loop/lookup.h"
 
-#include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "lib/base/macro.h"

@@ -15,7 +15,6 @@
 #include "lib/loop/loop.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <event2/event.h>
 #include <signal.h>
 

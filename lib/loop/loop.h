@@ -18,7 +18,6 @@
  *      own callback.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/collections/list.h"

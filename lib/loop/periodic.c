@@ -2,7 +2,6 @@
 
 #include "lib/loop/periodic.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/diag.h"

@@ -4,8 +4,6 @@
 /* Another program, whose output is read piece by piece, on demand: while nobody asks, its pipes fill
  * and it waits. It is a child (child.h), and has a lower priority than this process. */
 
-#include <stddef.h>
-
 #include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
 #include "lib/loop/loop.h"

@@ -19,7 +19,6 @@
 
 #include "lib/loop/stream.h"
 
-#include <errno.h>
 #include <event2/util.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>

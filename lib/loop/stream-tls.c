@@ -14,7 +14,6 @@
 #include "lib/loop/stream-tls.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <unistd.h>
 
 #include "lib/base/log.h"

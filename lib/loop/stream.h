@@ -9,7 +9,6 @@
  * stream; it may do so from the callback.
  */
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/address.h"

@@ -14,8 +14,6 @@
  * states that will replace them, or null if the record will be deleted. `Fleetd` is our addition.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"

@@ -4,8 +4,6 @@
 /* Decides whether one copy of a unit is healthy. Waits, rollouts, moves, reboots, doctor, top and the
  * metrics all ask here. Pure. */
 
-#include <stdbool.h>
-
 #include "lib/model/record/record.h"
 
 enum {

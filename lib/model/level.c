@@ -3,7 +3,6 @@
 #include "lib/model/level.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"

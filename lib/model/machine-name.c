@@ -3,7 +3,6 @@
 #include "lib/model/machine-name.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <strings.h>
 
 #include "lib/base/macro.h"

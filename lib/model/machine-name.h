@@ -4,8 +4,6 @@
 /* How text for people names a machine: "web1" by its host name, "web1 (0c1f1a2b)" if that could mean
  * another machine, too, and "0c1f1a2b" if no host name is known. Pure functions. */
 
-#include <stdbool.h>
-
 #include "lib/model/entity/entity.h"
 
 enum {

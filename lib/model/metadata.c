@@ -13,8 +13,6 @@
 
 #include "lib/model/metadata.h"
 
-#include <errno.h>
-
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"

@@ -5,9 +5,6 @@
  * machine's record. Entries set over the API are merged over them, and an empty value there hides
  * the configured key (section 4.8 of tests/compatibility.md). */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/base/diag.h"
 #include "lib/unit/options/requirements.h"
 

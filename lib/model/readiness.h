@@ -4,9 +4,6 @@
 /* Whether a unit that WaitFor= names is ready, and the texts that say so in the `waits` of the unit
  * that waits. Clients get these as `why`, and recognise them by the functions here. Pure. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/model/record/record.h"
 
 enum {

@@ -6,8 +6,6 @@
 
 #include "lib/model/stays.h"
 
-#include <errno.h>
-
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 

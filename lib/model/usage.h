@@ -4,7 +4,6 @@
 /* The memory and CPU time of machines and units: in reports (docs/records.md) and in GET memory
  * (docs/api.md). */
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/model/json/schema.h"

@@ -2,8 +2,6 @@
 
 #include "lib/registry/blocking.h"
 
-#include <errno.h>
-
 #include "lib/base/collections/array.h"
 #include "lib/registry/private.h"
 

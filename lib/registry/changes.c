@@ -5,7 +5,6 @@
 #include "lib/registry/changes.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/registry/private.h"
 

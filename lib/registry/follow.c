@@ -28,7 +28,6 @@
 #include "lib/registry/follow.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 

@@ -7,7 +7,6 @@
  * is reported once and then ignored, and never prevents other records from being read.
  */
 
-#include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 

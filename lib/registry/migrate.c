@@ -16,7 +16,6 @@
 
 #include "lib/registry/migrate.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <sys/param.h>
 

@@ -5,7 +5,6 @@
 #include "lib/registry/registry.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 #include "lib/registry/private.h"

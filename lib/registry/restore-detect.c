@@ -37,7 +37,6 @@
  * own state alone, because linearizable reads wait for the others.
  */
 
-#include <errno.h>
 #include <sys/param.h>
 
 #include "lib/registry/private.h"

@@ -10,7 +10,6 @@
 #include "lib/registry/write.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

@@ -3,7 +3,6 @@
 /* Parses the addresses to listen on. */
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
 

@@ -8,7 +8,6 @@
  * Functions that return a pointer return NULL when out of memory.
  */
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/builtin/command.h"

@@ -2,8 +2,6 @@
 
 /* Converts etcd's messages to commands of the store. */
 
-#include <errno.h>
-
 #include "lib/serve/codec.h"
 
 void *serve_allocate(Arena *arena, size_t n, size_t n_bytes) {

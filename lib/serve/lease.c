@@ -2,8 +2,6 @@
 
 /* etcd's Lease service. */
 
-#include <errno.h>
-
 #include "lib/serve/private.h"
 
 /* ---- requests with a single answer */

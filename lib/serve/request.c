@@ -8,7 +8,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 

@@ -3,9 +3,6 @@
 /* Reads just enough of the protocol buffers wire format to skip over fields
  * (https://protobuf.dev/programming-guides/encoding/). */
 
-#include <errno.h>
-#include <stdbool.h>
-
 #include "lib/builtin/command.h"
 #include "lib/serve/codec.h"
 

@@ -10,7 +10,6 @@
 #include "lib/serve/serve.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/log.h"

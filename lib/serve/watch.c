@@ -18,8 +18,6 @@
  * FRAGMENT_BYTES is split, and all parts but the last are marked as fragments.
  */
 
-#include <errno.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin/rules.h"
 #include "lib/serve/private.h"

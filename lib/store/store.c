@@ -8,7 +8,6 @@
 #include "lib/store/store.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/base/collections/foreach.h"
 #include "lib/store/backend.h"

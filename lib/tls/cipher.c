@@ -6,7 +6,6 @@
 
 #include "lib/loop/cipher.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>

@@ -4,12 +4,10 @@
  * its old version or in its new one. Anything but a regular file is refused before it can block.
  */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
-#include <stdbool.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -3,7 +3,6 @@
 /* Names decide what a client may do. So a name is never truncated or repaired, which could turn it into
  * somebody else's, nor left out, which could evade a ban: the certificate is refused. */
 
-#include <errno.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <time.h>

@@ -20,8 +20,6 @@
 #include <openssl/provider.h>
 #include <openssl/rand.h>
 #include <openssl/ssl.h>
-#include <stdbool.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 #include "lib/tls/private.h"

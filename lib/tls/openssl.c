@@ -14,13 +14,9 @@
 
 #include <arpa/inet.h>
 #include <assert.h>
-#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <stdbool.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 #include "lib/base/system/trust.h"

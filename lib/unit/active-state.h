@@ -3,8 +3,6 @@
 
 /* systemd's ActiveState (org.freedesktop.systemd1(5)). */
 
-#include <stdbool.h>
-
 #include "lib/base/macro.h"
 
 /* Has the unit started, and does it still run? "refreshing" is new in systemd 257. Takes NULL. */

@@ -4,8 +4,6 @@
 
 #include "lib/unit/change.h"
 
-#include <string.h>
-
 #include "lib/base/macro.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/health-check.h"

@@ -3,8 +3,6 @@
 
 /* What it takes to apply the changed file of a unit that runs. */
 
-#include <stdbool.h>
-
 #include "lib/unit/unit-file.h"
 
 /* The smallest effect that applies the change; each includes those before it. */

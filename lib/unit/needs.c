@@ -2,7 +2,6 @@
 
 #include "lib/unit/needs.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/unit/activation.h"

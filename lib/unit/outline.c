@@ -2,8 +2,6 @@
 
 #include "lib/unit/outline.h"
 
-#include <errno.h>
-
 #include "lib/base/collections/array.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-file-parse.h"

@@ -4,7 +4,6 @@
 
 #include "lib/unit/quadlet.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <strings.h>
 

@@ -3,8 +3,6 @@
 
 /* Quadlet files (podman-systemd.unit(5)): units from which podman generates services. */
 
-#include <stdbool.h>
-
 #include "lib/base/collections/strlist.h"
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"

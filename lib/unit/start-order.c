@@ -4,8 +4,6 @@
  * is breadth first, so it finds the shortest circle. It may visit a unit twice: by a path without
  * WaitFor=, and by one with it. */
 
-#include <errno.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"

@@ -19,7 +19,6 @@
 #include "lib/unit/unit-file-parse.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/base/text.h"
 

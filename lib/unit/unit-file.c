@@ -19,7 +19,6 @@
 #include "lib/unit/unit-file.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdint.h>
 
 #include "lib/base/collections/array.h"

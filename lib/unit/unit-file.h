@@ -5,9 +5,6 @@
  * and the hash that identifies the content across the cluster (section 5 of tests/compatibility.md).
  */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"

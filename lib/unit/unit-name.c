@@ -12,7 +12,6 @@
 
 #include "lib/unit/unit-name.h"
 
-#include <errno.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"

@@ -10,7 +10,6 @@
  * It runs in the unit's sandbox, so it only reads, and polls: every sandbox allows that. It has a name
  * of its own so that whoever kills fleet-health fails no start. */
 
-#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>

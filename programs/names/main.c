@@ -11,7 +11,6 @@
  * which leaves out jobs and units that are starting. So this enters the namespaces itself.
  */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
 #include <poll.h>

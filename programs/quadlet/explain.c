@@ -3,7 +3,6 @@
 /* Finds podman's error line. It comes from the unit's own journal, which the role "view" may read as
  * well as the reason that quotes it, or from that of a network, volume or image that it names. */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>

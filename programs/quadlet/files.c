@@ -4,7 +4,6 @@
  * that it mounts. A file's mode is not part of the unit, whose hash would otherwise differ between
  * checkouts and versions of fleetctl. So what the kernel can run counts as executable. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/system/file.h"

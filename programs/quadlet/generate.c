@@ -2,7 +2,6 @@
 
 /* In the unit's folder:  sources ─> in/ ─> podman's generator ─> out/ ─> service */
 
-#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -11,7 +11,6 @@
  * Units share networks, so whatever changes them or their services happens under one lock.
  */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>

@@ -5,7 +5,6 @@
  * On a network with aardvark-dns, podman keeps that as the container's name server, and has it
  * forward to the address of --dns. So the names of the network keep working. */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -2,7 +2,6 @@
 
 /* Pulls as the service would:  env VARIABLE=VALUE... podman GLOBAL-FLAG... pull FLAG... -- IMAGE */
 
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 

@@ -3,7 +3,6 @@
 /* Turns a container's Secret= into bind mounts of the files in /run, where the secret is the
  * cluster's. podman learns only their paths. Variables are set by fleet-env (env.c). */
 
-#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -3,7 +3,6 @@
 #include "programs/quadlet/task.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 /* The service of a network, volume or image that a unit names has the hash of its file in its name.

@@ -4,7 +4,6 @@
  * prepared ones. So one run also removes what a crash or a power cut has left. Volumes and images
  * stay. */
 
-#include <errno.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <unistd.h>

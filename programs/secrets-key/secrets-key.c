@@ -4,7 +4,6 @@
 
 #include "programs/secrets-key/secrets-key.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 

@@ -2,10 +2,7 @@
 
 #include "programs/store/place.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "lib/base/system/state.h"

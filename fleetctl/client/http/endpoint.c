@@ -8,9 +8,6 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/un.h>
 
 #include "fleetctl/alloc/alloc.h"

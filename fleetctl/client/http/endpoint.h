@@ -3,8 +3,6 @@
 
 /* Parses the address of the API (sections 2.1 and 2.5 of tests/compatibility.md). */
 
-#include <stdbool.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
 

@@ -9,8 +9,6 @@
 #include "fleetctl/client/http/explain.h"
 
 #include <curl/curl.h>
-#include <errno.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"

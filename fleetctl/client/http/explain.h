@@ -4,7 +4,6 @@
 /* Explains failed transfers to the user: what happened, and what to do (section 2.5 of
  * tests/compatibility.md). */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "fleetctl/client/http/endpoint.h"

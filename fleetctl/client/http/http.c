@@ -19,9 +19,7 @@
 
 #include <assert.h>
 #include <curl/curl.h>
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"

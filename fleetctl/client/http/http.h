@@ -4,9 +4,6 @@
 /* HTTP requests to one endpoint: several at a time, or one whose reply is a stream. The only
  * implementation is http.c. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/buf.h"

@@ -3,7 +3,6 @@
 #include "fleetctl/client/http/post.h"
 
 #include <curl/curl.h>
-#include <errno.h>
 #include <poll.h>
 #include <sys/param.h>
 

@@ -6,10 +6,7 @@
 
 #include "fleetctl/client/http/tls.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
-#include <string.h>
 #include <time.h>
 
 #include "fleetctl/print/text.h"

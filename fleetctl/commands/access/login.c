@@ -6,7 +6,6 @@
  * So the key is on disk before the authority is asked, and a repeated command finds it again: among
  * the pending keys, or in the login that the token has made. */
 
-#include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -4,7 +4,6 @@
  * invite, create-token, list-tokens and revoke-token the tokens with which people and machines get
  * a key. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/client/access.h"

@@ -2,7 +2,6 @@
 
 /* list-endpoints: lists the healthy copies of units with Port=, as DNS knows them. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

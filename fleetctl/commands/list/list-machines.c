@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"

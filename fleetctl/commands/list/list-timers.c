@@ -3,8 +3,6 @@
 /* list-timers: lists the timers of all machines. A row is the state of a timer, which says when it
  * fires, with the end of the last run from the state of its service on the same machine. */
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/rollout/snapshot.h"

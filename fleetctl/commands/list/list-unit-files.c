@@ -3,8 +3,6 @@
 /* list-unit-files: lists the units in the cluster, with their desired state, current state and
  * machine. */
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/rollout/snapshot.h"

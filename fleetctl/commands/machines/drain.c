@@ -3,8 +3,6 @@
 /* The commands that have the leader move units. drain moves them off machines, and undrain cancels
  * that. rebalance evens out the cluster, now or whenever a machine joins. */
 
-#include <errno.h>
-
 #include "fleetctl/maintenance/maintenance.h"
 
 static OperationSpec drain_of(const Maintenance *maintenance, size_t i) {

@@ -4,7 +4,6 @@
  * waits until the units have moved. */
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -3,8 +3,6 @@
 /* reboot: checks with all machines first, then reboots one at a time. The reboot requests are
  * removed only when all are done, so that a second run knows which machines have rebooted. */
 
-#include <errno.h>
-
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/maintenance/maintenance.h"
 

@@ -13,7 +13,6 @@
  * gone, so that it gets no unit meanwhile. Its locks are never removed: the time that they take to
  * end is what keeps an Exclusive unit from running twice. */
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "fleetctl/alloc/alloc.h"

@@ -9,7 +9,6 @@
 #include "lib/base/collections/hash-map.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <sys/param.h>
 
 #include "lib/base/collections/pool.h"

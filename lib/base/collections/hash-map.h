@@ -6,8 +6,6 @@
  * hash_map_sorted() where the result must be deterministic.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/macro.h"

@@ -2,8 +2,6 @@
 
 #include "lib/base/collections/strlist.h"
 
-#include <errno.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/macro.h"

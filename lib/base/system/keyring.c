@@ -2,7 +2,6 @@
 
 #include "lib/base/system/keyring.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -3,7 +3,6 @@
 #include "lib/base/system/module.h"
 
 #include <dlfcn.h>
-#include <errno.h>
 
 #include "lib/base/macro.h"
 

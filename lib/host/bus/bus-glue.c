@@ -18,7 +18,6 @@
 #include "lib/host/bus/bus-glue.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <poll.h>
 #include <systemd/sd-bus.h>
 

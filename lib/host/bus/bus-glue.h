@@ -3,7 +3,6 @@
 
 /* Drives a D-Bus connection (sd-bus(3)) from the loop. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/loop/loop.h"

@@ -8,8 +8,6 @@
  * An attached file is first stored in that folder under its hash. It gets its real name when the unit's
  * own file is written. If systemd refuses the unit's file, the names are restored together with it. */
 
-#include <stddef.h>
-
 #include "lib/unit/unit-file.h"
 
 /* Put a content into the unit's folder, `<directory>/<unit>/`. Creates the folders. Returns 0 or a

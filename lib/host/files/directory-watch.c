@@ -5,8 +5,6 @@
 
 #include "lib/host/files/directory-watch.h"
 
-#include <errno.h>
-#include <stddef.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 

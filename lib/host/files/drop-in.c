@@ -2,7 +2,6 @@
 
 #include "lib/host/files/drop-in.h"
 
-#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -5,7 +5,6 @@
  * NULL `link_directory`, none exists, and creating one fails with -ENOTDIR. */
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "lib/unit/unit-file.h"
 

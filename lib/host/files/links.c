@@ -7,7 +7,6 @@
 #include "lib/host/files/links.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>

@@ -12,7 +12,6 @@
 #include "lib/host/files/sub-slice.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>

@@ -5,9 +5,6 @@
  * visits all members of the unit's slice and of the slices above. So where a machine has many instances
  * of one template, the later ones are divided among children of the template's slice. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 

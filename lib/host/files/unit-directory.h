@@ -5,8 +5,6 @@
  * operations are synchronous: the files are small, and the folder is in memory by default. */
 
 #include <limits.h>
-#include <stdbool.h>
-#include <stddef.h>
 
 #include "lib/unit/unit-file.h"
 

@@ -14,7 +14,6 @@
  * that has an operation in progress, so that file is put back here, from the operation's text.
  */
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -23,7 +23,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/host/systemd/steps.h"

@@ -8,7 +8,6 @@
  * reported as the resolver's fault. */
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 

@@ -27,7 +27,6 @@
 
 #include "lib/host/systemd/systemd.h"
 
-#include <errno.h>
 #include <unistd.h>
 
 #include "lib/base/backoff.h"

@@ -20,7 +20,6 @@
  * again (PartOf=), nothing checks: HostUnit.has_old_times then has the agent restart it.
  */
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <sys/stat.h>

@@ -5,8 +5,6 @@
  * (docs/api.md), for server and client. lib/model/json/schema.h describes their encoders and
  * decoders. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"

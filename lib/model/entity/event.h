@@ -3,8 +3,6 @@
 
 /* A line of the reply to GET events (docs/api.md). */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/model/facts.h"

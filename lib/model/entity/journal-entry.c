@@ -4,8 +4,6 @@
 
 #include "lib/model/entity/journal-entry.h"
 
-#include <errno.h>
-
 #include "lib/model/json/in.h"
 #include "lib/unit/quadlet.h"
 

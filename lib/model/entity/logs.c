@@ -2,7 +2,6 @@
 
 #include "lib/model/entity/logs.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -4,7 +4,6 @@
 /* A logs request asks for the output of journalctl or systemctl for units on one machine (GET journal
  * and GET status in docs/api.md). Its command line is the same whether fleetd runs it or SSH does. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

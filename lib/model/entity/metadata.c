@@ -9,8 +9,6 @@
  * because members match regardless of case.
  */
 
-#include <errno.h>
-
 #include "lib/model/entity/entity.h"
 #include "lib/model/json/in.h"
 #include "lib/unit/unit-name.h"

@@ -3,7 +3,6 @@
 
 /* The answer of GET versions/NAME (docs/api.md): the latest contents of a unit. */
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/model/json/schema.h"

@@ -9,7 +9,6 @@
  */
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/model/json/in.h"
 

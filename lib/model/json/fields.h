@@ -19,7 +19,6 @@
  *
  *   { SCHEMA(Token, token_fields), LINKS({ "role", .words = &role_words }) } */
 
-#include <errno.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

@@ -17,7 +17,6 @@
 #include "lib/model/json/in.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <strings.h>
 
 #include "lib/base/collections/arena.h"

@@ -13,11 +13,9 @@
 
 #include "lib/model/json/out.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/base/text.h"
 #include "lib/model/json/in.h"

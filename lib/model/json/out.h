@@ -5,8 +5,6 @@
  * order of their keys; the writer adds the commas. After an error, all further calls do nothing,
  * and json_out_end() returns the first error. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"

@@ -2,9 +2,6 @@
 
 /* The parser for plain JSON: see json_plain_parse(). */
 
-#include <stdbool.h>
-#include <string.h>
-
 #include "lib/base/macro.h"
 #include "lib/model/json/in.h"
 

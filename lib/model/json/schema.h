@@ -15,9 +15,6 @@
  * Outputs are written only on success. Strings are owned. They are const because nobody changes them
  * in place, so a value that is only encoded can borrow them. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
 

@@ -3,7 +3,6 @@
 
 /* The records that say who may enter the cluster: token/ and key/ (docs/records.md). */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/model/json/schema.h"

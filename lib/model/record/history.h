@@ -7,8 +7,6 @@
  * lists the indexes, and reads the batches that may concern it at the revision of that list. Events are
  * only roughly in order, within a batch and among batches: sort them by history_event_compare(). */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/model/json/schema.h"

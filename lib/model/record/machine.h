@@ -4,8 +4,6 @@
 /* machine/<id>: a machine of the cluster (docs/records.md). On the machine's lease; written by that
  * machine's agent. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/model/json/schema.h"

@@ -3,8 +3,6 @@
 
 /* Operations, which an operator asks the leader to carry out, and their progress (docs/records.md). */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/model/json/schema.h"

@@ -5,8 +5,6 @@
  * lib/model/json/schema.h describes the functions that DECLARE_RECORD() gives each. lib/registry reads
  * and writes them. CONTRIBUTING.md says how to add a kind. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

@@ -3,7 +3,6 @@
 
 /* The records of a secret. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

@@ -3,8 +3,6 @@
 
 /* unit/<name>: what the user wants for a unit (docs/records.md). Written by the API. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/model/job-state.h"

@@ -3,8 +3,6 @@
 
 /* The record of a unit's versions. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

@@ -3,8 +3,6 @@
 #include "lib/unit/options/attached.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 

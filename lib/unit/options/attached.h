@@ -6,9 +6,6 @@
  * `File=shop.env 8bde...`, so other content makes another unit file. A directory becomes one option for
  * each file in it, whose name has the folders: `File=conf/shop.env 8bde...`. */
 
-#include <stdbool.h>
-#include <stddef.h>
-
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"

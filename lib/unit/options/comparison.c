@@ -3,7 +3,6 @@
 #include "lib/unit/options/comparison.h"
 
 #include <ctype.h>
-#include <errno.h>
 
 #include "lib/base/macro.h"
 

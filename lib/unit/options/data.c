@@ -5,8 +5,6 @@
 
 #include "lib/unit/options/data.h"
 
-#include <errno.h>
-
 #include "lib/base/macro.h"
 
 static const char word_ends[] = " \t\n\\\"'";

@@ -4,8 +4,6 @@
 /* Whether a unit keeps data on its machine: Data= in [X-Fleet], and the volumes of a container or a
  * pod (fleet.unit(5)). */
 
-#include <stdbool.h>
-
 #include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"
 

@@ -2,8 +2,6 @@
 
 #include "lib/unit/options/endpoint.h"
 
-#include <errno.h>
-
 #include "lib/unit/options/ports.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"

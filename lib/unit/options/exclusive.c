@@ -13,9 +13,6 @@
 #include "lib/unit/options/exclusive.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "lib/base/macro.h"
 #include "lib/base/text.h"

@@ -5,7 +5,6 @@
  * follows from the file alone: after a machine is lost, another one waits that long before it
  * starts the unit. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/diag.h"

@@ -7,7 +7,6 @@
 #include "lib/unit/options/health-check.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <strings.h>

@@ -4,7 +4,6 @@
 
 #include "lib/unit/options/memory.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -2,8 +2,6 @@
 
 #include "lib/unit/options/names.h"
 
-#include <errno.h>
-
 #include "lib/base/text.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/quadlet.h"

@@ -6,7 +6,6 @@
 #include "lib/unit/options/ports.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/collections/array.h"

@@ -3,7 +3,6 @@
 /* A new content is renamed over the old one. So it reaches a service that opens the path again, but
  * not one that got a copy, a descriptor or a mount of the file when it was started. */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/unit/options/attached.h"

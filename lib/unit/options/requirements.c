@@ -20,7 +20,6 @@
 #include "lib/unit/options/requirements.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <strings.h>
 
 #include "lib/base/collections/array.h"

@@ -4,8 +4,6 @@
 /* What a unit requires of its machine: the [X-Fleet] section (rule 5.2 of
  * tests/compatibility.md). */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

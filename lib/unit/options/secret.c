@@ -6,7 +6,6 @@
 #include "lib/unit/options/secret.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 

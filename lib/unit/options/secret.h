@@ -9,8 +9,6 @@
  * In the cluster, the content also pins a version of each: `SecretVersion=db-password 7` in [X-Fleet].
  * So another value makes another unit file. A container's secret without a version is podman's. */
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/collections/strlist.h"

@@ -4,9 +4,6 @@
 
 #include "lib/unit/options/update.h"
 
-#include <errno.h>
-#include <stdlib.h>
-
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/unit/options/exclusive.h"

@@ -4,7 +4,6 @@
 /* How a unit file wants to be updated: HealthyFor=, UpdateTimeout= and UpdateParallel= in [X-Fleet]
  * (fleet.unit(5)). */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/diag.h"

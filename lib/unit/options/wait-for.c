@@ -2,8 +2,6 @@
 
 #include "lib/unit/options/wait-for.h"
 
-#include <errno.h>
-
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 

@@ -2,8 +2,6 @@
 
 #include "programs/admin/join/edit.h"
 
-#include <errno.h>
-
 #include "lib/base/buf.h"
 #include "lib/base/config-text.h"
 

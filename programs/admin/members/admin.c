@@ -2,7 +2,6 @@
 
 #include "programs/admin/members/admin.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "lib/etcd/message.h"

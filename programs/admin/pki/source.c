@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <string.h>
-
 #include "lib/base/env.h"
 #include "programs/admin/pki/signer.h"
 

@@ -24,8 +24,6 @@
  * only refuses to enable the unit, the load continues: the unit can be started.
  */
 
-#include <errno.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
 #include "lib/host/files/attached-files.h"

@@ -3,7 +3,6 @@
 /* Requests to systemd that concern no unit of fleet. */
 
 #include <assert.h>
-#include <errno.h>
 #include <unistd.h>
 
 #include "lib/host/systemd/steps.h"

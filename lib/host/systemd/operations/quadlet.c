@@ -7,7 +7,6 @@
 
 #include <assert.h>
 #include <dirent.h>
-#include <errno.h>
 #include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>

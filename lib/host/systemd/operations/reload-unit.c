@@ -15,8 +15,6 @@
  * daemon that dies. The host shows it as HostUnit.is_reload_open.
  */
 
-#include <errno.h>
-
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/host/files/attached-files.h"
