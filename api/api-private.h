@@ -183,6 +183,12 @@ typedef struct ApiOwner {
         ApiStep then;
 } ApiOwner;
 
+/* What a client with the role deploy may see; zeroed for all others. */
+typedef struct ApiScope {
+        unsigned route_flags; /* never 0 for such a client */
+        StrList sets, units;  /* owned; the units only with ROUTE_DEPLOY_UNITS */
+} ApiScope;
+
 /* One request of a client. Embed it first in the object of its kind. */
 struct ApiCall {
         Api *api;                  /* borrowed */
@@ -206,6 +212,7 @@ struct ApiCall {
         LevelCheck *level_check; /* owned, or NULL (level-check.c) */
         MembersCheck *members;   /* owned, or NULL (maintenance/members.h) */
         ApiOwner owner;
+        ApiScope scope;
         RegistryWrite write;
         ApiWriteStep write_then;
         ApiStep save_then;
@@ -228,7 +235,8 @@ void api_reply_unavailable(Api *api, HttpExchange *exchange);
 void api_reply_failure(Api *api, HttpExchange *exchange, int status);
 
 /* Make a call for the exchange, and run its first step. `name` is copied, and may be NULL. */
-void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name);
+void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name,
+                    unsigned route_flags);
 
 /* Checks of the request. Each returns true, or else answers, ends the call and returns false.
  *
@@ -378,6 +386,18 @@ void api_call_audit(ApiCall *call, bool is_made);
 
 /* Log the subject's action on `object` (may be NULL) and on the subject's `units`. */
 void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
+
+/* scope.c: confines the role deploy to its sets */
+
+/* A step: fill in call->scope, refuse a name that is outside of it, and run the handler's first step. */
+int api_call_enter_scope(ApiCall *call);
+
+/* May the client see this unit, or this set, which may be NULL? */
+bool api_call_sees_unit(const ApiCall *call, const char *unit);
+bool api_call_sees_set(const ApiCall *call, const char *set);
+
+/* Answer 403 for a unit or set that it may not see, log that, and end the call. */
+int api_call_refuse_scope(ApiCall *call, const char *name);
 
 /* level-check.c: refuses a request that needs a higher feature level than some machines have */
 

@@ -177,7 +177,8 @@ static void on_client_gone(HttpExchange *exchange, void *userdata) {
         api_call_cancel(call);
 }
 
-void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name) {
+void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name,
+                    unsigned route_flags) {
         const size_t size = handler->size ?: sizeof(ApiCall),
                      n_name_bytes = name ? strlen(name) + 1 : 0;
         ApiCall *call = calloc(1, size + n_name_bytes);
@@ -198,7 +199,8 @@ void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler,
         memcpy(call->address, http_exchange_peer(exchange)->address, sizeof(call->address));
         list_append(&api->calls, &call->node);
         http_exchange_set_closed(exchange, on_client_gone, call);
-        api_call_proceed(call, handler->start(call));
+        call->scope.route_flags = api_role(api, exchange) == ROLE_DEPLOY ? route_flags : 0;
+        api_call_proceed(call, api_call_enter_scope(call));
 }
 
 /* Does the call have a read, write, fetch or status request in flight? */
@@ -219,6 +221,8 @@ void api_call_end(ApiCall *call) {
         free(call->fetch.slots);
         free(call->level_check);
         free_text(call->owner.by);
+        strlist_done(&call->scope.sets);
+        strlist_done(&call->scope.units);
         strlist_done(&call->machines);
         members_check_free(call->members);
         registry_write_clear(&call->write);

@@ -84,7 +84,12 @@ void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what)
 }
 
 int api_call_refuse(ApiCall *call, int status, const char *why) {
-        log_refusal(call->api, &call->api->refusals, http_exchange_peer(call->exchange), NULL, why);
+        char line[LOG_TEXT_BYTES];
+
+        (void)snprintf(line, sizeof(line), "%s", why);
+        mask_unprintable(line);
+        log_refusal(call->api, &call->api->refusals, http_exchange_peer(call->exchange), NULL,
+                    line);
         return api_call_error(call, status, "%s", why);
 }
 

@@ -133,9 +133,28 @@ size_t list_cut(const ListCall *list, const RegistryPage *page) {
         return n;
 }
 
+/* The units are borrowed. The caller may own the states, so those are only reordered. */
+static void drop_unseen(const ApiCall *call, Page *page) {
+        size_t n_units = 0, n_states = 0;
+
+        for (size_t i = 0; i < page->n_units; i++)
+                if (api_call_sees_unit(call, page->units[i].name))
+                        page->units[n_units++] = page->units[i];
+        for (size_t i = 0; i < page->n_states; i++) {
+                const UnitState state = page->states[i];
+
+                page->states[i] = page->states[n_states];
+                page->states[n_states] = state;
+                n_states += api_call_sees_unit(call, state.name);
+        }
+        page->n_units = n_units;
+        page->n_states = n_states;
+}
+
 int list_reply(ListCall *list, Page page, const char *last) {
         _cleanup_(freep) char *token = NULL;
 
+        drop_unseen(&list->call, &page);
         if (last)
                 token = page_token_encode(list->call.token_limit, list->call.revision, last);
         page.next_page_token = token;

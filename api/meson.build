@@ -14,7 +14,7 @@ api = static_library('api', [
     'machines.c',
     'metrics.c',
     'page-token.c',
-    'routes.c',
+    'routes.c', 'scope.c',
     'secrets.c',
     'doctor/access.c',
     'doctor/backups.c',

@@ -9,7 +9,7 @@
  *   role      the least that a client needs
  *   handler   its ApiHandler
  *   class     for the metrics; the same in all rows of a path
- *   flags     ROUTE_*; likewise
+ *   flags     ROUTE_*; ROUTE_LOCAL and ROUTE_FOR_ROOT likewise
  *   ...       the members of OpenApiOperation from `id` on
  */
 /* clang-format off */
@@ -19,6 +19,9 @@ ROUTE("/cluster", "", HTTP_GET, ROLE_VIEW, api_cluster_get, API_CLASS_OPERATIONS
       "Show the epoch, the store's members and the last backup", "200", .reply = { &cluster_record_schema })
 ROUTE("/cluster/", "{revision}", HTTP_PUT, ROLE_ADMIN, api_cluster_put, API_CLASS_OPERATIONS, ROUTE_FOR_ROOT, "replaceCluster",
       "Replace that record, if this was its last change", "204", .request = { &cluster_record_schema })
+ROUTE("/deployments/", "{name}", HTTP_POST, ROLE_ADMIN, api_deploy, API_CLASS_SETS, ROUTE_DEPLOY_SET, "deploy",
+      "Have the leader give a set other values of its deployable variables", "200", .request = { &deployment_schema },
+      .reply = { &update_record_schema })
 ROUTE("/discard", "", HTTP_POST, ROLE_ADMIN, api_discard, API_CLASS_ACCESS, ROUTE_FOR_ROOT, "discardAccess",
       "Delete tokens and the keys of people", "204", .request = { &discard_request_schema })
 ROUTE("/discovery", "", HTTP_GET, ROLE_VIEW, api_discovery, API_CLASS_DISCOVERY, 0, "getDiscovery",
@@ -48,7 +51,7 @@ ROUTE("/files/", "{hash}", HTTP_PUT, ROLE_ADMIN, api_file_put, API_CLASS_FILES, 
 ROUTE("/history", "", HTTP_GET, ROLE_VIEW, api_history, API_CLASS_EVENTS, 0, "listHistory",
       "List the events of the last days, the latest first", "200",
       "sinceMs untilMs unit machine author event limit nextPageToken", .reply = { &history_page_schema })
-ROUTE("/journal", "", HTTP_GET, ROLE_VIEW, api_journal, API_CLASS_LOGS, 0, "getJournal",
+ROUTE("/journal", "", HTTP_GET, ROLE_VIEW, api_journal, API_CLASS_LOGS, ROUTE_DEPLOY_UNITS, "getJournal",
       "Run journalctl for units on this machine", "200",
       "units! local machineID lines since after output fields follow previous from to", .reply = LINES(logs_piece_schema))
 ROUTE("/keys", "", HTTP_GET, ROLE_VIEW, api_keys_list, API_CLASS_ACCESS, 0, "listKeys",
@@ -57,7 +60,7 @@ ROUTE("/local/", "memory", HTTP_GET, ROLE_VIEW, api_local, API_CLASS_STATES, ROU
       "Show this machine's use of memory", "200", .reply = { &usages_schema })
 ROUTE("/local/", "units", HTTP_GET, ROLE_VIEW, api_local, API_CLASS_STATES, ROUTE_LOCAL, "listLocalUnits",
       "List this machine's units, without the store", "200", .reply = { &page_schema })
-ROUTE("/machines", "", HTTP_GET, ROLE_VIEW, api_machines_list, API_CLASS_MACHINES, 0, "listMachines",
+ROUTE("/machines", "", HTTP_GET, ROLE_VIEW, api_machines_list, API_CLASS_MACHINES, ROUTE_DEPLOY, "listMachines",
       "List machines", "200", "nextPageToken machinePrefix host pages facts", .reply = { &page_schema })
 ROUTE("/machines", "", HTTP_PATCH, ROLE_ADMIN, api_machines_patch, API_CLASS_MACHINES, 0, "changeMetadata",
       "Change the metadata of machines", "204", .request = { .literal = metadata_changes })
@@ -86,7 +89,7 @@ ROUTE("/reboots/", "{machine}", HTTP_DELETE, ROLE_OPERATE, api_reboot, API_CLASS
 ROUTE("/redemptions", "", HTTP_POST, ROLE_ADMIN, api_redeem, API_CLASS_ACCESS, ROUTE_FOR_ROOT, "redeemToken",
       "Record the key that has redeemed a token", "200", .request = { &key_request_schema },
       .reply = { &key_entry_schema })
-ROUTE("/releases/", "{name}", HTTP_GET, ROLE_VIEW, api_releases_get, API_CLASS_SETS, 0, "listReleases",
+ROUTE("/releases/", "{name}", HTTP_GET, ROLE_VIEW, api_releases_get, API_CLASS_SETS, ROUTE_DEPLOY_SET, "listReleases",
       "List the releases of a set", "200", "contents", .reply = { &releases_record_schema })
 ROUTE("/releases/", "{name}", HTTP_PUT, ROLE_ADMIN, api_releases_put, API_CLASS_SETS, 0, "putReleases",
       "Replace that list, if it has the serial before", "204", "update term", .request = { &releases_record_schema })
@@ -121,12 +124,12 @@ ROUTE("/sets/", "{name}", HTTP_PUT, ROLE_ADMIN, api_set, API_CLASS_SETS, 0, "put
       "Store what an apply changes", "204", .request = { &set_record_schema })
 ROUTE("/sets/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_set, API_CLASS_SETS, 0, "deleteSet",
       "Delete that record", "204")
-ROUTE("/state", "", HTTP_GET, ROLE_VIEW, api_states_list, API_CLASS_STATES, 0, "listStates",
+ROUTE("/state", "", HTTP_GET, ROLE_VIEW, api_states_list, API_CLASS_STATES, ROUTE_DEPLOY_UNITS, "listStates",
       "List what systemd says of the units", "200",
       "nextPageToken unitName machineID unitPrefix machinePrefix order terse current facts", .reply = { &page_schema })
-ROUTE("/state/", "{name}", HTTP_GET, ROLE_VIEW, api_state_get, API_CLASS_STATE, 0, "getState",
+ROUTE("/state/", "{name}", HTTP_GET, ROLE_VIEW, api_state_get, API_CLASS_STATE, ROUTE_DEPLOY_UNITS, "getState",
       "Show what systemd says of a unit", "200", "facts", .reply = { &unit_state_schema })
-ROUTE("/status", "", HTTP_GET, ROLE_VIEW, api_status, API_CLASS_LOGS, 0, "getStatus",
+ROUTE("/status", "", HTTP_GET, ROLE_VIEW, api_status, API_CLASS_LOGS, ROUTE_DEPLOY_UNITS, "getStatus",
       "Run systemctl status for units on this machine", "200", "units! local machineID lines health",
       .reply = LINES(logs_piece_schema))
 ROUTE("/tokens", "", HTTP_GET, ROLE_ADMIN, api_tokens_list, API_CLASS_ACCESS, 0, "listTokens",
@@ -136,18 +139,18 @@ ROUTE("/tokens/", "{id}", HTTP_PUT, ROLE_ADMIN, api_token_put, API_CLASS_ACCESS,
       .reply = { &token_entry_schema })
 ROUTE("/tokens/", "{id}", HTTP_DELETE, ROLE_ADMIN, api_token_delete, API_CLASS_ACCESS, 0, "revokeToken",
       "Revoke a token", "204")
-ROUTE("/units", "", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNITS, 0, "listUnits",
+ROUTE("/units", "", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNITS, ROUTE_DEPLOY_UNITS, "listUnits",
       "List units", "200", "nextPageToken unitPrefix machinePrefix pages states sets generations",
       .reply = { &page_schema })
 ROUTE("/units", "", HTTP_POST, ROLE_OPERATE, api_units_write, API_CLASS_UNITS, 0, "putUnits",
       "Create or change several units: all or none", "204", "update term", .request = { &page_schema })
-ROUTE("/units/", "{name}", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNIT, 0, "getUnit",
+ROUTE("/units/", "{name}", HTTP_GET, ROLE_VIEW, api_units_get, API_CLASS_UNIT, ROUTE_DEPLOY_UNITS, "getUnit",
       "Show a unit", "200", "sets generations", .reply = { &unit_schema })
 ROUTE("/units/", "{name}", HTTP_PUT, ROLE_OPERATE, api_units_write, API_CLASS_UNIT, 0, "putUnit",
       "Create, change or restart a unit", "201 204", .request = { &unit_schema })
 ROUTE("/units/", "{name}", HTTP_DELETE, ROLE_ADMIN, api_unit_delete, API_CLASS_UNIT, 0, "destroyUnit",
       "Destroy a unit", "204", "replaces update term")
-ROUTE("/updates", "", HTTP_GET, ROLE_VIEW, api_updates_list, API_CLASS_SETS, 0, "listUpdates",
+ROUTE("/updates", "", HTTP_GET, ROLE_VIEW, api_updates_list, API_CLASS_SETS, ROUTE_DEPLOY, "listUpdates",
       "List the updates that are under way, and the latest others", "200", .reply = { &update_list_schema })
 ROUTE("/updates", "", HTTP_POST, ROLE_ADMIN, api_updates_begin, API_CLASS_SETS, 0, "beginUpdate",
       "Begin or join an update, and stop those in its way", "200", .request = { &update_record_schema },
@@ -156,13 +159,13 @@ ROUTE("/updates/", "{number}", HTTP_PUT, ROLE_ADMIN, api_update_put, API_CLASS_S
       "Store the progress of an update, if its term has not ended", "204", .request = { &update_record_schema })
 ROUTE("/users/", "{name}", HTTP_PUT, ROLE_ADMIN, api_user_put, API_CLASS_ACCESS, 0, "setRole",
       "Give a person a role", "200", .request = { &role_request_schema }, .reply = { &key_list_schema })
-ROUTE("/versions/", "{name}", HTTP_GET, ROLE_VIEW, api_versions_get, API_CLASS_VERSIONS, 0, "listVersions",
+ROUTE("/versions/", "{name}", HTTP_GET, ROLE_VIEW, api_versions_get, API_CLASS_VERSIONS, ROUTE_DEPLOY_UNITS, "listVersions",
       "List the latest contents of a unit", "200", .reply = { &unit_versions_schema })
 ROUTE("/versions/", "{name}", HTTP_PUT, ROLE_OPERATE, api_versions_put, API_CLASS_VERSIONS, 0, "judgeVersion",
       "Give the verdict on an update", "204", .request = { &version_verdict_schema })
 ROUTE("/wait", "", HTTP_POST, ROLE_VIEW, api_wait, API_CLASS_WAIT, 0, "wait",
       "Wait for units to reach a state, an outcome on each line", "200", .request = { &wait_request_schema },
       .reply = LINES(wait_result_schema))
-ROUTE("/whoami", "", HTTP_GET, ROLE_VIEW, api_whoami, API_CLASS_ACCESS, ROUTE_LOCAL, "whoami",
+ROUTE("/whoami", "", HTTP_GET, ROLE_VIEW, api_whoami, API_CLASS_ACCESS, ROUTE_LOCAL | ROUTE_DEPLOY, "whoami",
       "Show the client's name and role", "200", .reply = { &whoami_schema })
 /* clang-format on */

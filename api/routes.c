@@ -169,7 +169,7 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
                  http_exchange_peer(exchange)->kind != HTTP_PEER_OWNER)
                 api_refuse_all_but_root(api, exchange, path);
         else if (route->method == method)
-                api_call_start(api, exchange, route->handler, name);
+                api_call_start(api, exchange, route->handler, name, route->flags);
         else
                 refuse_method(api, exchange, route->path);
 }
@@ -185,9 +185,12 @@ static bool api_route_admit(Api *api, HttpExchange *exchange) {
         const Role listed = route && route->method == method ? route->role : ROLE_VIEW;
         /* Decoding also fails for lack of memory, and might then succeed in api_route(). */
         const Role needed = path ? listed : ROLE_ADMIN;
+        const bool admits_deploy = route && route->method == method &&
+                                   (route->flags & ROUTE_DEPLOY_ANY);
+        const Role role = api_role(api, exchange);
         char what[400];
 
-        if (api_role(api, exchange) >= needed)
+        if (role >= needed || (role == ROLE_DEPLOY && admits_deploy))
                 return true;
 
         (void)snprintf(what, sizeof(what), "%s %s", verbs[method], path ? path : raw);

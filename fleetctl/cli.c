@@ -19,6 +19,8 @@
 void cli_done(Cli *cli) {
         strlist_done(&cli->args);
         strlist_done(&cli->unreached);
+        strlist_done(&cli->options.vars);
+        strlist_done(&cli->options.var_files);
         cli->client = client_free(cli->client);
         cli->ssh = ssh_free(cli->ssh);
         settings_done(&cli->settings);
@@ -172,7 +174,9 @@ static int use_login(Cli *cli, Diag *diag) {
         Options *options = &cli->options;
         int r = 0;
 
-        if (!given.cluster)
+        if (!given.cluster && is_set(getenv("FLEETCTL_LOGIN")))
+                r = login_from_line(getenv("FLEETCTL_LOGIN"), &cli->login, diag);
+        else if (!given.cluster)
                 r = load_default_login(cli, diag);
         else if (*given.cluster &&
                  (cli->origins.endpoint < origin || begins_with(given.endpoint, "https://")))

@@ -10,6 +10,7 @@
 const Command *const commands[] = {
         &cmd_apply,
         &cmd_plan,
+        &cmd_deploy,
         &cmd_list_services,
         &cmd_why,
         &cmd_journal,
@@ -42,6 +43,7 @@ const Command *const commands[] = {
 
         &cmd_list_machines,
         &cmd_ssh,
+        &cmd_exec,
         &cmd_drain,
         &cmd_undrain,
         &cmd_reboot,
@@ -107,7 +109,7 @@ bool command_does_harm(const Command *command) {
                 &cmd_load,    &cmd_stop,          &cmd_unload,   &cmd_restart, &cmd_scale,
                 &cmd_destroy, &cmd_apply,         &cmd_rollback, &cmd_drain,   &cmd_rebalance,
                 &cmd_reboot,  &cmd_evict,         &cmd_remove,   &cmd_revoke,  &cmd_revoke_token,
-                &cmd_logout,  &cmd_resume_update,
+                &cmd_logout,  &cmd_resume_update, &cmd_deploy,
         };
 
         for (size_t i = 0; i < ELEMENTSOF(harmful); i++)

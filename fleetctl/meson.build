@@ -1,6 +1,8 @@
 ui_page = custom_target(input: ['ui/page.html', 'ui/page.css', 'ui/page.js', 'ui/parts.js', 'ui/timeline.js'], output: 'ui-page.c',
   command: [find_program('ui/embed'), '@INPUT@'], capture: true)
 
+exec_script = custom_target(input: 'commands/exec.sh', output: 'exec-script.c', command: [find_program('ui/embed'), '@INPUT@'], capture: true)
+
 # verify makes services with the code of fleet-quadlet, also where the daemon is not built.
 generation = static_library('generation', '../programs/quadlet/adapt.c', '../programs/quadlet/files.c', '../programs/quadlet/generate.c', '../machine/podman.c',
   '../programs/quadlet/names.c', '../programs/quadlet/secrets.c', '../lib/host/files/drop-in.c', '../lib/host/files/secret-files.c',
@@ -22,7 +24,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'commands/access/login.c', 'commands/access/people.c', 'commands/machines/remove.c',
   'ssh/argv.c', 'ssh/ask.c', 'ssh/child.c', 'ssh/scratch.c', 'ssh/ssh.c', 'ssh/unix-socket.c',
   'folder/beside.c', 'folder/drop-ins.c', 'folder/faults.c', 'folder/folder.c', 'folder/instances.c',
-  'folder/checkout.c', 'folder/set.c', 'folder/source.c', 'folder/tree.c',
+  'folder/checkout.c', 'folder/set.c', 'folder/source.c', 'folder/tree.c', 'folder/variables.c',
   'units/analyze.c', 'units/args.c', 'units/check.c', 'units/expand.c', 'units/filter.c', 'units/former.c', 'units/found.c',
   'units/offer.c', 'units/plan.c', 'units/remove.c', 'units/service-name.c', 'units/services.c',
   'units/wait.c',
@@ -33,6 +35,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'apply/scaled.c', 'apply/scope.c', 'apply/show.c', 'apply/versions.c', 'apply/wait-for.c',
   'apply/apart.c', 'apply/forecast.c', 'apply/secret-update.c', 'apply/set-log.c',
   'apply/carry-out.c', 'apply/update.c', 'apply/update-description.c', 'commands/resume-update.c',
+  'apply/deployment.c', 'apply/linked.c', 'commands/deploy.c', 'commands/exec.c', exec_script,
   'apply/release-contents.c', 'apply/release-log.c', 'apply/rollback-set.c', 'apply/rollback-units.c',
   'rollout/await.c', 'rollout/change.c', 'rollout/copies.c', 'rollout/dependencies.c', 'rollout/global.c', 'rollout/graph.c', 'rollout/interrupt.c', 'rollout/make.c', 'rollout/newer.c', 'rollout/observe.c',
   'rollout/resume.c', 'rollout/rollout.c', 'rollout/room.c', 'rollout/run.c', 'rollout/send.c', 'rollout/snapshot.c', 'rollout/step.c', 'rollout/summary.c', 'rollout/trace.c', 'rollout/unwatched.c',

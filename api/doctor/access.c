@@ -96,6 +96,10 @@ void check_access(Findings *findings, const DoctorView *view) {
         }
         if (open_store)
                 note_open_store(findings, view, open_store);
+        for (size_t i = 0; i < view->expiring.n_items; i++)
+                findings_add(findings, NULL,
+                             "invite it again, replace its FLEETCTL_LOGIN, and revoke this key",
+                             "%s expires within 30 days, or has expired", view->expiring.items[i]);
         if (view->client_expires_s > 0)
                 check_expiry(findings, NULL, "your own certificate", view->client_expires_s, now_s);
         if (n_ruled > 0 || n_certified > 0 || findings->n_reported > 0)

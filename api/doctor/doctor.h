@@ -139,6 +139,7 @@ typedef struct DoctorView {
         size_t n_strays;      /* stored ones, at most DOCTOR_FINDINGS_MAX */
         size_t n_more_strays; /* further ones, only counted */
         StrList updates;      /* those that are unfinished, each with what to do */
+        StrList expiring;     /* the keys with the role deploy that expire within a month */
         StrList abandoned;    /* the status of each that the leader has given up */
         HashMap answers;
         const DoctorMachine *first_machine; /* by key; set by doctor_check() */

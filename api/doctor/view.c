@@ -90,6 +90,7 @@ void doctor_view_done(DoctorView *view) {
         free(view->strays);
         strlist_done(&view->updates);
         strlist_done(&view->abandoned);
+        strlist_done(&view->expiring);
         strlist_done(&view->revoked);
         strlist_done(&view->admitted);
         free_text(view->leader);
@@ -476,6 +477,10 @@ static int apply_versions(DoctorView *view, const Record *record) {
 static int apply_key(DoctorView *view, const Record *record) {
         const KeyRecord *key = &record->public_key;
 
+        if (key->role == ROLE_DEPLOY && key->name && key->revoked_s == 0 &&
+            key->expires_s < view->asked_ms / 1000 + KEY_WARNING_S)
+                return strlist_addf(&view->expiring, "the login of %s (key %.12s)", key->name,
+                                    record->key.unit);
         if (key->kind != HOLDER_MACHINE || !key->name)
                 return 0;
         return strlist_add(key->revoked_s > 0 ? &view->revoked : &view->admitted, key->name);

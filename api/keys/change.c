@@ -120,7 +120,7 @@ static void change_token(ChangeCall *change, const Record *stored) {
         change->is_known = true;
         if (change->verb == CHANGE_REVOKE)
                 next.token.is_revoked = true;
-        else
+        else if (stored->token.role != ROLE_DEPLOY) /* that has sets, and is for no person */
                 next.token.role = change->role.role;
         if (!token_record_equals(&next.token, &stored->token))
                 change->n_invitations += change_add(change, stored, &next);

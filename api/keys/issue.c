@@ -90,6 +90,8 @@ static const char *key_refusal(const IssueCall *issue, const Record *stored) {
         if (stored && (stored->public_key.kind != issue->key.kind ||
                        !(streq(stored->public_key.name, issue->key.name) || is_unnamed(stored))))
                 return "this key belongs to another person or machine: make a new one";
+        if (stored && stored->public_key.role == ROLE_DEPLOY && !issue->request.token)
+                return "a key with the role deploy is never renewed: ask an admin for a new invitation";
         if (!stored && is_person && (!issue->request.token || issue->is_repeated))
                 return "the cluster has no record of this key: ask an admin for a new invitation";
         return NULL;
@@ -120,10 +122,14 @@ static int read_key(ApiCall *call, const TokenRecord *token) {
         const KeyRecord key = {
                 .kind = request->kind,
                 .role = token ? token->role : ROLE_NONE,
+                .sets = token ? token->sets : (StrList){ 0 },
                 .name = token && token->name ? token->name : request->name,
                 .hostname = request->kind == HOLDER_MACHINE ? request->hostname : NULL,
                 .by = token ? token->by : NULL,
                 .issued_s = api_call_wall_s(call),
+                .expires_s = token && token->role == ROLE_DEPLOY
+                                     ? api_call_wall_s(call) + request->lifetime_s
+                                     : 0,
         };
 
         key_record_done(&issue->key);

@@ -171,11 +171,14 @@ static int put_on_level(ApiCall *call) {
 }
 
 static int put_start(ApiCall *call) {
+        LevelNeed need = { FEATURE_ACCESS, LEVEL_OF_ALL };
+
         if (!api_call_decode_json(call, &token_request_schema, &token_of(call)->request) ||
             !check_id(call))
                 return 0;
-        return api_call_require_level(call, (LevelNeed){ FEATURE_ACCESS, LEVEL_OF_ALL },
-                                      put_on_level);
+        if (token_of(call)->request.token.role == ROLE_DEPLOY)
+                need.feature = FEATURE_DEPLOY;
+        return api_call_require_level(call, need, put_on_level);
 }
 
 const ApiHandler api_token_put = { put_start, sizeof(TokenCall), .attempt = put_read,

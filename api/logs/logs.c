@@ -319,6 +319,9 @@ static int logs_start(ApiCall *call, LogsKind kind) {
                 return api_call_error(call, 400, "%s", diag.message);
         if (r < 0)
                 return r;
+        for (size_t i = 0; i < query->units.n_items; i++)
+                if (!api_call_sees_unit(call, query->units.items[i]))
+                        return api_call_refuse_scope(call, query->units.items[i]);
         if (!here || (query->machine && !streq(query->machine, here)))
                 return api_call_error(call, 421, "another machine answers at this address");
         if (!api_local_is_asked(exchange))

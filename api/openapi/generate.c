@@ -151,6 +151,7 @@ static const OpenApiOperation openapi_operations[] = {
 static const char introduction[] =
         "The API of fleetd, on /run/fleet.sock and, with a client certificate, at api_listen. "
         "x-fleet-role is the least role that an operation needs; root means root on the socket. "
+        "x-fleet-deploy marks those that also admit the role deploy, for its sets. "
         "Empty members are left out, and later versions may add members. docs/api.md explains "
         "them.";
 
@@ -251,6 +252,8 @@ static void add_operation(json_t *paths, const OpenApiOperation *operation) {
                                   describe_responses(operation));
         char verb[sizeof("OPTIONS")] = "";
 
+        if (operation->flags & ROUTE_DEPLOY_ANY)
+                (void)json_object_set_new(entry, "x-fleet-deploy", json_true());
         if (operation->request.schema || operation->request.literal)
                 put(entry, "requestBody",
                     json_pack("{sbso}", "required", !operation->request.is_optional, "content",

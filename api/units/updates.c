@@ -6,6 +6,7 @@
  *   POST updates         begins one, or joins the active one with the same request. The same
  *                        transaction stops all others that are in its way, so the latest request wins
  *   PUT updates/NUMBER   replaces one, for its owner
+ *   POST deployments/SET begins one that has no owner, so that the leader runs it
  *
  * Other requests of an owner name their update and term, and api_call_check_owner() fences them. */
 
@@ -13,6 +14,7 @@
 #include "api/list.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
 #include "lib/unit/options/secret.h"
 
 typedef struct UpdatesCall {
@@ -21,6 +23,7 @@ typedef struct UpdatesCall {
         UpdateList stored;
         UpdateRecord *own; /* of a POST: in `stored` */
         bool has_stopped_other;
+        uint64_t unfinished; /* of a deployment: the set's latest release, unless that has ended */
 } UpdatesCall;
 
 static UpdatesCall *updates_of(ApiCall *call) {
@@ -107,12 +110,15 @@ static int compare_numbers(const void *left, const void *right) {
         return (a->number > b->number) - (a->number < b->number);
 }
 
+static int list_start(ApiCall *call);
+
 /* A damaged record counts as none. doctor reports it. */
 static int take_update(ApiCall *call, const Record *record) {
         UpdateList *list = &updates_of(call)->stored;
         UpdateRecord *copy;
 
-        if (record->is_bad)
+        if (record->is_bad ||
+            (call->handler->start == list_start && !api_call_sees_set(call, record->update.set)))
                 return 0;
         copy = ARRAY_APPEND(list->items, list->n_items);
         if (!copy || update_record_copy(&record->update, copy) < 0)
@@ -165,7 +171,7 @@ static int take_request(UpdatesCall *self) {
         self->has_stopped_other |= self->own->number != self->asked.number;
         next.number = self->own->number ?: last + 1;
         next.term = self->own->term + 1;
-        next.owner = next.by;
+        next.owner = next.kind == UPDATE_DEPLOY ? NULL : next.by;
         next.covers = (StrList){ 0 };
         if (update_record_copy(&next, &copy) < 0)
                 return -ENOMEM;
@@ -305,3 +311,108 @@ static int put_start(ApiCall *call) {
 
 const ApiHandler api_update_put = { put_start, sizeof(UpdatesCall), .attempt = put_attempt,
                                     .done = updates_done };
+
+/* --- POST deployments --- */
+
+static int on_deployed_others(ApiCall *call) {
+        UpdatesCall *self = updates_of(call);
+        bool is_free = self->unfinished == 0;
+
+        FOREACH_IN_ARRAY (UpdateRecord, record, self->stored.items, self->stored.n_items) {
+                const bool is_related = update_overlaps(record, &self->asked);
+
+                self->own = record;
+                if (record->nonce == self->asked.nonce || record == find_same(self))
+                        return reply_own(call);
+                if (is_related && record->progress.release == self->unfinished)
+                        is_free |= record->kind == UPDATE_DEPLOY;
+                if (is_related && record->kind != UPDATE_DEPLOY && update_is_active(record))
+                        return api_call_error(
+                                call, 409,
+                                "an admin's update of %s is running: deploy again once it has ended",
+                                call->name);
+        }
+        if (!is_free)
+                return api_call_error(
+                        call, 409,
+                        "an admin's update of %s is unfinished: an admin must finish it or roll it back; see: fleetctl history --set=%s",
+                        call->name, call->name);
+        return api_call_require_level(call, (LevelNeed){ FEATURE_DEPLOY, LEVEL_OF_ALL },
+                                      write_begun);
+}
+
+static int check_values(const StrList *values, const Release *present, Diag *diag) {
+        int r = values->n_items > 0 ? 0 : diag_set(diag, -EINVAL, "a deployment needs a variable");
+
+        FOREACH_IN_ARRAY (char *, value, values->items, values->n_items) {
+                if (!present || !variables_find(&present->variables.deployable, *value))
+                        return diag_set(
+                                diag, -EPERM,
+                                "%.*s is not deployable: an admin must apply the set with a line Deploy= for it in fleet.set",
+                                (int)strcspn(*value, "="), *value);
+                if (variables_find(values, *value) != value)
+                        return diag_set(diag, -EINVAL, "a variable is given twice");
+                r = r ?: variable_check_deployable(*value, diag);
+        }
+        return r;
+}
+
+/* Completes the request, whose values are valid. Returns 0 or -ENOMEM. */
+static int describe(UpdateRecord *asked, const char *set, const StrList *uses) {
+        _cleanup_(freep) char *values = strlist_join(&asked->values, " ");
+        int r = text_copy(set, &asked->set);
+
+        asked->kind = UPDATE_DEPLOY;
+        asked->command = values ? text_format("fleetctl deploy --set=%s %s", set, values) : NULL;
+        if (r < 0 || !asked->command)
+                return -ENOMEM;
+        unit_text_hash(asked->command, strlen(asked->command), asked->request);
+        for (size_t i = 0; r == 0 && i < uses->n_items; i++) {
+                _cleanup_(freep) char *service = strndup(uses->items[i],
+                                                         strcspn(uses->items[i], " "));
+
+                r = service ? strlist_add_once(&asked->services, service) : -ENOMEM;
+        }
+        return r ?: strlist_copy(&asked->services, &asked->covers);
+}
+
+static int on_releases(ApiCall *call, const Record *record) {
+        const ReleasesRecord *releases = record && !record->is_bad ? &record->releases : NULL;
+        const Release *present = releases ? releases_present(releases) : NULL;
+        UpdatesCall *self = updates_of(call);
+        Diag diag = { 0 };
+        int r = check_values(&self->asked.values, present, &diag);
+
+        if (r < 0 || !present)
+                return api_call_refuse(call, r == -EPERM ? 403 : 400, diag.message);
+        self->unfinished = release_is_unfinished(releases->outcome) ? releases->to : 0;
+        if (!self->asked.set)
+                r = describe(&self->asked, call->name, &present->variables.uses);
+        return r ?: read_all(call, on_deployed_others);
+}
+
+static int deploy_attempt(ApiCall *call) {
+        return api_call_get(call, (RecordKey){ RECORD_RELEASES, .unit = call->name }, on_releases);
+}
+
+static void deploy_audit(ApiCall *call) {
+        api_call_log(call, (LogSubject){ .action = "deploy" },
+                     strstr(updates_of(call)->asked.command, "--set="));
+}
+
+static int deploy_start(ApiCall *call) {
+        UpdateRecord *asked = &updates_of(call)->asked;
+
+        if (!api_call_check_set(call) || !api_call_decode_json(call, &deployment_schema, asked))
+                return 0;
+        draw_nonce(call);
+        return api_call_name_author(call, &asked->by) ?: api_call_attempt(call);
+}
+
+const ApiHandler api_deploy = { deploy_start,
+                                sizeof(UpdatesCall),
+                                .attempt = deploy_attempt,
+                                .done = updates_done,
+                                .fail = api_call_retry_if_compacted,
+                                .audit = deploy_audit,
+                                .is_consistent = true };

@@ -6,6 +6,7 @@
 #include "fleetctl/apply/intent.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
@@ -15,6 +16,7 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/source.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"
@@ -49,13 +51,37 @@ static int report_faults(const StrList *faults) {
 
 static int read_folder(Cli *cli, Intent *intent) {
         _cleanup_(strlist_done) StrList faults = { 0 };
-        int r = folder_read(intent->name, &intent->folder, &faults);
+        int r = folder_read_with(intent->name, &cli->options.var_files, &cli->options.vars,
+                                 &intent->folder, &faults);
 
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
                 cli_warn("%s", intent->folder.warnings.items[i]);
         if (r == 0 && intent->folder.n_units == 0 && !streq_optional(cli->options.prune, "all"))
                 xstrlist_addf(&faults, "There are no unit files in %s", intent->name);
         intent->set = cli->options.set ?: intent->folder.set ?: "";
+        return faults.n_items > 0 ? report_faults(&faults) : 0;
+}
+
+/* Deployable variables keep the values that run, so that an apply does not undo a deployment. */
+static int finish_variables(Client *client, Intent *intent) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        _cleanup_(strlist_done) StrList faults = { 0 }, before = { 0 };
+        Folder *folder = &intent->folder;
+        const Release *present;
+        Diag diag = { 0 };
+        int r = 0;
+
+        if (folder->variables.deployable.n_items > 0 && *intent->set)
+                r = releases_get(client, intent->set, 0, &record, &diag);
+        if (r < 0 && r != -EOPNOTSUPP)
+                faults_add(&faults, "Error reading the cluster", "%s", diag.message);
+        present = releases_present(&record);
+        must(strlist_copy(&folder->variables.values, &before));
+        if (present)
+                variables_take(&folder->variables, &present->variables.values, &folder->given);
+        if (present && !strlist_equals(&before, &folder->variables.values))
+                intent->kept_from = present->number;
+        variables_finish(folder, &faults);
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
@@ -81,6 +107,7 @@ static void warn_of_others(Intent *intent) {
         _cleanup_(strlist_done) StrList warnings = { 0 };
 
         apart_find(&intent->folder, &intent->cluster, &intent->changes, &warnings);
+        linked_find_shared(intent, &warnings);
         wait_for_find_hints(&intent->changes, &intent->cluster, &warnings);
         faults_sort(&warnings);
         for (size_t i = 0; i < warnings.n_items; i++)
@@ -121,6 +148,9 @@ static int check_flags(const Options *options, bool is_saved) {
                 return cli_fail("--prune takes no value but all");
         if (options->set && options->set[0] && set_name_check(options->set, &diag) < 0)
                 return cli_fail("--set: %s", diag.message);
+        if (is_saved && options->vars.n_items + options->var_files.n_items > 0)
+                return cli_fail(
+                        "A saved plan already has its values: leave out --var and --var-file");
         if (is_saved && (options->prune || options->set || options->take_from))
                 return cli_fail(
                         "A saved plan already says what is pruned, and which set its units belong to: leave out --prune, --set and --take-from");
@@ -220,6 +250,8 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
                 (void)cli_fail_because(ret_intent->name, r, &diag);
         if (r == 0)
                 r = cli_connect(cli);
+        if (r == 0 && !is_saved)
+                r = finish_variables(cli->client, ret_intent);
         if (r < 0)
                 return r;
 
@@ -253,6 +285,8 @@ int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag) {
 
 void intent_print(const Cli *cli, const Intent *intent) {
         _cleanup_(buf_done) Buf text = xbuf_make();
+        _cleanup_(freep) char *values = must_have(
+                strlist_join(&intent->folder.variables.values, " "));
         /* A saved plan lacks the units that it leaves alone. */
         const char *complete_set = intent->saved.n_units > 0 ? NULL : intent->set;
         const ShowOptions options = { .folder = intent->name,
@@ -262,6 +296,12 @@ void intent_print(const Cli *cli, const Intent *intent) {
                                               &intent->changes, &intent->cluster, complete_set),
                                       .with_values = cli->options.show_values };
 
+        if (*values)
+                text_print_line(stdout, "Variables: %s", values);
+        if (intent->kept_from > 0)
+                (void)printf("The deployable variables keep their values of release %" PRIu64
+                             "; --var gives them others.\n",
+                             intent->kept_from);
         show_changes(&intent->changes, &options, &text);
         scaled_print(&intent->folder, &intent->cluster, intent->name, &text);
         (void)fwrite(text.data, 1, text.n_bytes, stdout);

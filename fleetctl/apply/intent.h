@@ -16,9 +16,10 @@ typedef struct Intent {
         Page saved;   /* the units of a saved plan */
         StrList gone; /* those that it destroys */
         StrList lost; /* of a rollback: the units of its release that the cluster no longer has */
-        uint64_t release;    /* of a rollback: the one that it returns to, or 0 */
-        bool needs_exact;    /* of such a one: only --exact would reach all of that release */
-        UpdateList updates;  /* the stored ones, as they were before `cluster` was read */
+        uint64_t release;   /* of a rollback: the one that it returns to, or 0 */
+        bool needs_exact;   /* of such a one: only --exact would reach all of that release */
+        UpdateList updates; /* the stored ones, as they were before `cluster` was read */
+        uint64_t kept_from; /* the release that has given deployable variables other values, or 0 */
         bool is_cluster_old; /* it stores none */
         Snapshot cluster;
         Changes changes;
@@ -43,6 +44,18 @@ typedef struct Intent {
                 .help = "Destroy the units of the set that the folder does not have; " \
                         "--prune=all even if that is more than half of them",          \
                 .offset = offsetof(Options, prune), .kind = FLAG_OPTIONAL              \
+        }
+
+/* Those of --var and --var-file. */
+#define VARIABLE_FLAGS                                                             \
+        { .name = "var",                                                           \
+          .metavar = "NAME=VALUE",                                                 \
+          .help = "Give a variable of fleet.set this value; may be repeated",      \
+          FLAG_SETS(vars) },                                                       \
+        {                                                                          \
+                .name = "var-file", .metavar = "FILE",                             \
+                .help = "Read such values from a .env file; --var overrides them", \
+                FLAG_SETS(var_files)                                               \
         }
 
 /* Free everything and zero the struct. */
@@ -75,6 +88,19 @@ int scope_read(Client *client, const Folder *folder, const StrList *gone, const 
  * in the changes. `cluster` is from scope_read(). If the prediction fails, this only warns, since
  * the engine decides in any case. */
 void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster);
+
+/* --- deployment.c */
+
+/* Fill in the intent, with its changes, that gives the set's deployable variables these values. Returns 0,
+ * or a negative errno with a message. */
+int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
+                    Diag *diag);
+
+/* --- linked.c */
+
+/* Append a warning for each unit that is a link under another name, as in a folder for staging, and still
+ * uses something of another set. */
+void linked_find_shared(const Intent *intent, StrList *ret_warnings);
 
 /* --- plan-file.c: plans that are saved in a file until they are applied. */
 

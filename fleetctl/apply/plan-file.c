@@ -94,6 +94,7 @@ static int encode(const Intent *intent, Buf *out) {
         const size_t n = intent->changes.n_items + 1;
         _cleanup_(freep) Unit *units = xcalloc(n, sizeof(*units));
         _cleanup_(freep) UnitFile **copies = xcalloc(n, sizeof(*copies));
+        _cleanup_(freep) char *variables = NULL;
         Page page = { .units = units }; /* members are borrowed */
         int r = 0;
 
@@ -103,6 +104,10 @@ static int encode(const Intent *intent, Buf *out) {
                                       &copies[page.n_units]);
                         page.n_units++;
                 }
+        /* Like the commit, they are in a member that a plan does not need otherwise. */
+        if (intent->folder.variables.values.n_items > 0)
+                must(variables_encode(&intent->folder.variables, &variables));
+        units->why = variables;
         if (r == 0)
                 r = page_encode(&page, out);
         for (size_t i = 0; i < page.n_units; i++)
@@ -159,6 +164,9 @@ int plan_file_read(Intent *intent, Diag *diag) {
                 r = page_decode(text, n_bytes, saved, diag);
         if (r < 0 || saved->n_units == 0)
                 return r;
+        if (saved->units->why)
+                r = variables_decode(saved->units->why, strlen(saved->units->why),
+                                     &intent->folder.variables, diag);
 
         qsort(saved->units, saved->n_units, sizeof(Unit), sort_units);
         for (size_t i = 0; r == 0 && i < saved->n_units; i++)

@@ -288,7 +288,11 @@ static int edit_apply(Edit *edit) {
         const bool is_open = record->n_releases > 0 &&
                              (release_is_unfinished(record->releases->outcome) ||
                               record->releases->number == log->continues);
-        const bool has_news = changes_contents(&intent->changes);
+        const Release *present = releases_present(record);
+        const Variables *variables = &intent->folder.variables;
+        const bool has_news = changes_contents(&intent->changes) ||
+                              (present && variables->values.n_items > 0 &&
+                               !variables_equals(variables, &present->variables));
         int r = 0;
 
         log->number = log->stopped_for = 0;
@@ -316,7 +320,9 @@ static int edit_apply(Edit *edit) {
                 if (is_open)
                         record->releases->outcome = RELEASE_INTERRUPTED;
                 releases_trim(record, 0);
-                must(releases_add(record, &(Release){ .by = by, .commit = intent->commit }));
+                must(releases_add(
+                        record,
+                        &(Release){ .by = by, .commit = intent->commit, .variables = *variables }));
         }
         begin_update(edit, record->releases->number);
         record->releases->outcome = RELEASE_IN_PROGRESS;

@@ -168,6 +168,7 @@ static int describe_units(Update *update, const Intent *intent, UpdateDescriptio
         }
         description->source = intent->name;
         description->commit = intent->commit;
+        description->variables = intent->folder.variables;
         return attached_send_all(update->cli->client, changed, n_changed, diag);
 }
 
@@ -268,6 +269,7 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
                 intent->set = update->record.set;
         intent->name = description->source;
         intent->commit = xstrdup_optional(description->commit);
+        must(variables_copy(&description->variables, &intent->folder.variables));
         intent->release = is_apply ? 0 : update->record.progress.release;
         r = r
                     ?: intent_find_changes(intent,
@@ -303,11 +305,19 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
 
         cli->client->owner = (ClientOwner){ number, term };
         update->was_joined = update->has_stopped_other = true;
-        r = r ?: fetch(cli->client, &update->record, &update->description, diag);
+        if (update->record.kind != UPDATE_DEPLOY)
+                r = r ?: fetch(cli->client, &update->record, &update->description, diag);
         r = r ?: read_flags(&update->description.flags, &cli->options, diag);
         cli->options.by = update->record.by;
         cli->options.set = update->record.set;
-        return r < 0 || update->description.secret ? r : compare(update, ret_intent, diag);
+        if (r < 0 || update->description.secret)
+                return r;
+        if (update->record.kind != UPDATE_DEPLOY)
+                return compare(update, ret_intent, diag);
+        r = deployment_find(cli->client, update->record.set, &update->record.values, ret_intent,
+                            diag);
+        update_adapt_changes(update, &ret_intent->changes);
+        return r;
 }
 
 /* --- a repeated rollback --- */

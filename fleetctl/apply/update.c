@@ -173,7 +173,7 @@ static int on_wait(void *userdata, Diag *diag) {
 
 static void catch_signals(const Update *update, const char *advice) {
         _cleanup_(freep) char *paused = xformat(
-                "%s\nThe cluster sees the copies through that are being replaced.", advice);
+                "%s\nThe cluster still watches the copies that were being replaced.", advice);
 
         if (is_stored(update))
                 interrupt_catch(paused, handed_over);
@@ -226,6 +226,36 @@ static int read_again(Update *update, Diag *diag) {
         return r ?: diag_set(diag, -ENOENT, "the cluster no longer has it");
 }
 
+int update_await(Update *update, Diag *diag) {
+        const UpdateRecord *record = &update->record;
+        uint64_t n_printed = 0;
+        int r = 0;
+
+        for (;;) {
+                for (size_t i = 0; i < record->log.n_items; i++)
+                        if (record->n_lines - record->log.n_items + i >= n_printed)
+                                text_print_line(stdout, "%s", record->log.items[i]);
+                n_printed = record->n_lines;
+                (void)fflush(stdout);
+                if (r < 0 || !update_is_active(record) || record->is_overruled)
+                        return r;
+                if (interrupt_is_by_user())
+                        (void)release(update, UPDATE_PAUSING, diag);
+                if (interrupt_is_pending())
+                        interrupt_release();
+                sleep_ms(FOLLOW_POLL_MS);
+                r = read_again(update, diag);
+        }
+}
+
+int update_report(const Update *update) {
+        const UpdateRecord *record = &update->record;
+        const bool is_done = record->state == UPDATE_COMPLETE || record->state == UPDATE_CANARY;
+
+        print_status(is_done ? stdout : stderr, "The ", record);
+        return is_done ? EXIT_OK : EXIT_FAILED;
+}
+
 /* The leader has taken this client for gone, or the same command has joined the update. */
 static int follow(Update *update) {
         const UpdateRecord *record = &update->record;
@@ -237,22 +267,9 @@ static int follow(Update *update) {
         if (r == 0 && update_is_active(record))
                 (void)fputs("Waiting for the outcome of the update\n", stderr);
         catch_signals(update, "The update is interrupted; the same command finishes it");
-        while (r == 0 && update_is_active(record) && !record->is_overruled) {
-                if (interrupt_is_by_user())
-                        (void)release(update, UPDATE_PAUSING, &diag);
-                if (interrupt_is_pending())
-                        interrupt_release();
-                sleep_ms(FOLLOW_POLL_MS);
-                r = read_again(update, &diag);
-        }
-        if (r < 0)
-                return cli_fail_because("Cannot tell how the update has ended", r, &diag);
-        if (record->state != UPDATE_COMPLETE && record->state != UPDATE_CANARY) {
-                print_status(stderr, "The ", record);
-                return EXIT_FAILED;
-        }
-        print_status(stdout, "The ", record);
-        return EXIT_OK;
+        r = r ?: update_await(update, &diag);
+        return r < 0 ? cli_fail_because("Cannot tell how the update has ended", r, &diag)
+                     : update_report(update);
 }
 
 /* Has a later request stopped the rollout, after this update had changed something? */
@@ -288,7 +305,9 @@ static void note_error(Update *update, UpdateState state) {
         Diag why = update->result.why;
 
         if (state == UPDATE_FAILED && failed->n_items > 0)
-                (void)diag_set(&why, 0, "%s has failed with its new version", failed->items[0]);
+                (void)diag_set(&why, 0,
+                               "%s has failed with its new version, or has lost its machine",
+                               failed->items[0]);
         if (*why.message || state == UPDATE_COMPLETE || state == UPDATE_CANARY)
                 must(update_set_error(&update->record, *why.message ? why.message : NULL));
 }
@@ -325,6 +344,21 @@ int update_end(Update *update, int code) {
         update_description_done(&update->description);
         rollout_result_done(&update->result);
         return code;
+}
+
+void update_stop_all(Client *client, const char *service, const char *command) {
+        _cleanup_(update_list_done) UpdateList list = { 0 };
+        const UpdateRecord later = { .command = command, .by = client_author(client) };
+
+        (void)updates_list(client, &list, &(Diag){ 0 });
+        FOREACH_IN_ARRAY (UpdateRecord, record, list.items, list.n_items) {
+                if (record->state != UPDATE_RUNNING || !strlist_has(&record->services, service))
+                        continue;
+                must(update_overrule(record, &later));
+                record->term--; /* the request names the term that it ends */
+                (void)updates_put(client, record, &(Diag){ 0 });
+        }
+        client->owner = (ClientOwner){ 0 };
 }
 
 void update_note_all(Client *client, const char *set, const StrList *services) {

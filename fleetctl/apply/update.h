@@ -70,6 +70,16 @@ bool update_is_handed_over(const Update *update);
  * outcome instead. Returns the exit code. */
 int update_end(Update *update, int code);
 
+/* Wait until another owner has ended the update, and print its log meanwhile. Returns 0, or a negative
+ * errno with a message. */
+int update_await(Update *update, Diag *diag);
+
+/* Print how it has ended. Returns the exit code. */
+int update_report(const Update *update);
+
+/* Stop the updates of this service for a later command that stores none, if the user is an admin. */
+void update_stop_all(Client *client, const char *service, const char *command);
+
 /* Say on stderr who runs the updates of this set or of these services, and how those have ended that
  * failed without their client. Either may be NULL. */
 void update_note_all(Client *client, const char *set, const StrList *services);

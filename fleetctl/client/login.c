@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -167,6 +168,55 @@ int login_load(const char *name, Login **ret_login, Diag *diag) {
                         diag, -EBADMSG,
                         "the login for %s is unusable (log in again, or run: fleetctl logout %s)",
                         name, name);
+        *ret_login = TAKE(login);
+        return 0;
+}
+
+/* The line has only characters that CI services can mask. Its parts are separated by '.', which PEM lacks. */
+static const char line_prefix[] = "fleetlogin1";
+
+static void translate(char *text, const char *from, const char *to) {
+        for (; (text = strpbrk(text, from)); text++)
+                *text = to[strchr(from, *text) - from];
+}
+
+char *login_to_line(const char *const parts[LOGIN_PARTS]) {
+        char *line = xformat("%s.%s.%s.%s.%s", line_prefix, parts[0], parts[1], parts[2], parts[3]);
+
+        translate(line, "\n ", "~@");
+        return line;
+}
+
+/* Returns a path for libcurl, which stays valid until the process ends; or NULL. */
+static char *keep_in_memory(const char *text) {
+        const int fd = text && strstr(text, "-----END ") ? memfd_create("login", MFD_CLOEXEC) : -1;
+
+        if (fd < 0 || file_write_all(fd, text, strlen(text)) < 0)
+                return NULL;
+        return xformat("/proc/%d/fd/%d", (int)getpid(), fd);
+}
+
+int login_from_line(const char *line, Login **ret_login, Diag *diag) {
+        _cleanup_(login_freep) Login *login = xcalloc(1, sizeof(*login));
+        _cleanup_(pki_secret_freep) char *copy = xstrdup(line);
+        char *rest = text_trim(copy), *certificate;
+        bool is_valid;
+
+        translate(rest, "~@", "\n ");
+        is_valid = streq(strsep(&rest, "."), line_prefix);
+        login->refresh_fd = -1;
+        login->name = xstrdup("of FLEETCTL_LOGIN");
+        login->key_file = keep_in_memory(strsep(&rest, "."));
+        certificate = strsep(&rest, ".");
+        login->cert_file = keep_in_memory(certificate);
+        login->ca_file = keep_in_memory(strsep(&rest, "."));
+        if (!is_valid || !rest || !login->key_file || !login->cert_file || !login->ca_file ||
+            pki_certificate_read(certificate, &login->certificate) < 0)
+                return diag_set(
+                        diag, -EBADMSG,
+                        "FLEETCTL_LOGIN is not the whole line that 'fleetctl login --print' has printed");
+        translate(rest, "\n", ",");
+        login->endpoint_list = xstrdup(rest);
         *ret_login = TAKE(login);
         return 0;
 }

@@ -30,8 +30,8 @@ enum { LOGIN_ENDPOINTS_MAX = 8 /* if none answers, each costs a timeout */ };
 
 /* A login. All is owned. */
 typedef struct Login {
-        char *name; /* of the cluster */
-        char *directory;
+        char *name;      /* of the cluster */
+        char *directory; /* NULL if it is from FLEETCTL_LOGIN */
         char *ca_file, *cert_file, *key_file;
         StrList endpoints;
         char *endpoint_list; /* the same with commas; first the one that answered last */
@@ -57,6 +57,14 @@ int login_name_check(const char *name, Diag *diag);
 
 /* Read a login. Returns 0, or a negative errno with a message: -ENOENT if there is none. */
 int login_load(const char *name, Login **ret_login, Diag *diag);
+
+/* A login as one line, for FLEETCTL_LOGIN. `parts` are the key, the certificate, the machines' authority and
+ * the endpoints, each on a line. The caller frees it. */
+enum { LOGIN_PARTS = 4 };
+char *login_to_line(const char *const parts[LOGIN_PARTS]);
+
+/* Read such a line. The login's files are in memory. Returns 0, or a negative errno with a message. */
+int login_from_line(const char *line, Login **ret_login, Diag *diag);
 
 /* Append the names of all logins, sorted. Returns 0, or a negative errno with a message. */
 int login_list(StrList *names, Diag *diag);

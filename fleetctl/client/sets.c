@@ -4,6 +4,9 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/deadline.h"
+
+enum { BEGIN_RETRY_MS = 10 * 1000 };
 #include "fleetctl/client/client.h"
 
 /* A server that does not know the route answers 404 without a message. */
@@ -75,7 +78,7 @@ int updates_list(Client *client, UpdateList *ret_list, Diag *diag) {
 
 /* The record itself names the term, so these are sent without the query. */
 static int update_send(Client *client, ClientCall *call, Diag *diag) {
-        const int r = call_run(client, call, FEATURE_UPDATES, diag);
+        const int r = call_run(client, call, call->feature ?: FEATURE_UPDATES, diag);
 
         if (call->status == HTTP_STATUS_FORBIDDEN)
                 return -EPERM;
@@ -89,8 +92,19 @@ int updates_begin(Client *client, UpdateRecord *record, Diag *diag) {
         UpdateRecord stored = { 0 };
         ClientCall call = { "POST", "updates", .sends = { &update_record_schema, record },
                             .reads = { &update_record_schema, &stored } };
-        const int r = update_send(client, &call, diag);
+        const Deadline deadline = deadline_begin(BEGIN_RETRY_MS);
+        int r;
 
+        if (record->kind == UPDATE_DEPLOY) {
+                call.route = "deployments";
+                call.name = record->set;
+                call.feature = FEATURE_DEPLOY;
+                call.sends.schema = &deployment_schema;
+        }
+        /* The writes of unrelated updates may get in the way. A repeated request joins the first. */
+        do
+                r = update_send(client, &call, diag);
+        while (call.status == HTTP_STATUS_UNAVAILABLE && deadline_pause(&deadline));
         if (r < 0)
                 return r;
         update_record_done(record);

@@ -19,6 +19,7 @@ static const Flag plan_rows[] = {
         PRUNE_FLAG,
         SET_FLAG,
         TAKE_FROM_FLAG,
+        VARIABLE_FLAGS,
         { .name = "show-values",
           .help = "Show the old and new values of what differs; they may be secret",
           FLAG_SETS(show_values) },
@@ -73,7 +74,7 @@ static int run_plan(Cli *cli) {
 const Command cmd_plan = {
         .name = "plan",
         .usage =
-                "[--prune] [--show-values] [-o json] [--exit-code] [--out=FILE] [--set=NAME] [--take-from=SET] FOLDER",
+                "[--prune] [--show-values] [-o json] [--exit-code] [--out=FILE] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] FOLDER",
         .summary = "Show what apply would change",
         .description = "Compares the unit files in FOLDER with the cluster. Shows a line for\n"
                        "each unit that is new (+), changes (~) or is destroyed (-), what the\n"
@@ -94,6 +95,7 @@ static const Flag apply_rows[] = {
         PRUNE_FLAG,
         SET_FLAG,
         TAKE_FROM_FLAG,
+        VARIABLE_FLAGS,
         { .name = "canary",
           .metavar = "N",
           .help = "Update only N instances, or machines, of each service, and prune nothing",
@@ -132,7 +134,7 @@ static int run_apply(Cli *cli) {
 const Command cmd_apply = {
         .name = "apply",
         .usage =
-                "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--set=NAME] [--take-from=SET] FOLDER|PLAN",
+                "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--set=NAME] [--take-from=SET] [--var=NAME=VALUE] [--var-file=FILE] FOLDER|PLAN",
         .summary = "Make the cluster match a folder of unit files",
         .description = "Creates, changes and starts what differs from the unit files in\n"
                        "FOLDER; 'fleetctl plan FOLDER' shows beforehand what that is. PLAN is\n"

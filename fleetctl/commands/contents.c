@@ -121,12 +121,21 @@ static void append_outcome(Cell *cell, const void *row) {
         cell_append(cell, release_outcome_to_string(((const Release *)row)->outcome));
 }
 
+static void append_values(Cell *cell, const void *row) {
+        _cleanup_(freep) char *values = must_have(
+                strlist_join(&((const Release *)row)->variables.values, " "));
+
+        cell_append(cell, *values ? values : NULL);
+}
+
+/* The last one is left out for a set without variables. */
 static const Column release_columns[] = {
         { "release", COLUMN_NUMBER(Release, number) },
         { "when", COLUMN_TIME(Release, at_s) },
         { "by", COLUMN_TEXT(Release, by) },
         { "commit", append_commit },
         { "outcome", append_outcome },
+        { "variables", append_values },
 };
 
 static int show_set(const Cli *cli, Diag *diag) {
@@ -143,9 +152,10 @@ static int show_set(const Cli *cli, Diag *diag) {
                 json_print(&releases_record_schema, &record);
         if (r < 0 || cli->options.is_json)
                 return r;
-        table_print_fixed(release_columns, ELEMENTSOF(release_columns),
-                          (TableRows){ NULL, record.releases, record.n_releases, sizeof(Release) },
-                          true);
+        table_print_fixed(
+                release_columns,
+                ELEMENTSOF(release_columns) - (record.releases->variables.values.n_items == 0),
+                (TableRows){ NULL, record.releases, record.n_releases, sizeof(Release) }, true);
         release_note_unfinished(&record, set);
         update_note_all(cli->client, set, NULL);
         return 0;

@@ -63,7 +63,7 @@ static void warn_if_overdue(const Login *used) {
         uint64_t due_s;
 
         login_refresh_await(used);
-        if (!used || login_load(used->name, &login, &(Diag){ 0 }) < 0 || !login)
+        if (!used || !used->directory || login_load(used->name, &login, &(Diag){ 0 }) < 0 || !login)
                 return;
         due_s = pki_certificate_due_s(&login->certificate);
         if (date_now_s() < (due_s + login->certificate.expires_s) / 2)

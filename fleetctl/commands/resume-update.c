@@ -2,10 +2,59 @@
 
 /* resume-update: continues a stored update for the leader (engine/failure/takeover.h). */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/update.h"
 #include "lib/unit/options/secret.h"
 
+/* One of the standard streams, whose lines also go into the record of a deployment. */
+typedef struct Tee {
+        FILE *stream;
+        UpdateRecord *record;
+} Tee;
+
+static ssize_t on_output(void *cookie, const char *bytes, size_t n_bytes) {
+        const Tee *tee = cookie;
+        StrList *log = &tee->record->log;
+        _cleanup_(freep) char *text = xstrndup(bytes, n_bytes);
+
+        for (char *rest = text; rest && *rest; tee->record->n_lines++) {
+                if (log->n_items == UPDATE_LOG_LINES) {
+                        free(log->items[0]);
+                        memmove(log->items, log->items + 1, --log->n_items * sizeof(char *));
+                }
+                xstrlist_addf(log, "%.500s", strsep(&rest, "\n"));
+        }
+        (void)fwrite(bytes, 1, n_bytes, tee->stream);
+        return (ssize_t)n_bytes;
+}
+
+static FILE *tee_open(Tee *tee) {
+        FILE *stream = must_have(
+                fopencookie(tee, "w", (cookie_io_functions_t){ .write = on_output }));
+
+        (void)setvbuf(stream, NULL, _IOLBF, 0);
+        return stream;
+}
+
+/* The client of a deployment sees only the record. */
+static int deploy(Update *update, Intent *intent) {
+        Tee out = { stdout, &update->record }, err = { stderr, &update->record };
+        int code;
+
+        stdout = tee_open(&out);
+        stderr = tee_open(&err);
+        intent_print(update->cli, intent);
+        code = carry_out_apply(update, intent);
+        (void)fclose(stdout);
+        (void)fclose(stderr);
+        stdout = out.stream;
+        stderr = err.stream;
+        return code;
+}
+
 static int carry_out(Update *update, Intent *intent) {
+        if (update->record.kind == UPDATE_DEPLOY)
+                return deploy(update, intent);
         if (update->description.secret)
                 return carry_out_secret(update, update->description.secret);
         if (update->record.kind == UPDATE_ROLLBACK)
@@ -40,8 +89,8 @@ const Command cmd_resume_update = {
         .usage = "NUMBER TERM",
         .summary = "Continue an update for the leader",
         .description = "The leader's fleetd runs this when the fleetctl of an apply, a rollback\n"
-                       "or a secret set is gone. To continue an update yourself, repeat its\n"
-                       "command.\n",
+                       "or a secret set is gone, and for each deploy. To continue an update\n"
+                       "yourself, repeat its command.\n",
         .examples = { { "Continue update 7, which the leader has taken over", "7 2" } },
         TAKES(COMMAND_ARGS_NONE, 2, 2, "Name the update and its term", EXIT_USAGE),
         .run = run,

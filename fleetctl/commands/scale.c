@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/rollout/newer.h"
@@ -176,6 +176,9 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
              i++)
                 note_update(cli->client,
                             snapshot_unit(&scale->intent.cluster, scale->templates.items[i]));
+        for (size_t i = 0;
+             !changes_are_none(&scale->intent.changes) && i < scale->templates.n_items; i++)
+                update_stop_all(cli->client, scale->templates.items[i], "fleetctl scale");
         code = rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy, NULL);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
                 (void)printf("%s is scaled to %zu.\n", scale->templates.items[i], scale->counts[i]);

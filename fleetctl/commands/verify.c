@@ -6,12 +6,13 @@
 #include <sys/stat.h>
 
 #include "fleetctl/alloc/alloc.h"
-#include "fleetctl/apply/changes.h"
+#include "fleetctl/apply/intent.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -21,6 +22,7 @@
 
 /* What was found. The lists have the lines that are not printed yet. */
 typedef struct Report {
+        const Options *options;
         StrList findings;
         StrList warnings;     /* no reason to fail */
         bool has_findings;    /* some were printed */
@@ -60,6 +62,8 @@ static void add_lines(char *text, const Services *services, const Folder *folder
 static void verify_services(const char *path, const Folder *folder, Report *report) {
         _cleanup_(buf_done) Buf text = buf_make(FOLDER_OUTPUT_MAX_BYTES);
         _cleanup_(services_done) Services services = { 0 };
+        /* Then the files and their drop-ins are not what systemd will get. */
+        const bool has_variables = folder->variables.values.n_items > 0;
         Diag diag = { 0 };
         int r;
 
@@ -69,6 +73,8 @@ static void verify_services(const char *path, const Folder *folder, Report *repo
 
                 if (quadlet_kind(unit->name) != QUADLET_NONE) {
                         services_add(&services, folder, unit, &report->findings);
+                } else if (has_variables) {
+                        services_add_plain(&services, unit, &report->findings);
                 } else {
                         own = unit_args_path(unit->path, unit->name);
                         xstrlist_add(&services.paths, own);
@@ -80,7 +86,8 @@ static void verify_services(const char *path, const Folder *folder, Report *repo
         if (services.paths.n_items == 0)
                 return;
 
-        r = analyze_units(&services.paths, &folder->drop_in_places, &text, &diag);
+        r = analyze_units(&services.paths,
+                          has_variables ? &(StrList){ 0 } : &folder->drop_in_places, &text, &diag);
         report->lacks_systemd |= r == ANALYZE_E_ABSENT;
         if (r < 0)
                 faults_add(&report->findings, path, "%s", diag.message);
@@ -119,13 +126,29 @@ static void check_shared_names(const Folder *folder, StrList *ret_warnings) {
         }
 }
 
+static void check_deployed_as_root(const Folder *folder, StrList *ret_warnings) {
+        FOREACH_IN_ARRAY (char *, use, folder->variables.uses.items,
+                          folder->variables.uses.n_items) {
+                _cleanup_(freep) char *service = xstrndup(*use, strcspn(*use, " "));
+                const FolderUnit *unit = folder_find(folder, service);
+
+                if (unit && unit_check_is_root(unit->name, unit->file))
+                        faults_add(
+                                ret_warnings, unit->path,
+                                "it has root's rights on its machine, so whoever may deploy it can become root: set User= or DynamicUser=, or take the container's privileges away");
+        }
+}
+
 /* Add everything that is wrong in the folder at `path`. Missing programs and units are not
  * reported, because the cluster's machines may have them. */
 static void verify_folder(const char *path, Report *report) {
         StrList *ret_findings = &report->findings, *ret_warnings = &report->warnings;
         _cleanup_(folder_done) Folder folder = { 0 };
-        int r = folder_read(path, &folder, ret_findings);
+        int r = folder_read_with(path, &report->options->var_files, &report->options->vars, &folder,
+                                 ret_findings);
 
+        variables_finish(&folder, ret_findings);
+        check_deployed_as_root(&folder, ret_warnings);
         for (size_t i = 0; i < folder.warnings.n_items; i++)
                 xstrlist_add(ret_warnings, folder.warnings.items[i]);
         if (r == 0 && folder.n_units == 0) {
@@ -305,7 +328,7 @@ static int verify_words(const StrList *words, Report *report, Diag *diag) {
 }
 
 static int run(Cli *cli) {
-        Report report = { 0 };
+        Report report = { &cli->options };
         Diag diag = { 0 };
         int r;
 
@@ -322,9 +345,11 @@ static int run(Cli *cli) {
         return report.has_findings ? EXIT_FAILED : EXIT_OK;
 }
 
+static const Flag rows[] = { VARIABLE_FLAGS };
+
 const Command cmd_verify = {
         .name = "verify",
-        .usage = "FILE|FOLDER...",
+        .usage = "[--var=NAME=VALUE] [--var-file=FILE] FILE|FOLDER...",
         .summary = "Check unit files, without submitting them",
         .description = "Reports what is wrong with each file: what does not parse, what\n"
                        "fleet would refuse, unknown options and sections, with what may\n"
@@ -340,6 +365,7 @@ const Command cmd_verify = {
                        "A FOLDER is checked with its drop-ins and instances, for CI jobs:\n"
                        "programs that this machine lacks are not reported.\n",
         .examples = { { "Check the unit files in the folder site", "site" } },
+        .flags = FLAG_TABLE(rows),
         TAKES_ONE_OR_MORE(COMMAND_ARGS_FILES, "No unit files given", EXIT_FAILED),
         .run = run,
 };

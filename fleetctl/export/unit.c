@@ -137,7 +137,7 @@ static int compare_with_file(const char *path, const Unit *unit, const UnitFile 
         if (stat(path, &status) == 0 && tree_is_namesake(path, &status))
                 return diag_set(diag, EXPORT_E_NO_FORM,
                                 "its file would be taken for that of another program");
-        if (source_read_unit(path, &found, diag) != 0)
+        if (source_read_unit(path, NULL, &found, diag) != 0)
                 return EXPORT_E_NO_FORM;
         (void)instances_strip(found, unit->name);
         if (!unit_file_equals(found, wanted))

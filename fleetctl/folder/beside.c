@@ -20,7 +20,7 @@ static int read_drop_ins(const char *path, const StrList *owners, DropIns *ret_d
                 _cleanup_(freep) char *folder = xformat("%.*s%s.d", n_folder, path,
                                                         owners->items[i]);
 
-                (void)source_read_drop_ins(folder, owners->items[i], ret_drop_ins, &faults);
+                (void)source_read_drop_ins(folder, owners->items[i], NULL, ret_drop_ins, &faults);
                 if (faults.n_items > 0)
                         return diag_set(diag, -EBADMSG, "%s", faults.items[0]);
         }
@@ -32,7 +32,7 @@ int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Di
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(drop_ins_done) DropIns drop_ins = { 0 };
         _cleanup_(strlist_done) StrList owners = { 0 };
-        int r = source_read_unit(path, &file, diag);
+        int r = source_read_unit(path, NULL, &file, diag);
 
         if (r == 0)
                 r = drop_in_owners(name, &owners);

@@ -42,6 +42,8 @@ void folder_done(Folder *folder) {
         strlist_done(&folder->drop_in_places);
         strlist_done(&folder->counted);
         strlist_done(&folder->warnings);
+        strlist_done(&folder->given);
+        variables_done(&folder->variables);
         *folder = (Folder){ 0 };
 }
 
@@ -300,7 +302,7 @@ static void build(Builder *builder) {
         _cleanup_(freep) char *states_path = source_join(builder->path, "fleet.states");
         Folder *folder = builder->folder;
 
-        if (tree_read(builder->path, &builder->tree, builder->faults) < 0)
+        if (tree_read(builder->path, &folder->variables, &builder->tree, builder->faults) < 0)
                 return;
         drop_ins_sort(&builder->tree.drop_ins);
         tree_check_files(&builder->tree, builder->faults);
@@ -322,7 +324,14 @@ static void build(Builder *builder) {
 }
 
 int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults) {
-        _cleanup_(freep) char *trimmed = xstrdup(path);
+        return folder_read_with(path, &(StrList){ 0 }, &(StrList){ 0 }, ret_folder, ret_faults);
+}
+
+int folder_read_with(const char *path, const StrList *files, const StrList *assignments,
+                     Folder *ret_folder, StrList *ret_faults) {
+        _cleanup_(freep) char *trimmed = xstrdup(path), *set_path = NULL;
+        Diag diag = { 0 };
+        struct stat status;
         Builder builder = { .path = trimmed, .folder = ret_folder, .faults = ret_faults };
         size_t n_before = ret_faults->n_items;
         bool has_faults;
@@ -330,6 +339,16 @@ int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults) {
         for (size_t n = strlen(trimmed); n > 1 && trimmed[n - 1] == '/'; n--)
                 trimmed[n - 1] = '\0';
 
+        /* tree_read() reports a fleet.set that is no regular file. */
+        set_path = source_join(trimmed, "fleet.set");
+        if (stat(set_path, &status) < 0 || !S_ISREG(status.st_mode))
+                free(TAKE(set_path));
+        if (variables_read(set_path, files, assignments, ret_folder, &diag) < 0) {
+                faults_add(ret_faults, "Cannot read the variables", "%s", diag.message);
+                return FOLDER_E_FAULTS;
+        }
+
+        builder.tree.warnings = ret_folder->warnings;
         build(&builder);
         ret_folder->set = TAKE(builder.tree.set);
         ret_folder->drop_in_places = builder.tree.drop_in_places;

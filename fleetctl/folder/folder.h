@@ -6,6 +6,7 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/model/job-state.h"
+#include "lib/model/record/variables.h"
 #include "lib/unit/unit-file.h"
 
 enum {
@@ -35,6 +36,8 @@ typedef struct Folder {
         StrList drop_in_places; /* the folders that contain folders with drop-ins */
         StrList counted;        /* the templates that have Instances= */
         StrList warnings;       /* problems that do not block the folder, each as "PATH: ..." */
+        Variables variables;
+        StrList given; /* "NAME=VALUE" for those that have their values from flags */
 } Folder;
 
 /* Read the folder at `path`. Returns 0, or FOLDER_E_FAULTS with everything that is wrong
@@ -42,6 +45,10 @@ typedef struct Folder {
  * faultless units: they can be checked further, but the folder must not be applied. The caller calls
  * folder_done(), even after an error. */
 int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults);
+
+/* The same, with the values of --var-file and --var. In both cases, variables_finish() must follow. */
+int folder_read_with(const char *path, const StrList *files, const StrList *assignments,
+                     Folder *ret_folder, StrList *ret_faults);
 
 /* Free everything and zero the struct. */
 void folder_done(Folder *folder);
@@ -70,6 +77,29 @@ enum { STATES_MAX_BYTES = 2 * 1024 * 1024 }; /* room for a line for every unit o
  * with a line is appended to `ret_faults`. */
 void states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults);
 
+/* --- variables.c: {{NAME}} in the values of units. Functions with a Diag return 0, or a negative errno with
+ * a message. */
+
+/* Read the declarations in the fleet.set at `path`, which may be NULL, and then the given values. */
+int variables_read(const char *path, const StrList *files, const StrList *assignments,
+                   Folder *folder, Diag *diag);
+
+/* Give the deployable variables these values, apart from those in `except`. */
+void variables_take(Variables *variables, const StrList *values, const StrList *except);
+
+/* The next NAME that stands in double braces, declared or not; or NULL. */
+const char *variables_next_use(const char *text);
+
+/* The text with these values, apart from those in `except`. The caller frees it. */
+char *variables_expand(const char *text, const StrList *values, const StrList *except);
+
+/* In a file that has just been parsed, substitute all but the deployable variables, and check where those
+ * stand. */
+int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag);
+
+/* Check and substitute the deployable variables, and note their uses. */
+void variables_finish(Folder *folder, StrList *ret_faults);
+
 /* --- faults.c: what is wrong with a folder: everything at once, so that it can be fixed in one go. */
 
 /* Append "PATH: what is wrong". Control characters become '?': file names are untrusted. */
@@ -84,6 +114,6 @@ void faults_sort(StrList *faults);
 /* Check the name of a set. Returns 0, or -EINVAL with a message that says what it may be. */
 int set_name_check(const char *name, Diag *diag);
 
-/* Read the name from the text of a file fleet.set, in which lines that begin with '#' are comments.
- * The caller frees it. Returns 0, or -EINVAL with a message. */
+/* Read the name from the text of a file fleet.set, in which lines that begin with '#' are comments,
+ * and those with '=' are variables. The caller frees it. Returns 0, or -EINVAL with a message. */
 int set_name_read(const char *text, char **ret_name, Diag *diag);

@@ -25,7 +25,7 @@ int set_name_read(const char *text, char **ret_name, Diag *diag) {
                 rest += strlen(byte_order_mark);
         while ((line = strsep(&rest, "\r\n"))) {
                 line = text_trim(line);
-                if (!*line || *line == '#')
+                if (!*line || *line == '#' || strchr(line, '='))
                         continue;
                 if (name)
                         return diag_set(diag, -EINVAL, "it names more than one set");

@@ -256,7 +256,8 @@ static int refuse_stray_text(const char *path, const Buf *text, unsigned line, D
                                line);
 }
 
-static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Diag *diag) {
+static int read_file(const char *path, QuadletKind kind, const Variables *variables,
+                     UnitFile **ret_file, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(fd_closep) int fd = -1;
@@ -277,6 +278,8 @@ static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Di
         check_oom(r);
         if (r == 0 && file->n_options == 0 && file->ignored_line > 0 && !has_section(text.data))
                 r = refuse_stray_text(path, &text, file->ignored_line, diag);
+        if (r == 0 && variables)
+                r = variables_substitute(variables, file, diag);
         if (r == 0) {
                 must(requirements_spell_out(file));
                 r = attached_name(file, path, diag);
@@ -286,10 +289,11 @@ static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Di
         return r;
 }
 
-int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag) {
+int source_read_unit(const char *path, const Variables *variables, UnitFile **ret_file,
+                     Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         const QuadletKind kind = quadlet_kind(path);
-        int r = read_file(path, kind, &file, diag);
+        int r = read_file(path, kind, variables, &file, diag);
 
         if (r != 0)
                 return r;
@@ -339,14 +343,15 @@ int source_reach_limit(const char *path, int limit, const char *what, StrList *r
         return -E2BIG;
 }
 
-static int read_drop_in(const char *path, const char *owner, DropIns *ret_drop_ins,
-                        StrList *ret_faults) {
+static int read_drop_in(const char *path, const char *owner, const Variables *variables,
+                        DropIns *ret_drop_ins, StrList *ret_faults) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         Diag diag = { 0 };
         int r;
 
         /* The owner is a unit, or only a type. */
-        r = read_file(path, quadlet_kind(owner) ?: quadlet_kind_of_suffix(owner), &file, &diag);
+        r = read_file(path, quadlet_kind(owner) ?: quadlet_kind_of_suffix(owner), variables, &file,
+                      &diag);
         if (r != 0) {
                 faults_add(ret_faults, path, "%s", r < 0 ? diag.message : "it leads to no file");
                 return 0;
@@ -358,8 +363,8 @@ static int read_drop_in(const char *path, const char *owner, DropIns *ret_drop_i
         return 0;
 }
 
-int source_read_drop_ins(const char *path, const char *owner, DropIns *ret_drop_ins,
-                         StrList *ret_faults) {
+int source_read_drop_ins(const char *path, const char *owner, const Variables *variables,
+                         DropIns *ret_drop_ins, StrList *ret_faults) {
         _cleanup_(strlist_done) StrList names = { 0 };
         Diag diag = { 0 };
         int r = source_list(path, &names, &diag);
@@ -373,7 +378,7 @@ int source_read_drop_ins(const char *path, const char *owner, DropIns *ret_drop_
                 _cleanup_(freep) char *file = source_join(path, names.items[i]);
 
                 if (streq_optional(strrchr(names.items[i], '.'), ".conf"))
-                        r = read_drop_in(file, owner, ret_drop_ins, ret_faults);
+                        r = read_drop_in(file, owner, variables, ret_drop_ins, ret_faults);
         }
         return r;
 }

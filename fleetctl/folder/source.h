@@ -6,6 +6,7 @@
 #include "fleetctl/folder/drop-ins.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
+#include "lib/model/record/variables.h"
 #include "lib/unit/unit-file.h"
 
 enum {
@@ -18,8 +19,8 @@ enum {
 
 /* Read and parse the unit file at `path`. Returns 0, SOURCE_E_NO_FILE if there is nothing at `path`
  * or only a directory, or another negative errno with the cause; for a parse error this
- * includes the line number. */
-int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag);
+ * includes the line number. `variables` may be NULL, here and below. */
+int source_read_unit(const char *path, const Variables *variables, UnitFile **ret_file, Diag *diag);
 
 /* Append the names in the folder at `path` to `ret_names`, sorted, without hidden ones. Returns 0,
  * SOURCE_E_NO_FILE, or another negative errno with the cause. */
@@ -28,8 +29,8 @@ int source_list(const char *path, StrList *ret_names, Diag *diag);
 /* Add the drop-ins in the folder at `path`. What is wrong with them is appended to `ret_faults`.
  * Returns 0, also if there is no such folder, or -E2BIG if a limit ended the reading, which
  * is one of the faults. */
-int source_read_drop_ins(const char *path, const char *owner, DropIns *ret_drop_ins,
-                         StrList *ret_faults);
+int source_read_drop_ins(const char *path, const char *owner, const Variables *variables,
+                         DropIns *ret_drop_ins, StrList *ret_faults);
 
 /* Append the fault that there is more than a limit allows. Returns -E2BIG. */
 int source_reach_limit(const char *path, int limit, const char *what, StrList *ret_faults);

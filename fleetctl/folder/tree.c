@@ -21,7 +21,7 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
-enum { SET_FILE_MAX_BYTES = 4096 };
+enum { SET_FILE_MAX_BYTES = 64 * 1024 };
 
 /* A folder that is being read, and those around it. */
 typedef struct Level {
@@ -36,6 +36,7 @@ typedef struct Level {
 typedef struct Walk {
         Tree *tree;      /* borrowed, like the faults */
         StrList *faults; /* result, too */
+        const Variables *variables;
         size_t n_entries;
         size_t n_bytes; /* of unit files */
 } Walk;
@@ -103,7 +104,7 @@ static int read_unit(Walk *walk, const char *path, const char *name) {
         file->path = xstrdup(path);
         file->name = file->path + strlen(path) - strlen(name);
 
-        r = source_read_unit(path, &file->file, &diag);
+        r = source_read_unit(path, walk->variables, &file->file, &diag);
         if (r != 0) {
                 faults_add(walk->faults, path, "%s", r < 0 ? diag.message : "it leads to no file");
                 return 0;
@@ -156,7 +157,8 @@ static int read_drop_ins(Walk *walk, const char *path, const char *name, const L
         _cleanup_(freep) char *owner = xstrndup(name, strlen(name) - strlen(".d"));
 
         xstrlist_add_once(places, level->path);
-        return source_read_drop_ins(path, owner, &walk->tree->drop_ins, walk->faults);
+        return source_read_drop_ins(path, owner, walk->variables, &walk->tree->drop_ins,
+                                    walk->faults);
 }
 
 static int read_folder(Walk *walk, const char *path, const struct stat *status, const Level *outer);
@@ -276,8 +278,8 @@ static int read_folder(Walk *walk, const char *path, const struct stat *status,
         return r;
 }
 
-int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults) {
-        Walk walk = { .tree = ret_tree, .faults = ret_faults };
+int tree_read(const char *path, const Variables *variables, Tree *ret_tree, StrList *ret_faults) {
+        Walk walk = { .tree = ret_tree, .faults = ret_faults, .variables = variables };
         struct stat status;
 
         if (stat(path, &status) < 0) {

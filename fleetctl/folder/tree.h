@@ -7,6 +7,7 @@
 
 #include "fleetctl/folder/drop-ins.h"
 #include "lib/base/collections/strlist.h"
+#include "lib/model/record/variables.h"
 #include "lib/unit/unit-file.h"
 
 enum {
@@ -53,7 +54,7 @@ void tree_done(Tree *tree);
 /* Read the folder at `path`, with the folders in it. What cannot be read is appended to
  * `ret_faults`. Returns 0, or -E2BIG if a limit ended the search, which is one of the
  * faults. The caller calls tree_done(), even after an error. */
-int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults);
+int tree_read(const char *path, const Variables *variables, Tree *ret_tree, StrList *ret_faults);
 
 /* Is this file ignored in spite of its suffix? Others use podman's, too: eth0.network of
  * systemd-networkd, manual.pod, disk.image. */

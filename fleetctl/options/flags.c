@@ -158,6 +158,9 @@ static int flag_set(const Flag *flag, const char *text, Options *options) {
         case FLAG_OPTIONAL:
                 *(const char **)field = text;
                 return 0;
+        case FLAG_LIST:
+                xstrlist_add(field, text);
+                return 0;
         case FLAG_ARGUMENT:
                 break;
         }

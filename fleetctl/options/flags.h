@@ -17,6 +17,7 @@ typedef enum FlagKind {
         FLAG_FORMAT,   /* "table" or "json"; bool, true for json */
         FLAG_STRING,   /* any text; const char * */
         FLAG_OPTIONAL, /* no value, which counts as "", or =TEXT; const char * */
+        FLAG_LIST,     /* any text, and may be repeated; StrList */
         FLAG_ARGUMENT, /* its value is an argument of the command; no field */
 } FlagKind;
 
@@ -48,6 +49,7 @@ typedef struct FlagTable {
         .kind = _Generic((Options){ 0 }.field,                  \
                          bool: FLAG_BOOL,                       \
                          Count: FLAG_COUNT,                     \
+                         StrList: FLAG_LIST,                    \
                          uint64_t: FLAG_SECONDS,                \
                          const char *: FLAG_STRING)
 /* clang-format on */

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
+
 /* A whole number, and whether the user gave one. */
 typedef struct Count {
         uint64_t value;
@@ -52,18 +54,20 @@ typedef struct Options {
         bool sign;            /* accepted and ignored, as fleet 1.0 did */
 
         /* plan, apply, rollback */
-        const char *set;       /* name of the folder's set; NULL = what the folder says */
-        const char *take_from; /* another set, whose units may be taken over; or NULL */
-        const char *prune;     /* destroy what the folder lacks: NULL = no, "" or "all" */
-        const char *out;       /* file for the plan, or NULL */
-        const char *by;        /* author of new content; NULL = the user */
-        Count canary;          /* how many instances of each service to update */
-        Count to;              /* number of the version to return to */
-        Count release;         /* number of the release to return to */
-        bool show_values;      /* show the values of directives, too */
-        bool exit_code;        /* exit with 3 if there is something to do */
-        bool exact;            /* return to the whole release, not only to its contents */
-        bool no_revert;        /* leave a unit that failed as it is */
+        const char *set;         /* name of the folder's set; NULL = what the folder says */
+        const char *take_from;   /* another set, whose units may be taken over; or NULL */
+        const char *prune;       /* destroy what the folder lacks: NULL = no, "" or "all" */
+        const char *out;         /* file for the plan, or NULL */
+        const char *by;          /* author of new content; NULL = the user */
+        Count canary;            /* how many instances of each service to update */
+        Count to;                /* number of the version to return to */
+        Count release;           /* number of the release to return to */
+        bool show_values;        /* show the values of directives, too */
+        bool exit_code;          /* exit with 3 if there is something to do */
+        StrList vars, var_files; /* owned; "NAME=VALUE", and files of such lines */
+        bool print;              /* print the login, and save nothing */
+        bool exact;              /* return to the whole release, not only to its contents */
+        bool no_revert;          /* leave a unit that failed as it is */
 
         /* drain, rebalance, reboot */
         const char *automatic; /* "on", "off", or NULL */

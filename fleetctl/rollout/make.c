@@ -61,7 +61,8 @@ static bool raises_stakes(const Change *change) {
         if (change->is_begun && change->kind == CHANGE_CONTENT)
                 return true;
         if (change->kind == CHANGE_PRUNE)
-                return unit_desired(change->current) != JOB_STATE_INACTIVE;
+                return unit_desired(change->current) != JOB_STATE_INACTIVE ||
+                       change_is_swapped_out(change);
         if ((change->kind == CHANGE_CONTENT && change->runs) || change->differs)
                 return true;
         /* A unit that has failed must not pass the next time just because it is not watched. */

@@ -237,15 +237,16 @@ static void act_meanwhile(void *userdata) {
  * must not hold that up, nor be waited for twice. The leader's log must not get them, since they may
  * have secrets. */
 static void show_failures(Run *run) {
-        const UpdateRecord *update = run->rollout.policy->update;
+        UpdateRecord *update = run->rollout.policy->update;
 
-        if (update && update->n_tries > 0)
-                return;
         while (run->n_failures_shown < run->n_failures) {
                 const Failure *failure = &run->failures[run->n_failures_shown++];
 
-                if (!tail_print_failure(run->cli, failure->unit, failure->machine_id, run->began_us,
-                                        act_meanwhile, run))
+                if (update && update->n_tries > 0)
+                        xstrlist_addf(&update->failures, "%s %s", failure->unit,
+                                      failure->machine_id);
+                else if (!tail_print_failure(run->cli, failure->unit, failure->machine_id,
+                                             run->began_us, act_meanwhile, run))
                         run->n_failures_shown = RUN_FAILURES_MAX;
         }
 }

@@ -289,12 +289,54 @@ static void check_labels(const char *name, const UnitFile *file, StrList *ret_wa
                         labels.name);
 }
 
-/* Only root can enter the folder of attached files. The prefixes + and ! run a command as root. */
-static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
+static bool has_own_user(const UnitFile *file) {
         const char *user = unit_file_get_last(file, "Service", "User");
 
-        if (user ? STREQ_ANY(user, "root", "0")
-                 : !unit_file_is_true(file, "Service", "DynamicUser"))
+        return user ? !STREQ_ANY(user, "root", "0")
+                    : unit_file_is_true(file, "Service", "DynamicUser");
+}
+
+bool unit_check_is_root(const char *name, const UnitFile *file) {
+        FOREACH_OPTION (option, file, "Container", NULL)
+                if (strstr(option->value, "--privileged") || strstr(option->value, "--pid=host") ||
+                    (streq(option->name, "AddCapability") &&
+                     (strcasestr(option->value, "SYS_") || strcasestr(option->value, "all"))) ||
+                    (streq(option->name, "Volume") &&
+                     (begins_with(option->value, "/:") || strstr(option->value, ".sock:"))))
+                        return true;
+        return quadlet_kind(name) == QUADLET_NONE && !has_own_user(file);
+}
+
+/* What looks like a variable, and is none. "$$" is for a shell. */
+static void check_variables(const UnitFile *file, StrList *ret_warnings) {
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
+                const char *name = variables_next_use(option->value),
+                           *dollar = strstr(option->value, "${");
+
+                if (name)
+                        add(ret_warnings,
+                            "%.100s= has {{%.*s}}, which stays as it is: declare the variable in fleet.set, and apply the folder",
+                            option->name, (int)variable_name_bytes(name), name);
+                if (dollar && (dollar == option->value || dollar[-1] != '$') &&
+                    begins_with(dollar + 2 + variable_name_bytes(dollar + 2), ":-"))
+                        add(ret_warnings,
+                            "%.100s= has a default in Compose's form ${NAME:-VALUE}, which systemd does not expand: write NAME=VALUE in fleet.set, and {{NAME}} here",
+                            option->name);
+        }
+}
+
+/* Attached files are not executable, and /run often forbids that, too. */
+static void check_attached_program(const UnitFile *file, StrList *ret_warnings) {
+        FOREACH_OPTION_IN_FORCE (option, file, "Service", "ExecStart")
+                if (begins_with(option->value + strspn(option->value, "-@:+!\""),
+                                "/run/fleet/files/"))
+                        add(ret_warnings, "%s",
+                            "ExecStart= cannot run an attached file: put its interpreter first, such as /bin/sh, or fetch a program as docs/deploy.md shows");
+}
+
+/* Only root can enter the folder of attached files. The prefixes + and ! run a command as root. */
+static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
+        if (!has_own_user(file))
                 return;
         FOREACH_OPTION (option, file, "Service", NULL) {
                 if (!begins_with(option->name, "Exec") ||
@@ -353,6 +395,8 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
 
         check_dependencies(file, ret_warnings);
         check_labels(name, file, ret_warnings);
+        check_variables(file, ret_warnings);
+        check_attached_program(file, ret_warnings);
         check_exclusive(name, file, ret_warnings);
         check_empty_boolean(file, "Exclusive", ret_warnings);
         check_empty_boolean(file, "Global", ret_warnings);

@@ -29,6 +29,9 @@ void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_wa
  * name: what the server would refuse, and values in [X-Fleet] that can never apply. */
 void unit_check(const char *name, const UnitFile *file, StrList *ret_findings);
 
+/* Does its program run with root's rights on the machine, as far as the file shows? */
+bool unit_check_is_root(const char *name, const UnitFile *file);
+
 /* --- analyze.c: checks unit files with systemd-analyze(1). */
 
 enum {
@@ -63,6 +66,9 @@ typedef struct Services {
  * without values. */
 void services_add(Services *services, const Folder *folder, const FolderUnit *unit,
                   StrList *ret_findings);
+
+/* The same for a unit of systemd's own, whose content is written as it is. */
+void services_add_plain(Services *services, const FolderUnit *unit, StrList *ret_findings);
 
 /* Append a line of analyze_units(), unless the list has it. If it is about a line of a service, it
  * gets the Quadlet file and the name of the option instead. */

@@ -230,6 +230,21 @@ void services_add(Services *services, const Folder *folder, const FolderUnit *un
                 faults_add(ret_findings, unit->path, "cannot make its service: %s", strerror(-r));
 }
 
+void services_add_plain(Services *services, const FolderUnit *unit, StrList *ret_findings) {
+        _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
+        char path[PATH_MAX];
+        int r = make_directory(services) ?: unit_file_print(unit->file, &text);
+
+        r = r
+                    ?: file_write(task_join(services->directory, ".", unit->name, path), text.data,
+                                  text.n_bytes, 0600);
+        if (r < 0)
+                faults_add(ret_findings, unit->path, "cannot write it for systemd-analyze: %s",
+                           strerror(-r));
+        else
+                xstrlist_add(&services->paths, path);
+}
+
 /* "Restart=: ", for the option at this line of a file; empty if there is none. */
 static void name_option(const char *path, unsigned long line, Diag *ret_label) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;

@@ -30,6 +30,7 @@ static const struct {
         [FEATURE_ACCESS] = { LEVEL_2_1, "tokens, roles and revocations" },
         [FEATURE_RELEASES] = { LEVEL_2_2, "releases" },
         [FEATURE_SERVICE_LIST] = { LEVEL_2_2, "list-services" },
+        [FEATURE_DEPLOY] = { LEVEL_2_3, "deployments and registry logins" },
         [FEATURE_UPDATES] = { LEVEL_2_3, "stored updates" },
 };
 
@@ -69,7 +70,7 @@ static bool has_service_options(const UnitFile *file) {
 
 Feature feature_of_content(const UnitFile *file) {
         if (secret_is_used(file))
-                return FEATURE_SECRETS;
+                return secret_has_login(file) ? FEATURE_DEPLOY : FEATURE_SECRETS;
         if (has_service_options(file))
                 return FEATURE_SERVICES;
         if (attached_has_paths(file))

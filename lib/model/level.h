@@ -70,6 +70,7 @@ typedef enum Feature {
         FEATURE_HISTORY,
         FEATURE_RELEASES,
         FEATURE_SERVICE_LIST,
+        FEATURE_DEPLOY,
         FEATURE_UPDATES,
 } Feature;
 

@@ -82,11 +82,15 @@ static UnitChange option_change(const UnitOption *option, const StrList *reload_
 /* Which options a comparison looks at. */
 typedef struct Filter {
         bool (*counts)(const UnitOption *option, const struct Filter *filter);
-        UnitChange least;  /* for costs_enough() */
-        StrList reload_on; /* likewise */
+        UnitChange least;         /* for costs_enough() */
+        StrList reload_on;        /* likewise */
+        const UnitFile *new_file; /* likewise, or NULL */
 } Filter;
 
 static bool costs_enough(const UnitOption *option, const Filter *filter) {
+        /* Only the next pull needs a login. */
+        if (filter->new_file && secret_pins_login(filter->new_file, option))
+                return filter->least <= UNIT_CHANGE_RELOAD;
         return option_change(option, &filter->reload_on) >= filter->least;
 }
 
@@ -153,7 +157,7 @@ static bool leaves_limit(const UnitFile *old_file, const UnitFile *new_file) {
 }
 
 UnitChange unit_file_change(const UnitFile *old_file, const UnitFile *new_file) {
-        Filter filter = { costs_enough, UNIT_CHANGE_RESTART };
+        Filter filter = { costs_enough, UNIT_CHANGE_RESTART, .new_file = new_file };
 
         if (leaves_limit(old_file, new_file) || health_check_differs(old_file, new_file))
                 return UNIT_CHANGE_RESTART;

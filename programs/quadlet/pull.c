@@ -7,6 +7,7 @@
 
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
+#include "lib/host/files/secret-files.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/unit-name.h"
 #include "machine/podman.h"
@@ -113,6 +114,20 @@ static StrList read_list(Command *command, const char *section, const char *name
         return words;
 }
 
+/* That of the unit also serves for the images that it names. */
+static void add_login(Command *command) {
+        _cleanup_(secret_uses_done) SecretUses uses = { 0 };
+        const Source *unit = command->task->sources;
+        char path[PATH_MAX];
+
+        command->error = command->error ?: secret_uses_read(unit->file, &uses, NULL);
+        for (size_t i = 0; i < uses.n_items; i++)
+                if (uses.items[i].form == SECRET_LOGIN)
+                        add(command, uses.items[i].target,
+                            secret_files_path(command->task->files_directory, unit->service.text,
+                                              &uses.items[i], path));
+}
+
 static void add_program(Command *command) {
         _cleanup_(strlist_done) StrList variables = read_list(command, "Service", "Environment");
         _cleanup_(strlist_done)
@@ -124,6 +139,7 @@ static void add_program(Command *command) {
         for (size_t i = 0; i < variables.n_items; i++)
                 if (strchr(variables.items[i], '=') && !begins_with(variables.items[i], "PATH="))
                         add(command, NULL, variables.items[i]);
+        add_login(command);
         add(command, NULL, "podman");
         for (size_t i = 0; i < modules.n_items; i++)
                 add(command, "--module", modules.items[i]);

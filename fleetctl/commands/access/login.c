@@ -189,6 +189,42 @@ static void report_other_address(const Attempt *attempt, const char *given) {
                         host, attempt->grant.host, host);
 }
 
+static int redeem(Attempt *attempt, const Cli *cli) {
+        return pki_request(&(PkiRequest){ .kind = PKI_PERSON,
+                                          .authorities = &(StrList){ cli->args.items, 1 },
+                                          .key = attempt->key,
+                                          .token = &attempt->token,
+                                          .retry_for_us = RETRY_FACTOR * US_PER_MS *
+                                                          cli->options.request_timeout_ms },
+                           &attempt->grant, &attempt->diag);
+}
+
+/* Such a login never learns other endpoints, so it gets those of the machines with the authority. */
+static int print_line(Attempt *attempt, const Cli *cli) {
+        _cleanup_(strlist_done) StrList endpoints = { 0 };
+        _cleanup_(pki_secret_freep) char *line = NULL;
+        _cleanup_(freep) char *list = NULL;
+        const PkiGrant *grant = &attempt->grant;
+        const int r = pki_key_new(&attempt->key) ?: redeem(attempt, cli);
+
+        if (r != 0)
+                return r;
+        xstrlist_addf(&endpoints, "https://%s", address_join_port(grant->host, API_PORT).text);
+        for (size_t i = 0; i < grant->authorities.n_items; i++) {
+                _cleanup_(freep) char *host = NULL;
+
+                if (pki_address_parse(grant->authorities.items[i], &host, NULL, NULL) == 0 &&
+                    !streq(host, grant->host))
+                        xstrlist_addf(&endpoints, "https://%s",
+                                      address_join_port(host, API_PORT).text);
+        }
+        list = must_have(strlist_join(&endpoints, "\n"));
+        line = login_to_line(
+                (const char *[]){ attempt->key, grant->certificate, grant->machines_ca, list });
+        (void)puts(line);
+        return 0;
+}
+
 static int log_in(Attempt *attempt, const Cli *cli) {
         _cleanup_(strlist_done) StrList names = { 0 };
         const Options *options = &cli->options;
@@ -201,13 +237,7 @@ static int log_in(Attempt *attempt, const Cli *cli) {
         if (r != 0)
                 return r;
 
-        r = pki_request(&(PkiRequest){ .kind = PKI_PERSON,
-                                       .authorities = &(StrList){ cli->args.items, 1 },
-                                       .key = attempt->key,
-                                       .token = &attempt->token,
-                                       .retry_for_us = RETRY_FACTOR * US_PER_MS *
-                                                       options->request_timeout_ms },
-                        &attempt->grant, &attempt->diag);
+        r = redeem(attempt, cli);
         if (r == 0)
                 r = options->cluster && *options->cluster ? take_given_name(attempt, options)
                                                           : choose_name(attempt, &names);
@@ -268,10 +298,10 @@ static int run_login(Cli *cli) {
                 r = read_token(cli, &attempt.token, &attempt.diag);
         if (r == -EINVAL)
                 return cli_fail_usage(cli, r, &attempt.diag);
-        if (r == 0)
-                r = log_in(&attempt, cli);
-        if (r == 0)
-                r = conclude(&attempt, cli);
+        if (r == 0 && cli->options.print)
+                r = print_line(&attempt, cli);
+        else if (r == 0)
+                r = log_in(&attempt, cli) ?: conclude(&attempt, cli);
         return r < 0 ? cli_fail_escaped("Cannot log in", r, &attempt.diag) : EXIT_OK;
 }
 
@@ -280,12 +310,15 @@ static const Flag login_rows[] = {
           .metavar = "FILE",
           .help = "Read the token from this file",
           FLAG_SETS(token_file) },
+        { .name = "print",
+          .help = "Save nothing, and print the login as one line, for FLEETCTL_LOGIN in a CI job",
+          FLAG_SETS(print) },
         FORCE_FLAG("Replace the login that --cluster names, even if it is another's"),
 };
 
 const Command cmd_login = {
         .name = "login",
-        .usage = "[--cluster=NAME] [--force] [--token-file=FILE] ADDRESS [TOKEN]",
+        .usage = "[--cluster=NAME] [--force] [--print] [--token-file=FILE] ADDRESS [TOKEN]",
         .summary = "Log in to a cluster with an invitation",
         .description = "Makes a key, which never leaves this workstation, and gets a\n"
                        "certificate for it. Other commands then use and renew it. Without\n"

@@ -6,8 +6,10 @@
 
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/commands/list/listing.h"
+#include "fleetctl/folder/folder.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
@@ -32,7 +34,7 @@ static int check_name(const char *name, Diag *diag) {
 
 static int parse_role(const char *word, Role *ret_role, Diag *diag) {
         *ret_role = role_from_string(word);
-        if (*ret_role == _ROLE_MAX || *ret_role == ROLE_NONE)
+        if (*ret_role == _ROLE_MAX || *ret_role < ROLE_VIEW)
                 return diag_set(diag, -EINVAL, "the role must be view, operate or admin");
         return 0;
 }
@@ -93,6 +95,9 @@ static void append_role(Cell *cell, const void *row) {
 
         if (key->revoked_s == 0)
                 cell_append(cell, role_to_string(key->role));
+        for (size_t i = 0; key->revoked_s == 0 && key->role == ROLE_DEPLOY && i < key->sets.n_items;
+             i++)
+                cell_printf(cell, "%c%s", i == 0 ? ':' : ',', key->sets.items[i]);
 }
 
 static void append_state(Cell *cell, const void *row) {
@@ -381,6 +386,11 @@ static int create_and_print(Cli *cli, TokenRequest request) {
         (void)date_format(entry.token.expires_s, date);
         if (cli->options.quiet)
                 (void)puts(text);
+        else if (request.token.role == ROLE_DEPLOY)
+                (void)printf(
+                        "Invited %s with the role deploy. The invitation works once, until %s.\n"
+                        "Run this, and store its output as the CI job's secret FLEETCTL_LOGIN:\n    fleetctl login --print %s %s\n",
+                        request.token.name, date, address, text);
         else if (request.token.kind == HOLDER_PERSON)
                 (void)printf("Invited %s with the role %s. The invitation works once, until %s.\n"
                              "On the workstation, run:\n    fleetctl login %s %s\n",
@@ -402,10 +412,21 @@ static int create_and_print(Cli *cli, TokenRequest request) {
 
 static int run_invite(Cli *cli) {
         TokenRequest request = { .token = { .kind = HOLDER_PERSON, .name = cli->args.items[0] } };
+        _cleanup_(freep) char *sets = xstrdup_optional(cli->options.set);
+        _cleanup_(strlist_done) StrList names = { 0 };
         Diag diag = { 0 };
-        int r = check_name(request.token.name, &diag)
-                        ?: parse_role(cli->options.role, &request.token.role, &diag);
+        int r = check_name(request.token.name, &diag);
 
+        request.token.role = role_from_string(cli->options.role);
+        if (r == 0 && (request.token.role == ROLE_DEPLOY) != !!sets)
+                r = diag_set(&diag, -EINVAL, "--role=deploy and --set go together");
+        if (r == 0 && !sets)
+                r = parse_role(cli->options.role, &request.token.role, &diag);
+        for (char *rest = sets, *name; r == 0 && (name = strsep(&rest, ","));) {
+                r = set_name_check(name, &diag);
+                xstrlist_add(&names, name);
+        }
+        request.token.sets = names;
         return r < 0 ? cli_fail_usage(cli, r, &diag) : create_and_print(cli, request);
 }
 
@@ -416,10 +437,14 @@ static int run_create(Cli *cli) {
 }
 
 static const Flag create_rows[] = {
+        { .name = "set",
+          .metavar = "NAMES",
+          .help = "The sets of --role=deploy, separated by commas",
+          FLAG_SETS(set) },
         { .name = "role",
           .metavar = "ROLE",
           .fallback = "view",
-          .help = "What the person may do: view, operate or admin",
+          .help = "What the person may do: view, operate, admin or deploy",
           FLAG_SETS(role) },
         { .name = "expires",
           .metavar = "TIME",
@@ -432,11 +457,11 @@ static const Flag create_rows[] = {
           FLAG_SETS(store) },
 };
 static const FlagTable invite_flags = { create_rows, ELEMENTSOF(create_rows) - 1 };
-static const FlagTable create_flags = { create_rows + 1, ELEMENTSOF(create_rows) - 1 };
+static const FlagTable create_flags = { create_rows + 2, ELEMENTSOF(create_rows) - 2 };
 
 const Command cmd_invite = {
         .name = "invite",
-        .usage = "[--role=ROLE] [--expires=TIME] [-q] NAME",
+        .usage = "[--role=ROLE] [--set=NAMES] [--expires=TIME] [-q] NAME",
         .summary = "Invite a person, and print their login command",
         .description = "The invitation works once, for one workstation. Invite the same\n"
                        "name again for another workstation, or after a key was lost. The\n"

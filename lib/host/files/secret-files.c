@@ -276,6 +276,8 @@ static int print_drop_in(const char *files_directory, const char *service, const
                         r = buf_printf(out, "LoadCredential=%s:%s\n", use->target, path);
                 else if (use->form == SECRET_VARIABLE)
                         r = buf_printf(out, "EnvironmentFile=%s\n", path);
+                else if (use->form == SECRET_LOGIN)
+                        r = buf_printf(out, "Environment=%s=%s\n", use->target, path);
         }
         return r;
 }

@@ -27,6 +27,7 @@ static const Field token_request_fields[] = {
         { "kind", MEMBER_WORD(TokenRequest, token.kind) },
         { "name", MEMBER(TokenRequest, token.name) },
         { "role", MEMBER_WORD(TokenRequest, token.role) },
+        { "sets", MEMBER(TokenRequest, token.sets) },
         { "store", MEMBER(TokenRequest, token.is_for_store) },
         { "ttl", MEMBER(TokenRequest, ttl_s) },
 };
@@ -46,6 +47,7 @@ static const Field token_fields[] = {
         { "pin", MEMBER(TokenEntry, pin) },
         { "revoked", MEMBER(TokenEntry, token.is_revoked) },
         { "role", MEMBER_WORD(TokenEntry, token.role) },
+        { "sets", MEMBER(TokenEntry, token.sets) },
         { "store", MEMBER(TokenEntry, token.is_for_store) },
         { "usedBy", MEMBER(TokenEntry, token.used_by) },
 };
@@ -73,6 +75,7 @@ const Schema discard_request_schema = { SCHEMA(DiscardRequest, discard_fields) }
 
 static const Field key_fields[] = {
         { "by", MEMBER(KeyEntry, key.by) },
+        { "expires", MEMBER(KeyEntry, key.expires_s) },
         { "fingerprint", MEMBER(KeyEntry, fingerprint), FIELD_REQUIRED },
         { "hostname", MEMBER(KeyEntry, key.hostname) },
         { "issued", MEMBER(KeyEntry, key.issued_s) },
@@ -80,6 +83,7 @@ static const Field key_fields[] = {
         { "name", MEMBER(KeyEntry, key.name) },
         { "revoked", MEMBER(KeyEntry, key.revoked_s) },
         { "role", MEMBER_WORD(KeyEntry, key.role) },
+        { "sets", MEMBER(KeyEntry, key.sets) },
 };
 const Schema key_entry_schema = { SCHEMA(KeyEntry, key_fields), "a key",
                                   LINKS({ "kind", .words = &holder_kind_words },
@@ -118,6 +122,7 @@ static const Field key_request_fields[] = {
         { "hash", MEMBER(KeyRequest, hash) },
         { "hostname", MEMBER(KeyRequest, hostname) },
         { "kind", MEMBER_WORD(KeyRequest, kind) },
+        { "lifetime", MEMBER(KeyRequest, lifetime_s) },
         { "name", MEMBER(KeyRequest, name) },
         { "store", MEMBER(KeyRequest, is_for_store) },
         { "token", MEMBER(KeyRequest, token) },
@@ -148,7 +153,7 @@ const Schema revocation_request_schema = { SCHEMA(RevocationRequest, revocation_
 static int role_finish(void *value, Diag *diag) {
         const RoleRequest *request = value;
 
-        if (request->role == ROLE_NONE)
+        if (request->role < ROLE_VIEW)
                 return diag_set(diag, -EBADMSG, "\"role\" must be view, operate or admin");
         return 0;
 }

@@ -15,7 +15,7 @@ enum {
 
 /* The body of PUT tokens/ID. */
 typedef struct TokenRequest {
-        TokenRecord token; /* only hash, kind, name, role and is_for_store */
+        TokenRecord token; /* only hash, kind, name, role, sets and is_for_store */
         uint64_t ttl_s;    /* 0 = TOKEN_TTL_DEFAULT_S */
 } TokenRequest;
 DECLARE_ENTITY(TokenRequest, token_request)
@@ -64,6 +64,7 @@ typedef struct KeyRequest {
         const char *hostname; /* of a machine; optional */
         const char *token;    /* for a redemption: the token's ID... */
         const char *hash;     /* ...and the hash of its secret */
+        uint64_t lifetime_s;  /* of the certificate; 0 = not known */
         bool is_for_store;    /* the machine asks to become a member of the store */
 } KeyRequest;
 DECLARE_ENTITY(KeyRequest, key_request)
@@ -78,7 +79,7 @@ DECLARE_ENTITY(RevocationRequest, revocation_request)
 
 /* The body of PUT users/NAME. */
 typedef struct RoleRequest {
-        Role role; /* never ROLE_NONE */
+        Role role; /* at least ROLE_VIEW */
 } RoleRequest;
 DECLARE_ENTITY(RoleRequest, role_request)
 

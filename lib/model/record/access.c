@@ -11,10 +11,8 @@
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
 static const FieldWord roles[_ROLE_MAX] = {
-        [ROLE_NONE] = "none",
-        [ROLE_VIEW] = "view",
-        [ROLE_OPERATE] = "operate",
-        [ROLE_ADMIN] = "admin",
+        [ROLE_NONE] = "none",       [ROLE_DEPLOY] = "deploy", [ROLE_VIEW] = "view",
+        [ROLE_OPERATE] = "operate", [ROLE_ADMIN] = "admin",
 };
 const FieldWords role_words = { roles, _ROLE_MAX, "must be view, operate or admin" };
 
@@ -77,6 +75,9 @@ int token_record_finish(void *value, Diag *diag) {
                         PERSON_NAME_MAX_BYTES);
         if (token->role == ROLE_NONE)
                 return diag_set(diag, -EBADMSG, "\"role\" must be view, operate or admin");
+        if ((token->role == ROLE_DEPLOY) != (token->sets.n_items > 0))
+                return diag_set(diag, -EBADMSG,
+                                "the role deploy needs \"sets\", and no other has any");
         return 0;
 }
 
@@ -89,6 +90,7 @@ static const Field token_fields[] = {
         { "name", MEMBER(TokenRecord, name) },
         { "revoked", MEMBER(TokenRecord, is_revoked) },
         { "role", MEMBER_WORD(TokenRecord, role) },
+        { "sets", MEMBER(TokenRecord, sets) },
         { "store", MEMBER(TokenRecord, is_for_store) },
         { "usedBy", MEMBER(TokenRecord, used_by) },
 };
@@ -107,10 +109,15 @@ static int key_finish(void *value, Diag *diag) {
 }
 
 static const Field key_fields[] = {
-        { "by", MEMBER(KeyRecord, by) },           { "hostname", MEMBER(KeyRecord, hostname) },
-        { "issued", MEMBER(KeyRecord, issued_s) }, { "kind", MEMBER_WORD(KeyRecord, kind) },
-        { "name", MEMBER(KeyRecord, name) },       { "revoked", MEMBER(KeyRecord, revoked_s) },
+        { "by", MEMBER(KeyRecord, by) },
+        { "expires", MEMBER(KeyRecord, expires_s) },
+        { "hostname", MEMBER(KeyRecord, hostname) },
+        { "issued", MEMBER(KeyRecord, issued_s) },
+        { "kind", MEMBER_WORD(KeyRecord, kind) },
+        { "name", MEMBER(KeyRecord, name) },
+        { "revoked", MEMBER(KeyRecord, revoked_s) },
         { "role", MEMBER_WORD(KeyRecord, role) },
+        { "sets", MEMBER(KeyRecord, sets) },
 };
 const Schema key_record_schema = { SCHEMA(KeyRecord, key_fields), .finish = key_finish,
                                    LINKS({ "kind", .words = &holder_kind_words },

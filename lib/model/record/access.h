@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 
 enum {
@@ -12,12 +13,14 @@ enum {
         TOKEN_ID_MAX_BYTES = 32,    /* lower-case letters and digits */
         PERSON_NAME_MAX_BYTES = 64, /* the longest common name of a certificate */
         TOKENS_MAX = 1024,          /* records under token/ */
+        KEY_WARNING_S = 30 * 86400, /* before a certificate expires that is never renewed */
         KEYS_MAX = 16384,           /* records under key/, revoked ones included */
 };
 
-/* What a client may do. Each role includes those before it. */
+/* What a client may do. From ROLE_VIEW on, each role includes those before it. */
 typedef enum Role {
         ROLE_NONE,
+        ROLE_DEPLOY,  /* only what a route explicitly admits, for the sets of its key */
         ROLE_VIEW,    /* reads */
         ROLE_OPERATE, /* starts, stops and restarts stored units; sends no content */
         ROLE_ADMIN,   /* does everything, and so is root on every machine */
@@ -54,6 +57,7 @@ typedef struct TokenRecord {
         const char *hash; /* of its secret; no route returns it */
         HolderKind kind;  /* never HOLDER_UNKNOWN */
         Role role;        /* of an invitation */
+        StrList sets;     /* of one with ROLE_DEPLOY */
         const char *name; /* of an invitation; else NULL */
         const char *by;   /* who created it, or NULL */
         uint64_t created_s, expires_s;
@@ -71,10 +75,12 @@ DECLARE_RECORD(TokenRecord, token_record)
 typedef struct KeyRecord {
         HolderKind kind;
         Role role;            /* of a person; it does not count once the key is revoked */
+        StrList sets;         /* those of ROLE_DEPLOY */
         const char *name;     /* the person's, or the machine's ID */
         const char *hostname; /* of a machine, when it joined */
         const char *by;       /* who created the token; once revoked, who did that */
         uint64_t issued_s;
+        uint64_t expires_s; /* of ROLE_DEPLOY, whose certificate is never renewed; else 0 */
         uint64_t revoked_s; /* 0 = it is not revoked */
 } KeyRecord;
 DECLARE_RECORD(KeyRecord, key_record)

@@ -47,8 +47,11 @@ static const Field release_fields[] = {
         { "at", MEMBER(Release, at_s) },
         { "by", MEMBER(Release, by) },
         { "commit", MEMBER(Release, commit) },
+        { "deployable", MEMBER(Release, variables.deployable) },
         { "number", MEMBER(Release, number) },
         { "outcome", MEMBER_WORD(Release, outcome), FIELD_ALWAYS },
+        { "uses", MEMBER(Release, variables.uses) },
+        { "variables", MEMBER(Release, variables.values) },
 };
 static const Schema release_schema = { SCHEMA(Release, release_fields), "a release",
                                        LINKS({ "outcome", .words = &outcome_words }) };
@@ -115,6 +118,12 @@ const Release *releases_complete(const ReleasesRecord *record, size_t first) {
                 if (record->releases[i].outcome == RELEASE_COMPLETE)
                         return &record->releases[i];
         return NULL;
+}
+
+const Release *releases_present(const ReleasesRecord *record) {
+        const Release *latest = releases_find(record, record->to);
+
+        return latest && latest->outcome != RELEASE_FAILED ? latest : releases_complete(record, 0);
 }
 
 int releases_add(ReleasesRecord *record, const Release *release) {

@@ -3,6 +3,7 @@
 
 /* The numbered releases of a set (docs/updates.md), and what follows from them. Pure. */
 
+#include "lib/model/record/variables.h"
 #include "lib/model/record/versions.h"
 
 /* The limits of the record. */
@@ -41,6 +42,7 @@ typedef struct Release {
         const char *by;     /* or NULL */
         const char *commit; /* of the folder, with "-dirty" if that had other changes; or NULL */
         ReleaseOutcome outcome;
+        Variables variables;
 } Release;
 
 /* Append its commit as people write it: "3f2a1c9", "3f2a1c9-dirty", or nothing. Errors as
@@ -113,6 +115,10 @@ Release *releases_find(const ReleasesRecord *record, uint64_t number);
 /* Returns the newest complete release at index `first` or later, or NULL. With `first` = 1, that is
  * the destination of a rollback. */
 const Release *releases_complete(const ReleasesRecord *record, size_t first);
+
+/* The release whose variables are in force: that of the latest update or, if that has failed, the newest
+ * complete one. NULL if there is none. */
+const Release *releases_present(const ReleasesRecord *record);
 
 /* Put a copy in front, with the next number. Returns 0 or -ENOMEM. */
 int releases_add(ReleasesRecord *record, const Release *release);

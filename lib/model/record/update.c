@@ -14,6 +14,7 @@ static const FieldWord kinds[_UPDATE_KIND_MAX] = {
         [UPDATE_APPLY] = "apply",
         [UPDATE_ROLLBACK] = "rollback",
         [UPDATE_SECRET] = "secret",
+        [UPDATE_DEPLOY] = "deploy",
 };
 static const FieldWords kind_words = { kinds, _UPDATE_KIND_MAX, "is not the kind of an update" };
 
@@ -41,11 +42,14 @@ static const Field update_fields[] = {
         { "command", MEMBER(UpdateRecord, command) },
         { "covers", MEMBER(UpdateRecord, covers) },
         { "created", MEMBER(UpdateRecord, progress.has_created) },
-        { "description", MEMBER(UpdateRecord, description), FIELD_REQUIRED },
+        { "description", MEMBER(UpdateRecord, description) },
         { "error", MEMBER(UpdateRecord, error) },
         { "failed", MEMBER(UpdateRecord, progress.failed) },
+        { "failures", MEMBER(UpdateRecord, failures) },
         { "files", MEMBER(UpdateRecord, files) },
         { "kind", MEMBER_WORD(UpdateRecord, kind), FIELD_ALWAYS },
+        { "lines", MEMBER(UpdateRecord, n_lines) },
+        { "log", MEMBER(UpdateRecord, log) },
         { "nonce", MEMBER(UpdateRecord, nonce) },
         { "number", MEMBER(UpdateRecord, number) },
         { "outdated", MEMBER(UpdateRecord, is_outdated) },
@@ -64,6 +68,7 @@ static const Field update_fields[] = {
         { "taken", MEMBER(UpdateRecord, taken) },
         { "term", MEMBER(UpdateRecord, term) },
         { "tries", MEMBER(UpdateRecord, n_tries) },
+        { "variables", MEMBER(UpdateRecord, values) },
 };
 const Schema update_record_schema = {
         SCHEMA(UpdateRecord, update_fields), "an update", update_finish,
@@ -78,13 +83,22 @@ const Schema update_list_schema = { SCHEMA(UpdateList, list_fields),
 
 static const Field description_fields[] = {
         { "commit", MEMBER(UpdateDescription, commit) },
+        { "deployable", MEMBER(UpdateDescription, variables.deployable) },
         { "flags", MEMBER(UpdateDescription, flags) },
         { "secret", MEMBER(UpdateDescription, secret) },
         { "source", MEMBER(UpdateDescription, source) },
         { "units", MEMBER_ARRAY(UpdateDescription, units, n_units) },
+        { "uses", MEMBER(UpdateDescription, variables.uses) },
+        { "variables", MEMBER(UpdateDescription, variables.values) },
 };
 const Schema update_description_schema = { SCHEMA(UpdateDescription, description_fields),
                                            LINKS({ "units", .element = &unit_schema }) };
+
+static const Field deployment_fields[] = {
+        { "by", MEMBER(UpdateRecord, by) },
+        { "variables", MEMBER(UpdateRecord, values) },
+};
+const Schema deployment_schema = { SCHEMA(UpdateRecord, deployment_fields) };
 
 /* --- owners --- */
 

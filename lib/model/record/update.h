@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A stored update: an apply, a rollback or the rollout of a secret, which the cluster can finish without
+/* A stored update: an apply, a rollback, a deployment or the rollout of a secret, which the cluster can finish without
  * its client (docs/reference/updates.md). Pure.
  *
  *     running ─┬──────────────> complete, failed, canary
@@ -13,6 +13,7 @@
  * new term, and the API refuses the requests of earlier terms. */
 
 #include "lib/model/entity/entity.h"
+#include "lib/model/record/variables.h"
 
 /* The limits of updates. */
 enum {
@@ -20,6 +21,7 @@ enum {
         UPDATE_SILENCE_S = 9,   /* after this time without a write, the leader takes over */
         UPDATE_TRIES_MAX = 5,   /* how often it does so */
         UPDATES_ACTIVE_MAX = 32,
+        UPDATE_LOG_LINES = 100,
         UPDATES_KEPT = 16, /* of those that have ended */
 };
 
@@ -28,6 +30,7 @@ typedef enum UpdateKind {
         UPDATE_APPLY,
         UPDATE_ROLLBACK,
         UPDATE_SECRET,
+        UPDATE_DEPLOY, /* the leader runs it from the start, and it needs no description */
         _UPDATE_KIND_MAX,
 } UpdateKind;
 
@@ -82,11 +85,20 @@ typedef struct UpdateRecord {
         bool is_outdated;  /* it had ended when a later update covered one of its services */
         UpdateProgress progress;
 
+        /* For the client of a deployment. */
+        StrList values;   /* "NAME=VALUE" */
+        StrList log;      /* the last lines that its owners have printed... */
+        uint64_t n_lines; /* ...of this many */
+        StrList failures; /* "UNIT MACHINE": the copies whose journals tell why it has failed */
+
         /* Only in the API, when an update begins. */
         StrList covers;         /* all of its services, changed or not */
         bool has_stopped_other; /* another fleetctl was changing some of them until now */
 } UpdateRecord;
 DECLARE_RECORD(UpdateRecord, update_record)
+
+/* The body of POST deployments/SET: an UpdateRecord with only `by` and `values`. */
+extern const Schema deployment_schema;
 
 /* The answer of GET updates. */
 typedef struct UpdateList {
@@ -106,6 +118,7 @@ typedef struct UpdateDescription {
         const char *source; /* the folder, as the user has called it; or NULL */
         const char *commit; /* as in Release */
         const char *secret; /* of UPDATE_SECRET: its name */
+        Variables variables;
 } UpdateDescription;
 DECLARE_ENTITY(UpdateDescription, update_description)
 

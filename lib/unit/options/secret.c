@@ -240,6 +240,11 @@ static const char *read_setting(SecretUse *use, bool is_container, const char *k
                             streq(value, "env");
                 return NULL;
         }
+        if (!is_container && streq(key, "type") && streq(value, "registry")) {
+                use->form = SECRET_LOGIN;
+                memcpy(use->target, "REGISTRY_AUTH_FILE", sizeof("REGISTRY_AUTH_FILE"));
+                return NULL;
+        }
         if (streq(key, "target")) {
                 if (strlen(value) > SECRET_TARGET_MAX_BYTES)
                         return "the target is too long";
@@ -254,8 +259,9 @@ static const char *read_setting(SecretUse *use, bool is_container, const char *k
         if (is_container && streq(key, "mode"))
                 return read_number(value, 8, 0777, &use->mode) ? NULL
                                                                : "the mode must be from 0 to 0777";
-        return is_container ? "the settings are type=mount, type=env, target, uid, gid and mode"
-                            : "write NAME, NAME,target=CREDENTIAL or NAME,type=env,target=VARIABLE";
+        return is_container
+                       ? "the settings are type=mount, type=env, target, uid, gid and mode"
+                       : "write NAME, NAME,target=CREDENTIAL or NAME,type=env,target=VARIABLE or NAME,type=registry";
 }
 
 static const char *check_target(const SecretUse *use) {
@@ -354,6 +360,29 @@ int secret_uses_read(const UnitFile *file, SecretUses *ret_uses, Diag *diag) {
 void secret_uses_done(SecretUses *uses) {
         free(uses->items);
         *uses = (SecretUses){ 0 };
+}
+
+/* The forms in which the file uses this secret, or with NULL any: a bit for each. */
+static unsigned forms_of(const UnitFile *file, const char *name) {
+        _cleanup_(secret_uses_done) SecretUses uses = { 0 };
+        unsigned forms = 0;
+
+        if (secret_uses_read(file, &uses, NULL) < 0)
+                return 0;
+        FOREACH_IN_ARRAY (const SecretUse, use, uses.items, uses.n_items)
+                if (!name || streq(use->name, name))
+                        forms |= 1U << use->form;
+        return forms;
+}
+
+bool secret_has_login(const UnitFile *file) {
+        return forms_of(file, NULL) & (1U << SECRET_LOGIN);
+}
+
+bool secret_pins_login(const UnitFile *file, const UnitOption *option) {
+        SecretPin pin;
+
+        return secret_pin_read(option, &pin) && forms_of(file, pin.name) == 1U << SECRET_LOGIN;
 }
 
 static int check(const UnitFile *file, bool needs_pins, Diag *diag) {

@@ -29,6 +29,7 @@ typedef enum SecretForm {
         SECRET_VARIABLE,
         SECRET_CONTAINER_FILE,
         SECRET_CONTAINER_VARIABLE,
+        SECRET_LOGIN, /* the file with podman's logins to registries */
 } SecretForm;
 
 /* One use of a secret of the cluster. */
@@ -79,6 +80,12 @@ uint64_t secret_pinned(const UnitFile *file, const char *name);
 
 /* Does the file have a Secret= or SecretVersion= in [X-Fleet]? */
 bool secret_is_used(const UnitFile *file);
+
+/* Has it a use as SECRET_LOGIN? */
+bool secret_has_login(const UnitFile *file);
+
+/* Is this option the pin of a secret that the file uses only as SECRET_LOGIN? */
+bool secret_pins_login(const UnitFile *file, const UnitOption *option);
 
 /* Returns the version to pin for a name, or 0 if the cluster has no such secret. */
 typedef uint64_t (*SecretLookup)(const char *name, void *userdata);

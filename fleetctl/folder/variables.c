@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Variables are substituted in two passes. The first is made in each file as it is read, and leaves the
+ * deployable ones. Those follow in the finished units, when the values that run are known. */
+
+#include "fleetctl/alloc/alloc.h"
+#include "fleetctl/folder/folder.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/config-text.h"
+#include "lib/base/system/file.h"
+#include "lib/model/entity/service.h"
+
+enum { FILE_MAX_BYTES = 64 * 1024 };
+
+/* --- declarations and values --- */
+
+/* Turns a line of a .env file into "NAME=VALUE", in place. A value without quotes may be empty. */
+static int parse_line(char **line, bool *ret_is_quoted, Diag *diag) {
+        char *rest = *line + (begins_with(*line, "export ") ? strlen("export ") : 0);
+        char *name = text_trim(strsep(&rest, "=")), *out = name + strlen(name);
+        char quote;
+
+        if (!rest)
+                return diag_set(diag, -EINVAL, "write NAME=VALUE");
+        if (strstr(rest, " #") && !strchr("\"'", rest[strspn(rest, " \t")]))
+                *strstr(rest, " #") = '\0';
+        rest = text_trim(rest);
+        quote = *rest == '"' || *rest == '\'' ? *rest++ : '\0';
+        for (*out++ = '='; *rest && *rest != quote; rest++) {
+                if (quote == '"' && rest[0] == '\\' && rest[1] == 'n')
+                        break;
+                rest += quote == '"' && rest[0] == '\\' && rest[1] && strchr("\"\\$", rest[1]);
+                *out++ = *rest;
+        }
+        if (*rest != quote)
+                return diag_set(
+                        diag, -EINVAL,
+                        "a value cannot have a newline, so its quotes must end on its line");
+        rest += quote ? 1 + strspn(rest + 1, " \t") : 0;
+        if (*rest && *rest != '#')
+                return diag_set(diag, -EINVAL, "there is text after the closing quote");
+        *out = '\0';
+        *line = name;
+        *ret_is_quoted = quote;
+        return 0;
+}
+
+/* Returns -ENOENT if the variable is not declared. */
+static int assign(Variables *variables, const char *assignment, Diag *diag) {
+        const size_t n_name = strcspn(assignment, "=");
+        char **entry = variables_find(&variables->values, assignment);
+
+        if (!assignment[n_name])
+                return diag_set(diag, -EINVAL, "write NAME=VALUE");
+        if (!entry || variable_name_bytes(assignment) != n_name)
+                return diag_set(diag, -ENOENT, "fleet.set does not declare %.*s", (int)n_name,
+                                assignment);
+        if (strpbrk(assignment, "\n\r") || assignment[strlen(assignment) - 1] == '\\')
+                return diag_set(diag, -EINVAL,
+                                "the value of %.*s has a newline, or ends in a backslash",
+                                (int)n_name, assignment);
+        free(*entry);
+        *entry = xstrdup(assignment);
+        return 0;
+}
+
+/* The line without '=' is the name of the set. */
+static int on_declaration(char *line, unsigned number, void *userdata, Diag *diag) {
+        Variables *variables = userdata;
+        bool is_quoted = false;
+        size_t n_name;
+        int r = strchr(line, '=') ? parse_line(&line, &is_quoted, diag) : 1;
+
+        (void)number;
+        if (r != 0)
+                return r < 0 ? r : 0;
+        if (begins_with(line, "Deploy=")) {
+                for (char *rest = strchr(line, '=') + 1, *name; (name = strsep(&rest, " \t,"));)
+                        if (*name)
+                                xstrlist_add_once(&variables->deployable, name);
+                return 0;
+        }
+        n_name = variable_name_bytes(line);
+        if (n_name == 0 || line[n_name] != '=')
+                return diag_set(
+                        diag, -EINVAL,
+                        "the name of a variable has capitals, digits and \"_\", and begins with a capital");
+        if (variables_find(&variables->values, line))
+                return diag_set(diag, -EINVAL, "%.*s is declared twice", (int)n_name, line);
+        xstrlist_add_bytes(&variables->values, line, n_name);
+        return line[n_name + 1] || is_quoted ? assign(variables, line, diag) : 0;
+}
+
+/* Such files often serve other programs, too. */
+static int on_value(char *line, unsigned number, void *userdata, Diag *diag) {
+        Folder *folder = userdata;
+        bool is_quoted;
+        int r = parse_line(&line, &is_quoted, diag) ?: assign(&folder->variables, line, diag);
+
+        if (r == -ENOENT)
+                faults_add(&folder->warnings, "--var-file", "line %u is ignored: %s", number,
+                           diag->message);
+        if (r == 0)
+                xstrlist_add(&folder->given, line);
+        return r == -ENOENT ? 0 : r;
+}
+
+static int read_lines(const char *path, ConfigLineFn fn, void *userdata, Diag *diag) {
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes;
+        const int r = file_read(path, FILE_MAX_BYTES, &text, &n_bytes);
+
+        if (r < 0)
+                return diag_set(diag, r, "%s: %s", path, strerror(-r));
+        return config_text_lines(path, text, n_bytes, fn, userdata, diag);
+}
+
+int variables_read(const char *path, const StrList *files, const StrList *assignments,
+                   Folder *folder, Diag *diag) {
+        Variables *variables = &folder->variables;
+        int r = path ? read_lines(path, on_declaration, variables, diag) : 0;
+
+        for (size_t i = 0; r == 0 && i < variables->deployable.n_items; i++)
+                if (!variables_find(&variables->values, variables->deployable.items[i]))
+                        r = diag_set(diag, -EINVAL,
+                                     "%s: Deploy= names %s, which no line NAME=VALUE declares",
+                                     path, variables->deployable.items[i]);
+        for (size_t i = 0; r == 0 && i < files->n_items; i++)
+                r = read_lines(files->items[i], on_value, folder, diag);
+        for (size_t i = 0; r == 0 && i < assignments->n_items; i++) {
+                xstrlist_add(&folder->given, assignments->items[i]);
+                if (assign(variables, assignments->items[i], diag) < 0)
+                        r = diag_wrap(diag, -EINVAL, "--var");
+        }
+        return r;
+}
+
+void variables_take(Variables *variables, const StrList *values, const StrList *except) {
+        FOREACH_IN_ARRAY (char *, value, values->items, values->n_items)
+                if (variables_find(&variables->deployable, *value) &&
+                    !variables_find(except, *value))
+                        (void)assign(variables, *value, NULL);
+}
+
+/* --- substitution --- */
+
+const char *variables_next_use(const char *text) {
+        for (; (text = strstr(text, "{{")); text++)
+                if (variable_name_bytes(text + 2) > 0 &&
+                    begins_with(text + 2 + variable_name_bytes(text + 2), "}}"))
+                        return text + 2;
+        return NULL;
+}
+
+char *variables_expand(const char *text, const StrList *values, const StrList *except) {
+        Buf out = xbuf_make();
+
+        for (const char *name = text; (name = variables_next_use(name));) {
+                char **entry = variables_find(values, name);
+
+                if (!entry || !strchr(*entry, '=') || variables_find(except, name))
+                        continue;
+                xbuf_printf(&out, "%.*s%s", (int)(name - 2 - text), text, strchr(*entry, '=') + 1);
+                text = name + variable_name_bytes(name) + 2;
+        }
+        xbuf_append_string(&out, text);
+        return xbuf_take_string(&out);
+}
+
+/* Is the place in the tag or digest of an image, or in the value of a variable of the environment? */
+static bool is_safe(const UnitOption *option, const char *place) {
+        const char *c = option->value;
+        bool is_in_value = false;
+
+        if (streq(option->name, "Image")) {
+                c = strrchr(c, '/') ?: c;
+                return c + strcspn(c, ":@") < place;
+        }
+        for (char quote = '\0'; c < place; c++)
+                if (*c == quote || (!quote && strchr("\"'", *c)))
+                        quote = quote ? '\0' : *c;
+                else
+                        is_in_value = *c == '=' || (is_in_value && (quote || !strchr(" \t\n", *c)));
+        return is_in_value && streq(option->name, "Environment");
+}
+
+int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag) {
+        FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
+                char *value = variables_expand(option->value, &variables->values,
+                                               &variables->deployable);
+
+                free(option->value);
+                option->value = value;
+                for (const char *name = value; (name = variables_next_use(name));) {
+                        const int n = (int)variable_name_bytes(name);
+                        const bool is_deployable = variables_find(&variables->deployable, name);
+
+                        if (is_deployable && !is_safe(option, name))
+                                return diag_set(
+                                        diag, -EINVAL,
+                                        "line %u: %.*s is deployable, so it may stand only in the tag or digest of Image=, or in a value of Environment=",
+                                        option->line, n, name);
+                        if (!is_deployable && variables_find(&variables->values, name))
+                                return diag_set(
+                                        diag, -EINVAL,
+                                        "line %u: %.*s has no value: give it one with --var or --var-file",
+                                        option->line, n, name);
+                }
+        }
+        return 0;
+}
+
+void variables_finish(Folder *folder, StrList *ret_faults) {
+        Variables *variables = &folder->variables;
+
+        FOREACH_IN_ARRAY (char *, value, variables->values.items, variables->values.n_items) {
+                Diag diag;
+
+                if (!variables_find(&variables->deployable, *value))
+                        continue;
+                if (!strchr(*value, '='))
+                        faults_add(ret_faults, "fleet.set",
+                                   "%s has no value: give it one with --var or --var-file", *value);
+                else if (variable_check_deployable(*value, &diag) < 0)
+                        faults_add(ret_faults, "fleet.set", "%s", diag.message);
+        }
+        FOREACH_IN_ARRAY (FolderUnit, unit, folder->units,
+                          variables->deployable.n_items > 0 ? folder->n_units : 0)
+                FOREACH_IN_ARRAY (UnitOption, option, unit->file->options, unit->file->n_options) {
+                        _cleanup_(freep) char *text = option->value;
+                        _cleanup_(freep) char *use = xformat(
+                                "%s %s=%s", service_name(unit->name).text, option->name, text);
+
+                        option->value = variables_expand(text, &variables->values, &(StrList){ 0 });
+                        if (!streq(option->value, text))
+                                xstrlist_add_once(&variables->uses, use);
+                }
+}
