@@ -50,6 +50,10 @@ ROUTES = [
     ("admin", "DELETE", "/sets/other", None, 204),
     ("view", "GET", "/releases/none", None, 200),
     ("admin", "PUT", "/releases/none", {"serial": 1, "outcome": "complete"}, 204),
+    ("view", "GET", "/updates", None, 200),
+    ("admin", "POST", "/updates", {}, 400),
+    ("admin", "PUT", "/updates/99999", {"request": sha1("x")}, 410),
+    ("admin", "POST", "/deployments/none", {}, 400),
     ("view", "GET", "/services", None, 200),
     ("view", "GET", "/secrets", None, 200),
     ("admin", "PUT", "/secrets/-", "swordfish", 400),
@@ -141,6 +145,9 @@ COMMANDS = [
 
 # These get past the API with their role, and then fail here for another reason.
 FRUITLESS = [
+    ("admin", "deploy --set=none TAG=1", "is not deployable"),
+    ("view", "exec none", "No service or container none is running"),
+    ("view", "resume-update 99999 1", "the leader has not taken it over"),
     ("none", "fd-forward /run/nothing", "/run/nothing"),
     ("view", "secrets-key install --strict-host-key-checking=false", "host keys"),
     ("view", "export --set=none exported", "no units"),

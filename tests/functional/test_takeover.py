@@ -83,6 +83,15 @@ class Owners(TakeoverTest):
         self.assertIn("has stopped it meanwhile", self.last_update()["error"])
         self.assert_alive([])
 
+    def test_a_later_scale_wins(self):
+        apply = self.begin_migration()
+        self.desk.fleetctl("scale", "web@.service=1")
+        self.assertEqual(apply.wait(), 1)
+        self.assertIn("another command has taken over: fleetctl scale, by root@m1", apply.said())
+        self.unmark("slow")
+        self.await_update("superseded")
+        self.assert_alive(replicas(1))
+
     def test_a_paused_update_reverts_the_copy_that_fails(self):
         self.deploy(web(1))
         self.put_folder(web(2))

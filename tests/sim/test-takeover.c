@@ -38,6 +38,7 @@ static const FakeProgram programs[N_PROGRAMS] = {
 typedef struct Part {
         ServiceKind kind;
         unsigned first, second;
+        unsigned port;
 } Part;
 
 typedef struct Scene {
@@ -75,6 +76,10 @@ static const Scene scenes[] = {
         { "failing-migration", "apply", 1, MIGRATION(FAILING_JOB) },
         { "canary", "apply --canary=1", 0, ALL_KINDS(OLD, NEW) },
         { "rename", "apply --prune", 0, RENAME },
+        { "failing-swap",
+          "apply --prune=all",
+          1,
+          { { SERVICE_SINGLE, OLD, 0, 80 }, { SERVICE_SINGLE, 0, CRASHES, 80 } } },
         { "rollback", "rollback --set=site", 0, ALL_KINDS(OLD, NEW) },
         { "rollback-of-units", "rollback a@* b", 0, ALL_KINDS(OLD, NEW) },
         { "exact-rollback", "rollback --set=site --exact", 0, RENAME },
@@ -166,6 +171,7 @@ static void write_folder(const Scene *scene, bool is_second) {
                         .kind = part->kind,
                         .n_instances = part->kind == SERVICE_INSTANCES ? 3 : 0,
                         .program = is_second ? part->second : part->first,
+                        .port = part->port,
                         .is_after_a = i > 0 && scene->parts->kind == SERVICE_JOB,
                         .has_secret = begins_with(scene->line, "secret"),
                 };

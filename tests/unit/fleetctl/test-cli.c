@@ -154,7 +154,7 @@ END_TEST
 
 /* Every row is complete: the command can be found, has help, and reports too few arguments. */
 START_TEST(test_rows_are_complete) {
-        ck_assert_uint_eq(n_commands, 55);
+        ck_assert_uint_eq(n_commands, 57);
         for (size_t i = 0; i < n_commands; i++) {
                 const Command *command = commands[i];
 

@@ -15,7 +15,7 @@ static void check_fault(const char *path, int result, const char *message) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         Diag diag = { 0 };
 
-        ck_assert_int_eq(source_read_unit(path, &file, &diag), result);
+        ck_assert_int_eq(source_read_unit(path, NULL, &file, &diag), result);
         ck_assert_str_eq(diag.message, message);
         ck_assert_ptr_null(file);
 }
@@ -42,7 +42,7 @@ START_TEST(test_unit) {
         check_fault("null.service", -EBADMSG, "the file sets no options");
 
         /* Older daemons know "true", not "y". */
-        ck_assert_int_eq(source_read_unit("good.service", &file, NULL), 0);
+        ck_assert_int_eq(source_read_unit("good.service", NULL, &file, NULL), 0);
         ck_assert_uint_eq(file->n_options, 1);
         ck_assert_str_eq(file->options[0].value, "true");
         scratch_leave();

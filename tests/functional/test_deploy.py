@@ -1,0 +1,222 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Variables, deployments and their role. tests/containers/test_deploy.py has images and a registry."""
+
+import hashlib
+import json
+import shutil
+import signal
+
+from harness import TOP, wait_for
+from joined import PKI, JoinedCluster
+from test_roles import FOR_ROOT, ROUTES
+from updates import FOLDER, SCRATCH, UpdateTest, job, replicas, server
+
+DEPLOYABLE = "site\nV=1\nDeploy=V\n"
+
+
+def versioned(text):
+    """Gives a unit of updates.py the version {{V}}."""
+    return text.replace("VERSION=0", "VERSION={{V}}").replace("echo %N 0", "echo %N $$VERSION")
+
+
+def shop(fault="true", **more):
+    web = server(0, fault, unit=["After=migrate.service"], fleet=["Instances=2", "HealthyFor=1s"])
+    migrate = job(0, f"while test -e {SCRATCH}/slow; do sleep 0.1; done")
+    return {"fleet.set": DEPLOYABLE, "web@.service": versioned(web), "migrate.service": versioned(migrate), **more}
+
+
+class Variables(UpdateTest):
+    def test_files_as_people_save_them(self):
+        unit = "[Service]\nExecStart=/bin/echo {{A}} ${A} %i {{.Id}} {{B}}\n"
+        self.put_folder({"fleet.set": "\ufeff# the set\r\nsite\r\n\r\nA = 'one two' # a comment\r\nB=\r\n", "a.service": unit})
+        for line, value in [("B=plain", "plain"), ("export B=x # comment", "x"), ('B = "a \\"b\\" # c"  ', 'a "b" # c'), ("B='\\n$X'", "\\n$X"),
+                            ("B=a#b=c", "a#b=c"), ("B=", ""), ("B=1\r\nother=2\r\nB=2", "2")]:
+            (self.desk.root / "tmp/values.env").write_text(f"\ufeff# values\r\n\r\n{line}\r\n", newline="")
+            said = self.fleetctl("plan", "--var-file=/tmp/values.env", FOLDER)
+            self.assertIn(f"Variables: A=one two B={value}\n", said)
+            self.assertEqual("line 4 is ignored" in said, "other" in line)
+        self.fleetctl("apply", "--var-file=/tmp/values.env", "--var", "B=last", FOLDER)
+        self.assertIn("/bin/echo one two ${A} %i {{.Id}} last\n", self.fleetctl("cat", "a"))
+        self.assertIn("A=one two B=last", self.fleetctl("history", "--set=site"))
+
+    def test_faults_have_their_places(self):
+        (self.desk.root / "tmp/values.env").write_text('\nA="one\ntwo"\n')
+        for declared, line, flags, said in [
+            ("A=", "ExecStart=/bin/echo {{A}}", [], "a.service: line 2: A has no value"),
+            ("A=1", "ExecStart=/bin/true", ["--var=B=1"], "--var: fleet.set does not declare B"),
+            ("A=1", "ExecStart=/bin/true", ["--var=A=1\n2"], "the value of A has a newline"),
+            ("A=1", "ExecStart=/bin/true", ["--var-file=/tmp/values.env"], "values.env:2: a value cannot have a newline"),
+            ("a=1", "ExecStart=/bin/true", [], "fleet.set:2: the name of a variable"),
+            ("Deploy=A", "ExecStart=/bin/true", [], "Deploy= names A"),
+            ("A=1\nDeploy=A", "ExecStart=/bin/echo {{A}}", [], "a.service: line 2: A is deployable"),
+            ("A=1\nDeploy=A", "Environment=X=1 {{A}}=2", [], "a.service: line 2: A is deployable"),
+            ("A=1\nDeploy=A", "Image=host:{{A}}/shop:1", [], "a.service: line 2: A is deployable"),
+            ("A=a/b\nDeploy=A", "Environment=X={{A}}", [], "must be an image tag"),
+        ]:
+            self.put_folder({"fleet.set": f"site\n{declared}\n", "a.service": f"[Service]\n{line}\n"})
+            for command in "verify", "apply":
+                self.assertIn(said, self.fleetctl(command, *flags, FOLDER, code=1))
+        self.assertEqual(self.cluster.units(), {})
+
+    def test_verify_judges_the_substituted_units(self):
+        unit = "[Service]\nExecStart=/run/fleet/files/%n/app {{OTHER}} ${TAG:-1}\nEnvironment=V={{V}}\nRestart={{WHEN}}\n"
+        self.put_folder({"fleet.set": DEPLOYABLE + "WHEN=always\n", "a.service": unit})
+        said = self.fleetctl("verify", FOLDER)
+        for warning in "{{OTHER}}, which stays", "Compose's form", "cannot run an attached file", "can become root":
+            self.assertIn(warning, said)
+        self.assertIn("Restart=", self.fleetctl("verify", "--var=WHEN=sometimes", FOLDER, code=1))
+
+    def test_a_link_that_still_uses_production(self):
+        self.deploy({"db.service": server(1), "web.service": server(1, unit=["After=db.service"], service=["Environment=DB=db.fleet.internal"])})
+        self.desk.exec("sh", "-ec", f"mkdir -p /root/staging; ln -sf {FOLDER}/web.service /root/staging/staging-web.service").ok()
+        said = self.fleetctl("plan", "--set=staging", "/root/staging")
+        self.assertIn("still uses the unit db.service of the set site", said)
+        self.assertIn("still uses the name db.fleet.internal of the set site", said)
+
+
+class Deployments(UpdateTest):
+    def start(self, files):
+        self.apply(files, "--var=V=1", "--healthy-for=0")
+
+    def test_only_the_variable_changes_and_an_apply_keeps_it(self):
+        self.start(shop(**{"other.service": server(7)}))
+        self.fleetctl("scale", "--healthy-for=0", "web@.service=3")
+        self.fleetctl("stop", "web@2.service")
+        other, *_ = self.assert_alive([("other", 7), *replicas(1, None, 1)])
+        self.assertIn("Unit web@3.service launched", self.fleetctl("deploy", "--set=site", "V=2"))
+        self.assert_alive([("other", 7), *replicas(2, None, 2)])
+        self.assert_untouched([other])
+        self.assertEqual((self.runs_of("migrate"), self.stored_version("web@2")), ([1, 2], 2))
+
+        self.assertIn("keep their values of release", self.fleetctl("plan", "--out=/tmp/plan", FOLDER))
+        self.fleetctl("apply", "--healthy-for=0", "/tmp/plan")
+        self.assert_alive([("other", 7), *replicas(2, 2, 2)])
+        self.fleetctl("rollback", "--set=site", "--healthy-for=0")
+        self.assertIn("Variables: V=1\n", self.fleetctl("plan", FOLDER))
+
+    def test_a_failed_deployment_is_not_kept(self):
+        self.start(shop('test "$$VERSION" != 2 || { echo out of cheese; exit 1; }'))
+        self.assertIn("out of cheese", self.fleetctl("deploy", "--set=site", "V=2", code=1))
+        self.assert_alive(replicas(1, 1))
+        self.assertIn("Variables: V=1\n", self.fleetctl("plan", FOLDER))
+        self.fleetctl("deploy", "--set=site", "V=3")
+        self.assert_alive(replicas(3, 3))
+
+    def test_the_later_deployment_wins_and_an_admin_comes_first(self):
+        self.start(shop())
+        self.mark("slow")
+        earlier = self.begin("deploy", "--set=site", "V=2")
+        wait_for(lambda: ("migrate", 2) in self.starts())
+        later = self.begin("deploy", "--set=site", "V=3")
+        self.assertEqual(earlier.wait(), 1)
+        self.assertIn("taken over: fleetctl deploy --set=site V=3", earlier.said())
+        later.end(signal.SIGKILL)
+        self.unmark("slow")
+        self.await_update("complete")
+        self.assert_alive(replicas(3, 3))
+        self.assertEqual(self.started_with(2), ["migrate"])
+
+        self.fleetctl("apply", "--var=V=4", "--canary=1", FOLDER)
+        self.assertIn("an admin's update of site is unfinished", self.fleetctl("deploy", "--set=site", "V=5", code=1))
+        self.fleetctl("apply", FOLDER)
+        self.assert_alive(replicas(4, 4))
+
+    def test_a_program_without_a_container(self):
+        def publish(version):
+            script = f"cd /srv; printf '#!/bin/sh\\nexec env REPLICA=app sleep infinity # {version}' >app; chmod +x app; tar czf app-{version}.tar.gz app"
+            self.desk.exec("sh", "-ec", script).ok()
+            return hashlib.sha256((self.desk.root / f"srv/app-{version}.tar.gz").read_bytes()).hexdigest()
+
+        first, second = publish(1), publish(2)
+        shutil.copytree(TOP / "units/examples/deploy/program", self.desk.root / "root/program")
+        unit = self.desk.root / "root/program/app@.service"
+        unit.write_text(unit.read_text().replace("HealthyFor=10s", "HealthyFor=2s"))
+        self.desk.exec("systemd-run", "-qG", "-udownloads", "python3", "-m", "http.server", "-d", "/srv", "8000").ok()
+        wait_for(lambda: self.desk.exec("curl", "-sf", "http://127.0.0.1:8000/").ok())
+        self.fleetctl("apply", "--var=URL=http://127.0.0.1:8000", "--var=VERSION=1", f"--var=SHA256={first}", "/root/program")
+        self.assert_alive([("app", 1)] * 2, timeout_s=10)
+        self.assertIn("did NOT match", self.fleetctl("deploy", "--set=program", "VERSION=2", code=1))
+        self.fleetctl("deploy", "--set=program", "VERSION=2", f"SHA256={second}")
+        self.assert_alive([("app", 2)] * 2)
+        self.desk.exec("systemctl", "stop", "downloads").ok()
+        self.fleetctl("rollback", "--set=program", "--healthy-for=0")
+        self.assert_alive([("app", 1)] * 2)
+
+
+class Role(UpdateTest):
+    # What the role may do, with the unit web@1.service of its set site.
+    ADMITTED = ["/whoami", "/machines", "/updates", "/units", "/state"]
+    NAMED = ["/units/{unit}", "/state/{unit}", "/versions/{unit}", "/journal?units={unit}", "/status?units={unit}", "/releases/{set}"]
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = JoinedCluster(cls.install_root, 1)
+
+    def setUp(self):
+        super().setUp()
+        self.apply({"fleet.set": DEPLOYABLE.replace("site", "other"), "private.service": versioned(server(0))})
+        self.apply(shop(), "--var=V=1", "--healthy-for=0")
+        self.login = self.desk.exec("sh", "-c", self.fleetctl("invite", "ci", "--role=deploy", "--set=site").splitlines()[-1]).ok()
+        _, key, certificate, *_ = self.login.replace("~", "\n").replace("@", " ").split(".")
+        (self.desk.root / "tmp/ci.pem").write_text(key + certificate)
+        wait_for(lambda: self.as_ci("whoami").ok())
+
+    def as_ci(self, *arguments):
+        return self.desk.exec("env", f"FLEETCTL_LOGIN={self.login}", "fleetctl", *arguments)
+
+    def request(self, method, path, body=None):
+        data = [] if body is None else ["-H", "Content-Type: application/json", "--data", json.dumps(body)]
+        text, _, status = self.desk.exec("curl", "-s", "-w", "\n%{http_code}", "--cacert", f"{PKI}/machines-ca.pem", "--cert", "/tmp/ci.pem", "-X", method, *data,
+                                         f"https://{self.desk.address}:4443{path}").ok().rpartition("\n")
+        return int(status), text
+
+    def refusals(self):
+        return self.desk.exec("journalctl", "-o", "cat", "FLEET_USER=cert:ci", "FLEET_ACTION=refused").out
+
+    def assert_all_refused(self, requests):
+        """fleetd logs 20 refusals a minute, and counts from 0 again when it starts."""
+        for first in range(0, len(requests), 20):
+            self.desk.exec("systemctl", "restart", "fleet").ok()
+            wait_for(lambda: self.request("GET", "/fleet/v1/units")[0] == 200)
+            n_logged = len(self.refusals().splitlines()) + len(requests[first:first + 20])
+            for status, *request in requests[first:first + 20]:
+                self.assertEqual(self.request(*request)[0], status, request)
+            wait_for(lambda n=n_logged: len(self.refusals().splitlines()) == n, what="each is logged")
+
+    def test_every_route(self):
+        before = self.processes()
+        for path in self.ADMITTED + [path.format(unit="web@1.service", set="site") for path in self.NAMED]:
+            status, text = self.request("GET", "/fleet/v1" + path)
+            self.assertEqual(status, 200, path)
+            self.assertNotIn("private", text)
+        own = [(method, path.replace("web.service", "web@1.service").replace("/none", "/site"), body) for _, method, path, body, _ in ROUTES
+               if method != "GET" and not path.startswith("/deployments")]
+        others = [(method, path, body) for _, method, path, body, _ in ROUTES if method != "GET" or path not in self.ADMITTED]
+        others += [("GET", path.format(unit="private.service", set="other"), None) for path in [*self.NAMED, "/journal?units=web@1.service,{unit}"]]
+        others += [("POST", path, {}) for path in FOR_ROOT] + [("POST", "/deployments/other", {"variables": ["V=2"]}), ("GET", "/../../metrics", None)]
+        values = ["V=2 X=1", "V=2\nUser=root", "V=../2", "V=-2", "V=$(id)", "V=2;id", "V=2'", "V=%h", "V=2\\", "V=", "V", "V=2@sha256:0", "V=" + "2" * 129]
+        self.assert_all_refused([(403, method, "/fleet/v1" + path, body) for method, path, body in own + others if "shop@" not in path or method == "GET"]
+                                + [(400, "POST", "/fleet/v1/deployments/site", {"variables": [value]}) for value in values]
+                                + [(403, "POST", "/fleet/v1/deployments/site", {"variables": ["V=2", "PATH=2"]})])
+        self.assertEqual(self.processes(), before)
+
+    def test_its_commands_and_its_end(self):
+        self.as_ci("deploy", "--set=site", "V=2").ok()
+        self.assert_alive([("private", 1), *replicas(2, 2)])
+        self.assertRegex(self.as_ci("history", "--set=site").ok(), r"cert:ci\s+-\s+complete\s+V=2")
+        self.assertIn("deploy --set=site V=2", self.desk.exec("journalctl", "FLEET_USER=cert:ci", "FLEET_ACTION=deploy").ok())
+        for command in ["list-units"], ["list-unit-files"], ["cat", "web@1"], ["journal", "web@1"], ["status", "web@1"], ["history", "web@1"]:
+            said = self.as_ci(*command).ok()
+            self.assertTrue(said and "private" not in said, said)
+        self.assertIn("deploy:site", self.fleetctl("list-users"))
+        self.assertNotIn("expires within", self.desk.fleetctl("doctor").out)
+
+        self.desk.exec("fleetd", "init", "--certificate-lifetime=480h", timeout_s=180).ok()
+        self.login = self.desk.exec("sh", "-c", self.fleetctl("invite", "short", "--role=deploy", "--set=site").splitlines()[-1]).ok()
+        wait_for(lambda: self.as_ci("whoami").ok())
+        self.assertIn("FLEETCTL_LOGIN expires on", self.as_ci("deploy", "--set=site", "V=2").err)
+        self.assertRegex(self.fleetctl("doctor", code=1), "the login of short .* expires within 30 days")
+        self.fleetctl("revoke", "short")
+        wait_for(lambda: "revoked" in self.as_ci("deploy", "--set=site", "V=2").err)
+        self.login = self.login[:-200]
+        self.assertIn("FLEETCTL_LOGIN is not the whole line", self.as_ci("whoami").err)
