@@ -22,7 +22,6 @@
 #include "api/list.h"
 #include "api/maintenance/members.h"
 #include "lib/base/collections/array.h"
-#include "lib/base/text.h"
 
 typedef struct DoctorCall {
         ApiCall call;

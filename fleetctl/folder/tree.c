@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/folder.h"

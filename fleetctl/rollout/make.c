@@ -4,7 +4,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/rollout.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 

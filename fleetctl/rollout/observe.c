@@ -2,7 +2,6 @@
 
 #include "fleetctl/rollout/rollout.h"
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/expand.h"
 
 /* One poll of the states. */

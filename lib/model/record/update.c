@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 
-#include "lib/base/text.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/versions.h"
 
