@@ -234,9 +234,9 @@ void api_reply_unavailable(Api *api, HttpExchange *exchange);
 /* Answer a failure: a REGISTRY_E_* or a negative errno. */
 void api_reply_failure(Api *api, HttpExchange *exchange, int status);
 
-/* Make a call for the exchange, and run its first step. `name` is copied, and may be NULL. */
-void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name,
-                    unsigned route_flags);
+/* Make a call for the exchange, or answer it and return NULL. `name` is copied, and may be NULL. */
+ApiCall *api_call_new(Api *api, HttpExchange *exchange, const ApiHandler *handler,
+                      const char *name);
 
 /* Checks of the request. Each returns true, or else answers, ends the call and returns false.
  *
@@ -389,8 +389,8 @@ void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
 
 /* scope.c: confines the role deploy to its sets */
 
-/* A step: fill in call->scope, refuse a name that is outside of it, and run the handler's first step. */
-int api_call_enter_scope(ApiCall *call);
+/* A step: fill in call->scope, refuse a name outside of it, and run the handler's first step. */
+int api_call_enter_scope(ApiCall *call, unsigned route_flags);
 
 /* May the client see this unit, or this set, which may be NULL? */
 bool api_call_sees_unit(const ApiCall *call, const char *unit);
@@ -423,9 +423,6 @@ int api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then);
 /* A step, the first of an attempt: if the query names an update and a term that has ended, answer 410.
  * Otherwise set call->owner, and run `then`. */
 int api_call_check_owner(ApiCall *call, ApiStep then);
-
-/* Have call->write compare that the owner, if there is one, has not changed since. */
-void api_call_compare_owner(ApiCall *call);
 
 /* state/local.c: what this machine knows of its units without the store */
 

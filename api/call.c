@@ -17,6 +17,7 @@
 #include "lib/model/entity/entity.h"
 #include "lib/store/load.h"
 #include "lib/store/space.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
 
 static const char json_type[] = "application/json";
@@ -177,8 +178,8 @@ static void on_client_gone(HttpExchange *exchange, void *userdata) {
         api_call_cancel(call);
 }
 
-void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name,
-                    unsigned route_flags) {
+ApiCall *api_call_new(Api *api, HttpExchange *exchange, const ApiHandler *handler,
+                      const char *name) {
         const size_t size = handler->size ?: sizeof(ApiCall),
                      n_name_bytes = name ? strlen(name) + 1 : 0;
         ApiCall *call = calloc(1, size + n_name_bytes);
@@ -187,7 +188,7 @@ void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler,
 
         if (!call) {
                 api_reply_failure(api, exchange, -ENOMEM);
-                return;
+                return NULL;
         }
 
         call->api = api;
@@ -199,8 +200,7 @@ void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler,
         memcpy(call->address, http_exchange_peer(exchange)->address, sizeof(call->address));
         list_append(&api->calls, &call->node);
         http_exchange_set_closed(exchange, on_client_gone, call);
-        call->scope.route_flags = api_role(api, exchange) == ROLE_DEPLOY ? route_flags : 0;
-        api_call_proceed(call, api_call_enter_scope(call));
+        return call;
 }
 
 /* Does the call have a read, write, fetch or status request in flight? */
@@ -455,9 +455,14 @@ int api_call_attempt(ApiCall *call) {
 }
 
 void api_call_begin_write(ApiCall *call) {
+        char room[SECRET_VERSION_BYTES];
+        const RecordKey update = { RECORD_UPDATE,
+                                   .unit = secret_version_format(call->owner.update, room) };
+
         registry_write_begin(&call->write, call->api->registry);
         registry_write_if_open(&call->write);
-        api_call_compare_owner(call);
+        if (call->owner.update > 0)
+                registry_write_if_modified_at(&call->write, update, call->owner.revision);
 }
 
 static int on_saved(ApiCall *call, int status) {

@@ -149,6 +149,7 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
         const char *rest = path_rest(path), *name = NULL;
         HttpMethod method = http_exchange_method(exchange);
         const ApiRoute *route;
+        ApiCall *call = NULL;
 
         if (streq(path, "/metrics")) {
                 http_exchange_set_tag(exchange, API_CLASS_METRICS);
@@ -168,10 +169,12 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
         else if ((route->flags & ROUTE_FOR_ROOT) &&
                  http_exchange_peer(exchange)->kind != HTTP_PEER_OWNER)
                 api_refuse_all_but_root(api, exchange, path);
-        else if (route->method == method)
-                api_call_start(api, exchange, route->handler, name, route->flags);
-        else
+        else if (route->method != method)
                 refuse_method(api, exchange, route->path);
+        else
+                call = api_call_new(api, exchange, route->handler, name);
+        if (call)
+                api_call_proceed(call, api_call_enter_scope(call, route->flags));
 }
 
 /* Does the client have the role that the request's route needs? If not, answers and returns false. */

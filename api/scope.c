@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The sets are in the record of the client's key, and versions/ says which set each unit is in. Both are
- * read for each request, so that the daemon keeps nothing for this role. */
+/* The sets are in the record of the client's key, and versions/ says which set each unit is in. Both
+ * are read for each request, so that the daemon keeps nothing for this role. */
 
 #include "api/api-private.h"
 #include "api/routes.h"
@@ -33,7 +33,7 @@ static int start(ApiCall *call) {
         return call->handler->start(call);
 }
 
-/* An instance that `scale` has added has no set, and follows its template. That comes first in the scan. */
+/* An instance that `scale` has added has no set. It follows its template, which is scanned first. */
 static int take_unit(ApiCall *call, const Record *record) {
         const char *set = record->is_bad ? NULL : record->versions.set;
         const bool is_seen = set && *set ? api_call_sees_set(call, set)
@@ -54,10 +54,11 @@ static int on_key(ApiCall *call, const Record *record) {
         return start(call);
 }
 
-int api_call_enter_scope(ApiCall *call) {
+int api_call_enter_scope(ApiCall *call, unsigned route_flags) {
         const char *fingerprint = http_exchange_peer(call->exchange)->fingerprint;
 
-        if (!call->scope.route_flags)
+        if (api_role(call->api, call->exchange) != ROLE_DEPLOY)
                 return call->handler->start(call);
+        call->scope.route_flags = route_flags;
         return api_call_get(call, (RecordKey){ RECORD_KEY, .unit = fingerprint }, on_key);
 }

@@ -18,10 +18,6 @@
 
 typedef struct Engine Engine;
 
-/* The leader has taken over a stored update: run `fleetctl resume-update NUMBER TERM`, in place of any
- * earlier run for this update. */
-typedef void (*EngineOnTakeover)(uint32_t number, uint64_t term, void *userdata);
-
 /* Options. Strings are copied. */
 typedef struct EngineOptions {
         const char *machine;      /* machine ID */
@@ -30,9 +26,10 @@ typedef struct EngineOptions {
         uint64_t ttl_us; /* agent_ttl, 0 for auto; "at once" means within twice this time, or twice
                                      the longest TTL that a machine has */
         size_t n_small;  /* for tests: in place of CLUSTER_TTL_SMALL_MACHINES, unless 0 */
-        size_t n_standby_units;       /* likewise, of STANDBY_UNITS */
-        EngineOnTakeover on_takeover; /* NULL = this machine takes over no updates */
-        void *userdata;               /* for that */
+        size_t n_standby_units; /* likewise, of STANDBY_UNITS */
+        /* A TakeoverHandler (engine/failure/takeover.h). NULL = this machine takes over no updates. */
+        void (*on_takeover)(uint32_t number, uint64_t term, void *userdata);
+        void *userdata; /* for that */
 } EngineOptions;
 
 /* Numbers for /metrics. */

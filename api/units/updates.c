@@ -94,14 +94,6 @@ int api_call_check_owner(ApiCall *call, ApiStep then) {
         return api_call_get(call, key_of(call->owner.update, room), on_owned);
 }
 
-void api_call_compare_owner(ApiCall *call) {
-        char room[SECRET_VERSION_BYTES];
-
-        if (call->owner.update > 0)
-                registry_write_if_modified_at(&call->write, key_of(call->owner.update, room),
-                                              call->owner.revision);
-}
-
 /* --- GET --- */
 
 static int compare_numbers(const void *left, const void *right) {

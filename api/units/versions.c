@@ -8,9 +8,9 @@
  * listed without its options.
  */
 
+#include "lib/model/entity/versions.h"
 #include "api/api-private.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/model/entity/versions.h"
 
 typedef struct VersionsCall {
         ApiCall call;

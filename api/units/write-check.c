@@ -253,7 +253,7 @@ static int check_generation(const UnitWrite *change, const UnitRecord *stored, D
 }
 
 /* The latest request wins: an update must not undo what somebody has changed or stopped since it began.
- * An earlier update may have written the unit just before it was stopped. Returns 0 or an HTTP status. */
+ * An earlier update may have written the unit just before it ended. Returns 0 or an HTTP status. */
 static int check_later(const Unit *asked, const UnitRecord *stored, Diag *diag) {
         if (asked->seen_generation == 0 || !stored ||
             asked->seen_generation == stored->generation || stored->edit == UNIT_EDIT_NONE ||

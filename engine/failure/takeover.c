@@ -88,7 +88,7 @@ static void on_silence(LoopTimer *timer) {
 }
 
 void takeovers_init(Takeovers *takeovers, const Term *term, const Cluster *cluster,
-                    const char *machine, EngineOnTakeover on_takeover, void *userdata) {
+                    const char *machine, TakeoverHandler on_takeover, void *userdata) {
         *takeovers = (Takeovers){ term, cluster, machine, on_takeover, userdata };
         store_scope_bind(term->scope, &takeovers->write.request);
 }

@@ -5,19 +5,22 @@
  * makes itself the owner; fleetctl does the rest, as a child of the daemon.
  *
  * An owner is gone if it has handed the update over, or if the record has not changed for
- * UPDATE_SILENCE_S by the leader's own clock. The same goes for the leader's child, so a crash or a hang
- * of that leads to another takeover. */
+ * UPDATE_SILENCE_S by the leader's own clock. The same goes for the leader's child, so its crash or
+ * hang leads to another takeover. */
 
-#include "engine/engine.h"
 #include "engine/term.h"
 #include "engine/view/cluster.h"
+
+/* The leader has taken over a stored update: run `fleetctl resume-update NUMBER TERM`, in place of any
+ * earlier run for this update. */
+typedef void (*TakeoverHandler)(uint32_t number, uint64_t term, void *userdata);
 
 /* Embed it. The members are private. */
 typedef struct Takeovers {
         const Term *term;       /* borrowed */
         const Cluster *cluster; /* borrowed */
         const char *machine;    /* borrowed: this one's ID */
-        EngineOnTakeover on_takeover;
+        TakeoverHandler on_takeover;
         void *userdata;
         List updates;        /* the active ones */
         RegistryWrite write; /* of one takeover at a time */
@@ -28,7 +31,7 @@ typedef struct Takeovers {
 
 /* Set it up. With NULL for `on_takeover`, it takes nothing over. */
 void takeovers_init(Takeovers *takeovers, const Term *term, const Cluster *cluster,
-                    const char *machine, EngineOnTakeover on_takeover, void *userdata);
+                    const char *machine, TakeoverHandler on_takeover, void *userdata);
 
 /* Pass on what a watcher of update/ reports: a list begins, a record, the list is complete.
  * takeovers_apply() returns 0 or -ENOMEM. */

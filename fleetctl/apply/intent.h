@@ -91,15 +91,15 @@ void forecast_placement(Client *client, Changes *changes, const Snapshot *cluste
 
 /* --- deployment.c */
 
-/* Fill in the intent, with its changes, that gives the set's deployable variables these values. Returns 0,
- * or a negative errno with a message. */
+/* Fill in the intent, with its changes, that gives the set's deployable variables these values.
+ * Returns 0, or a negative errno with a message. */
 int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
                     Diag *diag);
 
 /* --- linked.c */
 
-/* Append a warning for each unit that is a link under another name, as in a folder for staging, and still
- * uses something of another set. */
+/* Append a warning for each unit that is a link under another name, as in a folder for staging, and
+ * still uses something of another set. */
 void linked_find_shared(const Intent *intent, StrList *ret_warnings);
 
 /* --- plan-file.c: plans that are saved in a file until they are applied. */

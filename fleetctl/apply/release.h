@@ -91,8 +91,8 @@ bool release_log_stop_other(const Cli *cli, const char *set, uint64_t number);
 /* As release_log_apply(), for a rollback to this release, which adds none. */
 void release_log_rollback(ReleaseLog *log, uint64_t number);
 
-/* Record that the update is still in progress. Returns 0, or -ECANCELED with a message if a later one has
- * taken the set over. */
+/* Record that the update is still in progress. Returns 0, or -ECANCELED with a message if a later one
+ * has taken the set over. */
 int release_log_beat(ReleaseLog *log, Diag *diag);
 
 /* Record that it was interrupted. */

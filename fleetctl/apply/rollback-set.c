@@ -276,17 +276,19 @@ int rollback_find_set(const Cli *cli, Intent *intent, Diag *diag) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
         _cleanup_(set_record_done) SetRecord last = { 0 };
         const Release *release;
+        bool has_no_release;
         int r = releases_get(cli->client, options->set, 0, &record, diag);
 
         if (r < 0 && (r != -EOPNOTSUPP || options->release.is_given))
                 return r;
         if (!options->release.is_given) {
                 r = sets_get(cli->client, options->set, &last, diag);
-                if (r == 0 && (last.release == 0 || record.n_releases == 0) && options->exact)
+                has_no_release = r == 0 && (last.release == 0 || record.n_releases == 0);
+                if (has_no_release && options->exact)
                         return diag_set(
                                 diag, -ENOENT,
                                 "the last apply of the set has recorded no release: leave out --exact, or name one with --release=N");
-                if (r == 0 && (last.release == 0 || record.n_releases == 0))
+                if (has_no_release)
                         return want_formers(cli->client, &last, intent, diag);
                 if (r < 0 && (r != -ENOENT || record.n_releases == 0))
                         return r;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The description has every unit of the intent, changed or not, since the unchanged ones order the others
- * and count as their replicas. It is stored like an attached file. */
+/* The description has every unit of the intent, changed or not, since the unchanged ones order the
+ * others and count as their replicas. It is stored like an attached file. */
 
 #include <inttypes.h>
 
@@ -222,8 +222,8 @@ static int read_intent(Client *client, const UpdateRecord *record,
                           diag);
 }
 
-/* The API refuses to change a unit that somebody has changed since the update began. It cannot know that
- * of one that is missing now, or is to be pruned. Returns what was done to such a unit, or NULL. */
+/* The API refuses to change a unit that somebody has changed since the update began. It cannot know
+ * that of a unit that is missing now, or is to be pruned. Returns what was done to it, or NULL. */
 static const char *find_later_request(const UpdateProgress *progress, const Change *change,
                                       const Unit *before) {
         if (change->kind == CHANGE_PRUNE)

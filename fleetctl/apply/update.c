@@ -47,7 +47,7 @@ static bool is_in_way_of_any(const UpdateList *list, bool (*counts)(const Update
         return false;
 }
 
-/* Returns 0 also if the update cannot be stored, and runs without; or a negative errno with a message. */
+/* Returns 0, also if the update must run without being stored; or a negative errno with a message. */
 static int store(Update *update, const Intent *intent, const char *secret, Diag *diag) {
         UpdateRecord *record = &update->record;
         Client *client = update->cli->client;

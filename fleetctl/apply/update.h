@@ -6,8 +6,8 @@
  *     command:        plan -> update_begin() -+-> carry_out_*() -> update_end()
  *     resume-update:  update_load() ----------+
  *
- * If the cluster is too old, the user is no admin or the update is too large, it is not stored. The same
- * functions then run it in this process alone. */
+ * If the cluster is too old, the user is no admin or the update is too large, it is not stored. The
+ * same functions then run it in this process alone. */
 
 #include "fleetctl/apply/release.h"
 #include "fleetctl/units/found.h"
@@ -97,9 +97,9 @@ void update_name_secret(Update *update, const char *name);
  * their hashes in the record. Also returns -E2BIG, and -EPERM if the user is no admin. */
 int update_describe(Update *update, const Intent *intent, const char *secret, Diag *diag);
 
-/* Become the owner for which the leader has begun this term. Sets the flags of the command, and compares
- * the description with the cluster, unless it is that of a secret. Also returns -ECANCELED if the term
- * has ended. The caller calls intent_done(). */
+/* Become the owner for which the leader has begun this term. Sets the flags of the command, and
+ * compares the description with the cluster, unless it is that of a secret. Also returns -ECANCELED if
+ * the term has ended. The caller calls intent_done(). */
 int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent, Diag *diag);
 
 /* A second rollback of units would undo the first. So if the same command has not finished its update,

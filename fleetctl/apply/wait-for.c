@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "lib/unit/options/wait-for.h"
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/folder.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/needs.h"
-#include "lib/unit/options/wait-for.h"
 #include "lib/unit/unit-name.h"
 
 void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,

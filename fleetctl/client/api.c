@@ -265,15 +265,14 @@ int client_get_unit(Client *client, const char *name, Unit *ret_unit, Diag *diag
 int client_delete_units(Client *client, const StrList *names, const StrList *replaces,
                         Diag *ret_diags, Diag *diag) {
         _cleanup_(requests_done) Requests requests = { 0 };
-        _cleanup_(freep) char *owner = owner_query(client, "&");
+        _cleanup_(freep) char *owner = owner_query(client, "&") ?: xstrdup("");
         int r;
 
         assert(!replaces || replaces->n_items == names->n_items);
 
         for (size_t i = 0; i < names->n_items; i++) {
-                _cleanup_(freep) char *query = replaces ? xformat("?replaces=%s%s",
-                                                                  replaces->items[i], owner ?: "")
-                                                        : NULL;
+                _cleanup_(freep) char *query =
+                        replaces ? xformat("?replaces=%s%s", replaces->items[i], owner) : NULL;
 
                 (void)requests_add(&requests, "DELETE", "units", names->items[i], query);
         }

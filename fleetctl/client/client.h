@@ -291,9 +291,9 @@ int client_get_first_states(Client *client, const char *unit, Page *ret_page, Di
 /* The first instances of a template. */
 int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);
 
-/* --- sets.c: the record of a set's last apply, its releases, the stored updates, and the services (docs/api.md). Also
- * -EOPNOTSUPP if the server or other members are too old for such records; the message says what to
- * upgrade. */
+/* --- sets.c: the record of a set's last apply, its releases, the stored updates, and the services
+ * (docs/api.md). Also -EOPNOTSUPP if the server or other members are too old for such records; the
+ * message says what to upgrade. */
 
 /* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns
  * -ENOENT if there is none. */

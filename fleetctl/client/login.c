@@ -172,7 +172,7 @@ int login_load(const char *name, Login **ret_login, Diag *diag) {
         return 0;
 }
 
-/* The line has only characters that CI services can mask. Its parts are separated by '.', which PEM lacks. */
+/* The line has only characters that CI services can mask. A '.', which PEM lacks, separates parts. */
 static const char line_prefix[] = "fleetlogin1";
 
 static void translate(char *text, const char *from, const char *to) {

@@ -77,8 +77,8 @@ enum { STATES_MAX_BYTES = 2 * 1024 * 1024 }; /* room for a line for every unit o
  * with a line is appended to `ret_faults`. */
 void states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults);
 
-/* --- variables.c: {{NAME}} in the values of units. Functions with a Diag return 0, or a negative errno with
- * a message. */
+/* --- variables.c: {{NAME}} in the values of units. Functions with a Diag return 0, or a negative
+ * errno with a message. */
 
 /* Read the declarations in the fleet.set at `path`, which may be NULL, and then the given values. */
 int variables_read(const char *path, const StrList *files, const StrList *assignments,
@@ -93,8 +93,8 @@ const char *variables_next_use(const char *text);
 /* The text with these values, apart from those in `except`. The caller frees it. */
 char *variables_expand(const char *text, const StrList *values, const StrList *except);
 
-/* In a file that has just been parsed, substitute all but the deployable variables, and check where those
- * stand. */
+/* In a file that has just been parsed, substitute all but the deployable variables, and check where
+ * those stand. */
 int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag);
 
 /* Check and substitute the deployable variables, and note their uses. */

@@ -41,8 +41,8 @@ static bool restore_swap(const UpdateProgress *progress, const Changes *changes,
         return is_out;
 }
 
-/* For a unit whose last request is the update's. It may only be loaded until its turn comes, or have the
- * secret's value that is being taken back. */
+/* For a unit whose last request is the update's. It may only be loaded until its turn comes, or have
+ * the secret's value that is being taken back. */
 static bool has_begun(const UpdateProgress *progress, const Change *change) {
         if (change->kind != CHANGE_CONTENT)
                 return change->kind != CHANGE_STATE;
@@ -56,7 +56,7 @@ static void adapt(const UpdateRecord *update, const Changes *changes, Change *ch
         const bool is_swapping = restore_swap(&update->progress, changes, change);
 
         change->is_placed = strlist_has(&update->progress.placed, change->name);
-        /* It has failed since it was requested. A start would try the version, or run the job, again. */
+        /* It has failed since the request. A start would try the version, or run the job, again. */
         if (is_ours && change->kind == CHANGE_STATE && unit_desired(current) == change->desired &&
             !change->is_stopped && !change->differs)
                 change->kind = CHANGE_AWAIT;

@@ -8,10 +8,10 @@
  * it in portions.
  */
 
+#include "lib/store/watch.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"
 #include "lib/builtin/rules.h"
-#include "lib/store/watch.h"
 
 enum {
         REPORT_REVISIONS_MAX = 1000,        /* per report, as in etcd */

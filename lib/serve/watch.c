@@ -18,10 +18,10 @@
  * FRAGMENT_BYTES is split, and all parts but the last are marked as fragments.
  */
 
+#include "lib/store/watch.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin/rules.h"
 #include "lib/serve/private.h"
-#include "lib/store/watch.h"
 
 enum {
         HELD_US = 30 * US_PER_S,      /* how long a watch may wait for room */

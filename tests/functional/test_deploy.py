@@ -166,7 +166,8 @@ class Role(UpdateTest):
 
     def request(self, method, path, body=None):
         data = [] if body is None else ["-H", "Content-Type: application/json", "--data", json.dumps(body)]
-        text, _, status = self.desk.exec("curl", "-s", "-w", "\n%{http_code}", "--cacert", f"{PKI}/machines-ca.pem", "--cert", "/tmp/ci.pem", "-X", method, *data,
+        text, _, status = self.desk.exec("curl", "-s", "-w", "\n%{http_code}", "--cacert", f"{PKI}/machines-ca.pem", "--cert", "/tmp/ci.pem", "-X", method,
+                                         *data,
                                          f"https://{self.desk.address}:4443{path}").ok().rpartition("\n")
         return int(status), text
 

@@ -206,7 +206,8 @@ class WaysBack(UpdateTest):
                  "fleet.states": "idle.service loaded\n"}
         self.apply(first, "--prune=all", "--healthy-for=0")
         (db,) = (process for process in self.processes() if process.unit == "db")
-        second = {"cache.service": pinned(2, f"MachineMetadata=hostname={db.machine}"), "web@.service": server(2, fleet=["Instances=3"]), "idle.service": server(2)}
+        second = {"cache.service": pinned(2, f"MachineMetadata=hostname={db.machine}"), "web@.service": server(2, fleet=["Instances=3"]),
+                  "idle.service": server(2)}
         self.apply(second, "--prune=all", "--healthy-for=0")
 
         self.assertRegex(self.fleetctl("rollback", "--set=site", code=1), r"run: fleetctl rollback --set=site --release=\d+ --exact")

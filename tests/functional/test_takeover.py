@@ -123,7 +123,8 @@ class Owners(TakeoverTest):
 
     def test_active_updates_have_a_limit(self):
         def begin(number):
-            return self.desk.api("POST", "/fleet/v1/updates", {"by": "test", "kind": "apply", "state": "running", "request": f"{number:040x}", "description": "0" * 40})
+            update = {"by": "test", "kind": "apply", "state": "running", "request": f"{number:040x}", "description": "0" * 40}
+            return self.desk.api("POST", "/fleet/v1/updates", update)
 
         begun = [begin(number).body for number in range(32)]
         self.assert_refused(begin(32), 429, "32 updates are under way")

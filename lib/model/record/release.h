@@ -11,8 +11,8 @@ enum {
         RELEASES_KEPT = 10,
         RELEASES_MAX = RELEASES_KEPT + 2, /* with one in progress, and an older complete one */
         RELEASES_HOMES_MAX = 256,
-        /* fleetctl writes the record at least this often while it updates. After three times as long, the update
-         * counts as interrupted. */
+        /* fleetctl writes the record at least this often while it updates. After three times as long,
+         * the update counts as interrupted. */
         RELEASES_HEARTBEAT_S = 4,
 };
 
@@ -116,8 +116,8 @@ Release *releases_find(const ReleasesRecord *record, uint64_t number);
  * the destination of a rollback. */
 const Release *releases_complete(const ReleasesRecord *record, size_t first);
 
-/* The release whose variables are in force: that of the latest update or, if that has failed, the newest
- * complete one. NULL if there is none. */
+/* The release whose variables are in force: that of the latest update or, if that has failed, the
+ * newest complete one. NULL if there is none. */
 const Release *releases_present(const ReleasesRecord *record);
 
 /* Put a copy in front, with the next number. Returns 0 or -ENOMEM. */

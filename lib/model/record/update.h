@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A stored update: an apply, a rollback, a deployment or the rollout of a secret, which the cluster can finish without
- * its client (docs/reference/updates.md). Pure.
+/* A stored update: an apply, a rollback, a deployment or the rollout of a secret, which the cluster
+ * can finish without its client (docs/reference/updates.md). Pure.
  *
  *     running ─┬──────────────> complete, failed, canary
  *       │ ^    └─> pausing ───> paused, superseded, failed
@@ -78,7 +78,7 @@ typedef struct UpdateRecord {
         uint32_t n_tries; /* takeovers by a leader since the last command */
         uint64_t at_s;    /* of the last write */
 
-        UpdateState state;
+        UpdateState state; /* only an active one has an owner, or is taken over */
         const char *error; /* the last one */
         StrList taken;     /* its services that later updates cover */
         bool is_overruled; /* a later request has stopped it; `error` says which */
@@ -146,6 +146,6 @@ int update_pause_restored(UpdateRecord *record);
 /* Is it under way, or is it the last update of its services and has ended badly without its client? */
 bool update_is_notable(const UpdateRecord *record);
 
-/* Append a sentence that says who runs it or how it has ended, and its last error. It has text of users.
- * Errors as buf_append(). */
+/* Append a sentence that says who runs it or how it has ended, and its last error. It has text of
+ * users. Errors as buf_append(). */
 int update_append_status(const UpdateRecord *record, Buf *out);
