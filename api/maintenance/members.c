@@ -225,11 +225,10 @@ const ApiHandler api_members = { members_start };
 /* After an interrupted `fleetd join --store`, only etcd may know the member. */
 static int take_out_mark(ClusterRecord *cluster, const char *machine, const QuorumMember *listed) {
         char host[CLUSTER_HOST_BYTES];
-        uint16_t port;
         int r = 0;
 
         if (!cluster_record_member(cluster, machine) && listed && listed->url &&
-            cluster_url_parse(listed->url, host, &port))
+            cluster_url_parse(listed->url, host, NULL))
                 r = cluster_record_add_member(
                         cluster, &(ClusterMember){ machine, listed->hostname, listed->url });
         if (r < 0 || !cluster_record_member(cluster, machine))

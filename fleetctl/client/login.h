@@ -58,8 +58,8 @@ int login_name_check(const char *name, Diag *diag);
 /* Read a login. Returns 0, or a negative errno with a message: -ENOENT if there is none. */
 int login_load(const char *name, Login **ret_login, Diag *diag);
 
-/* A login as one line, for FLEETCTL_LOGIN. `parts` are the key, the certificate, the machines' authority
- * and the endpoints, each on a line. The caller frees it. */
+/* A login as one line, for FLEETCTL_LOGIN. `parts` are the key, the certificate, the machines'
+ * authority and the endpoints, each on a line. The caller frees it. */
 enum { LOGIN_PARTS = 4 };
 char *login_to_line(const char *const parts[LOGIN_PARTS]);
 

@@ -16,6 +16,7 @@
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
 
@@ -120,7 +121,7 @@ static int write_parts(Run *run, Diag *diag) {
         }
         if (r == 0)
                 r = disk_move_all(hidden, run->folder, diag);
-        disk_remove(hidden);
+        (void)file_remove_tree(hidden);
         return r;
 }
 

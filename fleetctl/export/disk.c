@@ -4,7 +4,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -14,8 +13,6 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
-
-enum { REMOVE_MAX_DESCRIPTORS = 16 };
 
 static int cannot_write(const char *name, int error, Diag *diag) {
         return diag_set(diag, error, "cannot write %.300s: %s", name, strerror(-error));
@@ -104,16 +101,4 @@ int disk_move_all(const char *from, const char *to, Diag *diag) {
                                     : cannot_write(names.items[i], r, diag);
         }
         return 0;
-}
-
-static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *walk) {
-        (void)status;
-        (void)type;
-        (void)walk;
-        (void)remove(path);
-        return 0;
-}
-
-void disk_remove(const char *path) {
-        (void)nftw(path, remove_entry, REMOVE_MAX_DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
 }

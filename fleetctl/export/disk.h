@@ -23,6 +23,3 @@ int disk_link(const char *folder, const char *name, const char *target, Diag *di
 /* Move everything in the directory `from` into the directory `to`, or nothing if one of the names is
  * taken there. */
 int disk_move_all(const char *from, const char *to, Diag *diag);
-
-/* Remove a directory with all that is in it, as far as possible. Links are not followed. */
-void disk_remove(const char *path);

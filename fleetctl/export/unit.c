@@ -17,6 +17,7 @@
 #include "fleetctl/folder/tree.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
@@ -206,7 +207,7 @@ static int write_with_files(Export *export, const Unit *unit, const UnitFile *wa
         if (r == 0)
                 r = write_checked(subfolder, unit, file, n_instances, wanted, diag);
         if (r == EXPORT_E_NO_FORM)
-                disk_remove(subfolder);
+                (void)file_remove_tree(subfolder);
         export->has_files |= r == 0;
         return r;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Checks the origin and the token of a request. */
+/* Checks the origin of a request. */
 
 #include "fleetctl/ui/site.h"
 
@@ -18,14 +18,4 @@ bool gate_is_own_origin(const char *host, const char *origin) {
                 return false;
         return !origin ||
                (begins_with(origin, "http://") && streq(origin + strlen("http://"), host));
-}
-
-bool gate_is_token(const char *given, const char *token) {
-        volatile int difference = 0;
-
-        if (!given || strlen(given) != strlen(token))
-                return false;
-        for (size_t i = 0; token[i]; i++)
-                difference |= given[i] ^ token[i];
-        return difference == 0;
 }

@@ -19,6 +19,7 @@
 #include "fleetctl/ui/data.h"
 #include "lib/base/address.h"
 #include "lib/http/server.h"
+#include "lib/pki/key.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -223,7 +224,8 @@ static void on_request(HttpExchange *exchange, void *userdata) {
         else if (!route)
                 refuse(exchange, 404, "There is no such page.");
         else if (route->get &&
-                 !gate_is_token(http_exchange_header(exchange, "Fleet-Token"), site->token))
+                 !pki_secret_equals(http_exchange_header(exchange, "Fleet-Token") ?: "",
+                                    site->token))
                 refuse(exchange, 403,
                        "Open the whole address that fleetctl ui has printed, with the part after #.");
         else

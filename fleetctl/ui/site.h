@@ -28,6 +28,3 @@ int site_serve(Site *site);
  * that points its own name at 127.0.0.1 fails here. Any port will do, since it may be forwarded. The
  * arguments are the headers Host and Origin, or NULL. */
 bool gate_is_own_origin(const char *host, const char *origin);
-
-/* Is `given`, which may be NULL, the token? The time taken does not show how much of it is right. */
-bool gate_is_token(const char *given, const char *token);

@@ -293,6 +293,6 @@ void services_report(const Services *services, const Folder *folder, const char 
 
 void services_done(Services *services) {
         if (*services->directory)
-                (void)tidy_folder(services->directory);
+                (void)file_remove_tree(services->directory);
         strlist_done(&services->paths);
 }

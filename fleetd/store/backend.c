@@ -71,9 +71,8 @@ static bool has_lost_member_address(const Daemon *daemon) {
         const ClusterMember *own = cluster_record_member(&daemon->backend.cluster,
                                                          daemon->identity->machine);
         char host[CLUSTER_HOST_BYTES];
-        uint16_t port;
 
-        return own && cluster_url_parse(own->url, host, &port) && !address_is_here(host);
+        return own && cluster_url_parse(own->url, host, NULL) && !address_is_here(host);
 }
 
 /* Fills the empty list with the URLs of the replicated store: its members and, if those may be out

@@ -12,7 +12,7 @@
 #include "programs/quadlet/task.h"
 
 static int make_empty(const char *folder) {
-        int r = tidy_folder(folder);
+        int r = file_remove_tree(folder);
 
         return r == 0 && mkdir(folder, 0700) < 0 ? -errno : r;
 }

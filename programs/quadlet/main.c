@@ -58,7 +58,7 @@ static int run(Task *task, bool prepares, Diag *diag) {
         if (prepares)
                 return prepare(task, lock_fd, diag);
 
-        r = tidy_folder(task_join(task->quadlet_directory, ".", task->name, path));
+        r = file_remove_tree(task_join(task->quadlet_directory, ".", task->name, path));
         return r < 0 ? r : task_tidy(task, true);
 }
 

@@ -111,9 +111,6 @@ int task_own_secrets(const Task *task, Diag *diag);
 
 /* tidy.c */
 
-/* Remove a folder and its contents, if it exists. */
-int tidy_folder(const char *path);
-
 /* Remove the services that no unit of the machine uses; and such networks, if there was one of the
  * former or `is_thorough`, which means that the unit is gone, and removes its files too. */
 int task_tidy(const Task *task, bool is_thorough);

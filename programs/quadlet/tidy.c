@@ -4,7 +4,6 @@
  * prepared ones. So one run also removes what a crash or a power cut has left. Volumes and images
  * stay. */
 
-#include <ftw.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -13,21 +12,6 @@
 #include "lib/unit/options/attached.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
-
-enum { TIDY_DESCRIPTORS = 4 };
-
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *walk) {
-        (void)status;
-        (void)type;
-        (void)walk;
-        return remove(path);
-}
-
-int tidy_folder(const char *path) {
-        if (nftw(path, remove_one, TIDY_DESCRIPTORS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) < 0)
-                return errno == ENOENT ? 0 : -errno;
-        return 0;
-}
 
 static int list_folder(const char *path, const char *prefix, StrList *ret_names) {
         _cleanup_(directory_closep) DIR *stream = opendir(path);
@@ -124,7 +108,7 @@ static void remove_files(const Task *task) {
                 return;
         while ((item = readdir(stream)))
                 if (attached_name_is_valid(item->d_name, strcspn(item->d_name, "~")))
-                        (void)tidy_folder(task_join(folder, ".", item->d_name, path));
+                        (void)file_remove_tree(task_join(folder, ".", item->d_name, path));
         (void)rmdir(folder);
 }
 

@@ -12,11 +12,27 @@
 
 #include <ctype.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/buf.h"
+
+enum { REMOVE_DESCRIPTORS = 4 };
+
+static int remove_one(const char *path, const struct stat *status, int type, struct FTW *walk) {
+        (void)status;
+        (void)type;
+        (void)walk;
+        return remove(path);
+}
+
+int file_remove_tree(const char *path) {
+        if (nftw(path, remove_one, REMOVE_DESCRIPTORS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) < 0)
+                return errno == ENOENT ? 0 : -errno;
+        return 0;
+}
 
 void fd_closep(const int *fd) {
         if (*fd >= 0)

@@ -37,6 +37,9 @@ int path_format(char ret_path[PATH_MAX], const char *format, ...)
  * fails. */
 bool file_read_link(int folder, const char *path, char ret_target[PATH_MAX]);
 
+/* Remove a folder and its contents, if it exists; follows no link. Returns 0 or a negative errno. */
+int file_remove_tree(const char *path);
+
 /* For _cleanup_(), on a descriptor that may be negative, and on a stream that may be NULL. */
 void fd_closep(const int *fd);
 void directory_closep(DIR **stream);

@@ -34,18 +34,18 @@ bool cluster_url_parse(const char *url, char ret_host[static CLUSTER_HOST_BYTES]
 
         memcpy(ret_host, host, n);
         ret_host[n] = '\0';
-        *ret_port = (uint16_t)number;
+        if (ret_port)
+                *ret_port = (uint16_t)number;
         return true;
 }
 
 static int member_finish(void *value, Diag *diag) {
         const ClusterMember *member = value;
         char host[CLUSTER_HOST_BYTES];
-        uint16_t port;
 
         if (!record_machine_id_is_valid(member->machine))
                 return diag_set(diag, -EBADMSG, "\"machine\" must be the ID of a machine");
-        if (!cluster_url_parse(member->url, host, &port))
+        if (!cluster_url_parse(member->url, host, NULL))
                 return diag_set(diag, -EBADMSG, "\"url\" must be https://HOST:PORT");
         return 0;
 }

@@ -68,7 +68,7 @@ int cluster_record_urls(const ClusterRecord *record, StrList *urls);
  * that names one of them. Does nothing without members. Returns 0 or -ENOMEM. */
 int cluster_record_authorities(const ClusterRecord *record, StrList *authorities);
 
-/* Split a member's URL; an IPv6 address loses its brackets. Returns whether it is valid. */
+/* Split a member's URL; IPv6 loses its brackets. `ret_port` may be NULL. Returns false if invalid. */
 bool cluster_url_parse(const char *url, char ret_host[static CLUSTER_HOST_BYTES],
                        uint16_t *ret_port);
 

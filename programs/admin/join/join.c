@@ -244,10 +244,9 @@ static int take_settings(Join *join) {
 static void report_other_address(const Join *join) {
         _cleanup_(freep) char *port = edit_get(join->settings.text, "store_port");
         char host[CLUSTER_HOST_BYTES] = "";
-        uint16_t ignored;
 
         for (size_t i = 0; i < join->cluster.n_members; i++)
-                if (cluster_url_parse(join->cluster.members[i].url, host, &ignored) &&
+                if (cluster_url_parse(join->cluster.members[i].url, host, NULL) &&
                     streq(host, join->host))
                         return;
         if (*host)

@@ -61,14 +61,13 @@ int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrLis
         for (size_t i = 0; i < cluster->n_members; i++) {
                 const ClusterMember *member = &cluster->members[i];
                 char host[CLUSTER_HOST_BYTES];
-                uint16_t port;
 
                 if (strlist_has(&cluster->removed, member->machine))
                         continue;
                 if (streq(member->machine, setup->identity.machine)) {
                         if (!etcd_has_data())
                                 return refuse_listed(member->machine, diag);
-                } else if (cluster_url_parse(member->url, host, &port) &&
+                } else if (cluster_url_parse(member->url, host, NULL) &&
                            strlist_has(addresses, host))
                         return diag_set(
                                 diag, -EEXIST,

@@ -48,7 +48,6 @@ static int read_config(Setup *setup, Diag *diag) {
 
 int setup_open(Setup *setup, Diag *diag) {
         char host[CLUSTER_HOST_BYTES];
-        uint16_t port;
         int r = take_lock(setup, diag);
 
         if (r == 0 && identity_read(&setup->identity, "", diag) < 0)
@@ -56,7 +55,7 @@ int setup_open(Setup *setup, Diag *diag) {
         r = r ?: read_config(setup, diag);
         if (r == 0 && setup->config.etcd_servers.n_items > 0 &&
             state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile) &&
-            cluster_url_parse(setup->config.etcd_servers.items[0], host, &port))
+            cluster_url_parse(setup->config.etcd_servers.items[0], host, NULL))
                 (void)address_towards(host, setup->joined_by);
         return r;
 }

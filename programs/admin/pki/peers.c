@@ -27,7 +27,6 @@ bool peer_own_host(char ret_host[static CLUSTER_HOST_BYTES]) {
         static const char variable[] = "ETCD_ADVERTISE_CLIENT_URLS=";
         _cleanup_(freep) char *text = NULL;
         char *url = NULL;
-        uint16_t port;
 
         if (state_read(STATE_ETCD_ENVIRONMENT, &text, NULL) == 0)
                 url = strstr(text, variable);
@@ -35,7 +34,7 @@ bool peer_own_host(char ret_host[static CLUSTER_HOST_BYTES]) {
                 return false;
         url += strlen(variable);
         url[strcspn(url, "\n")] = '\0';
-        return cluster_url_parse(url, ret_host, &port) && pki_host_is_valid(ret_host);
+        return cluster_url_parse(url, ret_host, NULL) && pki_host_is_valid(ret_host);
 }
 
 bool peer_is_behind_nat(void) {

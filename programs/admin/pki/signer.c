@@ -39,10 +39,9 @@ static int own_read_members(Own *own, Diag *diag) {
         for (size_t i = 0; r == 0 && i < own->cluster.n_members; i++) {
                 const ClusterMember *member = &own->cluster.members[i];
                 char host[CLUSTER_HOST_BYTES];
-                uint16_t port;
 
                 if (!strlist_has(&own->cluster.removed, member->machine) &&
-                    cluster_url_parse(member->url, host, &port) && pki_host_is_valid(host))
+                    cluster_url_parse(member->url, host, NULL) && pki_host_is_valid(host))
                         r = strlist_add_once(&own->members, host)
                                     ?: strlist_add_once(&own->hosts, host);
         }

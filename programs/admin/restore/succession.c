@@ -113,10 +113,9 @@ static int close_store(const char *host, uint64_t epoch, Diag *diag) {
  * false if that member cannot be asked. */
 static bool close_former_member(const Search *search, const ClusterRecord *cluster, Diag *diag) {
         char host[CLUSTER_HOST_BYTES], first[CLUSTER_HOST_BYTES] = "";
-        uint16_t port;
 
         for (size_t i = cluster->n_members; i-- > 0;) {
-                if (!cluster_url_parse(cluster->members[i].url, host, &port))
+                if (!cluster_url_parse(cluster->members[i].url, host, NULL))
                         continue;
                 if (strlist_has(&search->own, host))
                         return true;

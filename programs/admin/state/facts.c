@@ -156,8 +156,7 @@ static void survey_member(StateSurvey *survey, const Texts *texts) {
         _cleanup_(freep) char *name = edit_get(environment, "ETCD_NAME"),
                               *url = edit_get(environment, "ETCD_INITIAL_ADVERTISE_PEER_URLS");
         char host[CLUSTER_HOST_BYTES];
-        uint16_t port;
-        const bool has_url = url && cluster_url_parse(url, host, &port);
+        const bool has_url = url && cluster_url_parse(url, host, NULL);
 
         survey_pair(survey, texts, STATE_AUTHORITY_PEERS, STATE_PEERS_CA);
         expect(survey, STATE_PEER_CERTIFICATE,

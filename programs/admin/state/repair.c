@@ -65,11 +65,10 @@ static int repair_member(const Setup *setup, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         const ClusterMember *own;
         char host[CLUSTER_HOST_BYTES];
-        uint16_t port;
 
         (void)cluster_record_load(&cluster, NULL);
         own = cluster_record_member(&cluster, setup->identity.machine);
-        if (!own || !cluster_url_parse(own->url, host, &port))
+        if (!own || !cluster_url_parse(own->url, host, NULL))
                 return 0;
         /* etcd's sandbox has the folder that it started with, which may have been replaced. */
         return etcd_configure(setup, host, diag) ?: authority_certify_self(own->machine, host, NULL, diag) ?: service_do("try-restart", ETCD_UNIT, diag);
