@@ -174,7 +174,7 @@ static int use_login(Cli *cli, Diag *diag) {
         Options *options = &cli->options;
         int r = 0;
 
-        if (!given.cluster && is_set(getenv("FLEETCTL_LOGIN")))
+        if (!given.cluster && getenv("FLEETCTL_LOGIN"))
                 r = login_from_line(getenv("FLEETCTL_LOGIN"), &cli->login, diag);
         else if (!given.cluster)
                 r = load_default_login(cli, diag);

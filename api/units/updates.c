@@ -56,7 +56,7 @@ static int refuse_former_owner(ApiCall *call, const UpdateRecord *record) {
                 return api_call_error(call, 410, "%s", record->error);
         if (record->owner)
                 return api_call_error(call, 410, "%s continues this update", record->owner);
-        return api_call_error(call, 410, "this update was paused, or has ended");
+        return api_call_error(call, 410, "this update was taken over, was paused, or has ended");
 }
 
 static int on_owned(ApiCall *call, const Record *record) {
@@ -343,7 +343,8 @@ static int check_values(const StrList *values, const Release *present, Diag *dia
                                 "%.*s is not deployable: an admin must apply the set with a line Deploy= for it in fleet.set",
                                 (int)strcspn(*value, "="), *value);
                 if (variables_find(values, *value) != value)
-                        return diag_set(diag, -EINVAL, "a variable is given twice");
+                        return diag_set(diag, -EINVAL, "%.*s is given twice",
+                                        (int)strcspn(*value, "="), *value);
                 r = r ?: variable_check_deployable(*value, diag);
         }
         return r;

@@ -49,8 +49,10 @@ static void want(const ReleasesRecord *record, const Unit *unit, Folder *folder)
                 option->value = variables_expand(strchr(*use, '=') + 1, &variables->values,
                                                  &(StrList){ 0 });
         }
-        if (file)
-                folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
+        if (!file)
+                return;
+        folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
+        folder->units[folder->n_units - 1].keeps_set = !(unit->set && *unit->set);
 }
 
 int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
@@ -70,6 +72,7 @@ int deployment_find(Client *client, const char *set, const StrList *values, Inte
 
         intent->set = set;
         intent->name = "the deployment";
+        intent->is_partial = true;
         intent->commit = xstrdup_optional(present->commit);
         must(variables_copy(&present->variables, &intent->folder.variables));
         variables_take(&intent->folder.variables, values, &(StrList){ 0 });

@@ -288,7 +288,8 @@ void intent_print(const Cli *cli, const Intent *intent) {
         _cleanup_(freep) char *values = must_have(
                 strlist_join(&intent->folder.variables.values, " "));
         /* A saved plan lacks the units that it leaves alone. */
-        const char *complete_set = intent->saved.n_units > 0 ? NULL : intent->set;
+        const char *complete_set = intent->saved.n_units > 0 || intent->is_partial ? NULL
+                                                                                   : intent->set;
         const ShowOptions options = { .folder = intent->name,
                                       .set = intent->set,
                                       .runs_jobs = intent->name,

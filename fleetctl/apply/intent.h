@@ -20,6 +20,7 @@ typedef struct Intent {
         bool needs_exact;   /* of such a one: only --exact would reach all of that release */
         UpdateList updates; /* the stored ones, as they were before `cluster` was read */
         uint64_t kept_from; /* the release that has given deployable variables other values, or 0 */
+        bool is_partial;    /* of a deployment: `folder` lacks the units that it leaves alone */
         bool is_cluster_old; /* it stores none */
         Snapshot cluster;
         Changes changes;

@@ -155,6 +155,9 @@ static int want_exactly(const ReleasesRecord *record, const Folder *contents, co
                                 wanted->name);
                 folder_add(&intent->folder, wanted->name, wanted->name, wanted->file,
                            wanted->desired);
+                /* In the set, an instance that `scale` has added would be pruned. */
+                intent->folder.units[intent->folder.n_units - 1].keeps_set = unit && !(unit->set &&
+                                                                                       *unit->set);
         }
         FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (belongs(unit, scaled, intent->set, intent) &&

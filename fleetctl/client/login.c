@@ -214,7 +214,7 @@ int login_from_line(const char *line, Login **ret_login, Diag *diag) {
             pki_certificate_read(certificate, &login->certificate) < 0)
                 return diag_set(
                         diag, -EBADMSG,
-                        "FLEETCTL_LOGIN is not the whole line that 'fleetctl login --print' has printed");
+                        "FLEETCTL_LOGIN is not the whole line that 'fleetctl login --print' has printed: check the secret of the CI job");
         translate(rest, "\n", ",");
         login->endpoint_list = xstrdup(rest);
         *ret_login = TAKE(login);

@@ -53,6 +53,10 @@ static int deploy(Update *update) {
                 if (machine)
                         (void)tail_print_failure(cli, unit, machine, began_us, NULL, NULL);
         }
+        if (record->state == UPDATE_FAILED)
+                cli_warn(
+                        "services that did not fail may run with the new values. To take those back, deploy the former ones; see: fleetctl history --set=%s",
+                        cli->options.set);
         return update_report(update);
 }
 

@@ -28,6 +28,7 @@ field() {
 uid=$(field Uid | cut -d ' ' -f 3)
 gid=$(field Gid | cut -d ' ' -f 3)
 groups=$(echo "$gid$(field Groups)" | tr ' ' ,)
+umask "$(field Umask | tr -d ' ')"
 privileges=
 [ "$(field NoNewPrivs)" != ' 1' ] || privileges=--no-new-privs
 

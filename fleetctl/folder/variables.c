@@ -184,10 +184,32 @@ static bool is_safe(const UnitOption *option, const char *place) {
         return is_in_value && streq(option->name, "Environment");
 }
 
+/* In Environment=, a value is escaped so that it reaches the process as it is. Quadlet copies
+ * such a value into a command line, where systemd also expands '$'. */
+static char *expand_option(const Variables *variables, const UnitOption *option) {
+        const char *doubled = streq(option->section, "Container") ? "%$" : "%";
+        _cleanup_(strlist_done) StrList escaped = { 0 };
+
+        if (!streq(option->name, "Environment"))
+                return variables_expand(option->value, &variables->values, &variables->deployable);
+        FOREACH_IN_ARRAY (char *, value, variables->values.items, variables->values.n_items) {
+                _cleanup_(buf_done) Buf text = xbuf_make();
+
+                for (const char *c = *value; *c; c++)
+                        if (strchr(" \t\"'\\", *c))
+                                xbuf_printf(&text, "\\x%02x", *c);
+                        else if (strchr(doubled, *c))
+                                xbuf_printf(&text, "%c%c", *c, *c);
+                        else
+                                xbuf_printf(&text, "%c", *c);
+                xstrlist_add(&escaped, text.data);
+        }
+        return variables_expand(option->value, &escaped, &variables->deployable);
+}
+
 int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag) {
         FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
-                char *value = variables_expand(option->value, &variables->values,
-                                               &variables->deployable);
+                char *value = expand_option(variables, option);
 
                 free(option->value);
                 option->value = value;

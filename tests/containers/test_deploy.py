@@ -111,7 +111,12 @@ class Deploy(PodmanTest):
         self.server.exec("systemctl", "start", "remove-images.service").ok()
         self.assertEqual(podman(self.server, "images", "--format={{.Tag}}").split(), ["later"])
 
+        value = """{"k": 'v'} C:\\new caf%C3%A9 $HOME ${HOME}"""
+        write(self.server, "/root/units/shop/fleet.set", "shop\nTAG=1.0\nDeploy=TAG\nODD=\n")
+        self.server.exec("sed", "-i", "/^Image=/a Environment=ODD={{ODD}}", "/root/units/shop/web@.container").ok()
+        self.server.fleetctl("apply", "--healthy-for=0", f"--var=ODD={value}", "shop", timeout_s=180).ok()
         script = (TOP / "fleetctl/commands/exec.sh").read_text()
+        self.assertIn(f"\nODD={value}\n", "\n" + self.server.exec("sh", "-c", script, "sh", "container", "web@1.service", "env").ok())
         self.assertEqual(self.server.exec("sh", "-c", script, "sh", "container", "web@1.service", "cat", "/www/index.html").ok(), "shop:later")
         self.server.fleetctl("destroy", "web@*").ok()
         self.server.fleetctl("secret", "remove", "registry").ok()

@@ -39,6 +39,14 @@ class Variables(UpdateTest):
         self.assertIn("/bin/echo one two ${A} %i {{.Id}} last\n", self.fleetctl("cat", "a"))
         self.assertIn("A=one two B=last", self.fleetctl("history", "--set=site"))
 
+    def test_a_value_reaches_the_environment_as_it_is(self):
+        value = """{"k": 'v'}\tC:\\new caf%C3%A9 $HOME ${HOME} ü"""
+        unit = """[Service]\nExecStart=/bin/sleep infinity\nEnvironment=A={{A}} "B={{A}}" 'C={{A}}'\n"""
+        self.apply({"fleet.set": "site\nA=\n", "a.service": unit + f"[X-Fleet]\nMachineID={self.desk.id}\n"}, f"--var=A={value}", "--healthy-for=0")
+        environment = self.desk.exec("cat", f"/proc/{self.desk.main_pid('a.service')}/environ").ok().split("\0")
+        for name in "ABC":
+            self.assertIn(f"{name}={value}", environment)
+
     def test_faults_have_their_places(self):
         (self.desk.root / "tmp/values.env").write_text('\nA="one\ntwo"\n')
         for declared, line, flags, said in [
@@ -83,7 +91,10 @@ class Deployments(UpdateTest):
         self.fleetctl("scale", "--healthy-for=0", "web@.service=3")
         self.fleetctl("stop", "web@2.service")
         other, *_ = self.assert_alive([("other", 7), *replicas(1, None, 1)])
-        self.assertIn("Unit web@3.service launched", self.fleetctl("deploy", "--set=site", "V=2"))
+        said = self.fleetctl("deploy", "--set=site", "V=2")
+        self.assertIn("Unit web@3.service launched", said)
+        self.assertNotIn("--prune", said)
+        self.assertNotIn("set", self.cluster.units()["web@3.service"])
         self.assert_alive([("other", 7), *replicas(2, None, 2)])
         self.assert_untouched([other])
         self.assertEqual((self.runs_of("migrate"), self.stored_version("web@2")), ([1, 2], 2))
@@ -166,9 +177,8 @@ class Role(UpdateTest):
 
     def request(self, method, path, body=None):
         data = [] if body is None else ["-H", "Content-Type: application/json", "--data", json.dumps(body)]
-        text, _, status = self.desk.exec("curl", "-s", "-w", "\n%{http_code}", "--cacert", f"{PKI}/machines-ca.pem", "--cert", "/tmp/ci.pem", "-X", method,
-                                         *data,
-                                         f"https://{self.desk.address}:4443{path}").ok().rpartition("\n")
+        text, _, status = self.desk.exec("curl", "-s", "-w", "\n%{http_code}", "--cacert", f"{PKI}/machines-ca.pem", "--cert", "/tmp/ci.pem",
+                                         "-X", method, *data, f"https://{self.desk.address}:4443{path}").ok().rpartition("\n")
         return int(status), text
 
     def refusals(self):
@@ -219,5 +229,5 @@ class Role(UpdateTest):
         self.assertRegex(self.fleetctl("doctor", code=1), "the login of short .* expires within 30 days")
         self.fleetctl("revoke", "short")
         wait_for(lambda: "revoked" in self.as_ci("deploy", "--set=site", "V=2").err)
-        self.login = self.login[:-200]
-        self.assertIn("FLEETCTL_LOGIN is not the whole line", self.as_ci("whoami").err)
+        for self.login in self.login[:-200], "":
+            self.assertIn("FLEETCTL_LOGIN is not the whole line", self.as_ci("whoami").err)

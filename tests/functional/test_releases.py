@@ -219,6 +219,19 @@ class WaysBack(UpdateTest):
         self.put_folder(first)
         self.fleetctl("plan", "--exit-code", "--prune", FOLDER)
 
+    def test_an_exact_rollback_keeps_scaled_instances_out_of_the_set(self):
+        def files(version):
+            return {"web@.service": server(version, fleet=["Instances=1"])}
+
+        self.deploy(files(1))
+        self.fleetctl("scale", "--healthy-for=0", "web@.service=2")
+        for version in 2, 3:
+            self.apply(files(version), "--prune", "--healthy-for=0")
+        self.fleetctl("rollback", "--set=site", "--exact", "--healthy-for=0")
+        running = self.assert_alive(replicas(2, 2))
+        self.apply(files(2), "--prune", "--healthy-for=0")
+        self.assert_untouched(running)
+
     def test_a_failed_job_of_a_later_release_holds_nothing_up(self):
         def files(version, commands="true"):
             return {"migrate.service": job(version, commands), "web@.service": server(version, fleet=["Instances=1", "WaitFor=migrate.service"])}

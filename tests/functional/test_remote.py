@@ -91,13 +91,14 @@ class Remote(ClusterTest):
 
     def test_exec_is_the_service(self):
         self.far.exec("groupadd", "--force", "--gid=4711", "extra").ok()
-        sandbox = ["DynamicUser=yes", "SupplementaryGroups=extra", "WorkingDirectory=/usr", "SetCredential=pw:swordfish", "Environment=\"ODD=it's\\na $word\""]
+        sandbox = ["DynamicUser=yes", "SupplementaryGroups=extra", "WorkingDirectory=/usr", "UMask=0077", "SetCredential=pw:swordfish",
+                   "Environment=\"ODD=it's\\na $word\""]
         self.run_on(self.far, "web@1.service", service(service_lines=sandbox))
         self.know(self.far)
         uid = (self.far.root / f"proc/{self.far.main_pid('web@1.service')}").stat().st_uid
-        script = 'id -u; id -G; pwd; cat "$CREDENTIALS_DIRECTORY/pw"; echo " $ODD"; touch /etc/written || cat; exit 7'
+        script = 'id -u; id -G; pwd; umask; cat "$CREDENTIALS_DIRECTORY/pw"; echo " $ODD"; touch /etc/written || cat; exit 7'
         done = self.fleetctl("exec", "web", "--", "sh", "-c", script, answer="input")
-        self.assertEqual((done.rc, done.out), (7, f"{uid}\n{uid} 4711\n/usr\nswordfish it's\na $word\ninput"), str(done))
+        self.assertEqual((done.rc, done.out), (7, f"{uid}\n{uid} 4711\n/usr\n0077\nswordfish it's\na $word\ninput"), str(done))
         self.assertIn("Read-only file system", done.err)
         self.assertEqual(self.fleetctl("exec", "web@1", answer="echo shell").ok(), "shell\n")
         self.assertIn("No service or container we is running", self.fleetctl("exec", "we").err)
