@@ -39,9 +39,9 @@ test('sim strained stories', simulate, args: ['--seed', '5000000000', '--seeds',
 # Lifelike stories: machines with more than fleet on them (story-life.h).
 test('sim lifelike stories', simulate, args: ['--seed', '1000000000000', '--seeds', (60 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with instances that are spread (story-spread.h).
-test('sim spread stories', simulate, args: ['--seed', '2000000000000', '--seeds', '20', '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim spread stories', simulate, args: ['--seed', '2000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with persistent timers (story-timers.h).
-test('sim timer stories', simulate, args: ['--seed', '9000000000000', '--seeds', '20', '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim timer stories', simulate, args: ['--seed', '9000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with WaitFor= and power cuts (story-wait-for.h).
 test('sim stories with WaitFor', simulate, args: ['--seed', '8000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with the schedule on disk, and boots without the store (story-boot.h).
@@ -94,7 +94,7 @@ test('sim large plans',
 # Plays stories of updates; see `simulate-updates --help`.
 simulate_updates = executable('simulate-updates', 'simulate-updates.c', 'update-story.c', 'update-check.c',
   dependencies: sim_ctl, include_directories: root)
-test('sim update stories', simulate_updates, args: ['--seeds', '200'], suite: 'sim', timeout: 240)
+test('sim update stories', simulate_updates, args: ['--seeds', (200 / slowness).to_string()], suite: 'sim', timeout: 240)
 foreach fault, seed : {
   'an instance fails beside the canaries': '459697201',
   'two commands begin the update of a global unit': '459696702',
