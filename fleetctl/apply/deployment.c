@@ -41,8 +41,9 @@ static void want(const ReleasesRecord *record, const Unit *unit, Folder *folder)
                         must(unit_file_copy(unit->options, &file));
                 option = find_option(record, *use + strlen(prefix), file);
                 if (!option) {
-                        cli_warn("%s no longer has %s, and keeps what it has", unit->name,
-                                 *use + strlen(prefix));
+                        xstrlist_addf(&folder->warnings,
+                                      "%s no longer has %s, and keeps what it has", unit->name,
+                                      *use + strlen(prefix));
                         continue;
                 }
                 free(option->value);
@@ -62,6 +63,7 @@ int deployment_find(Client *client, const char *set, const StrList *values, Inte
         const Snapshot *cluster = &intent->cluster;
         int r = releases_get(client, set, 0, &record, diag);
         const Release *present = releases_present(&record);
+        bool is_tried = false;
 
         if (r < 0 || !present)
                 return r ?: diag_set(diag, -ENOENT, "the set %s has no release", set);
@@ -88,7 +90,12 @@ int deployment_find(Client *client, const char *set, const StrList *values, Inte
         }
         folder_sort(&intent->folder);
         r = intent_find_changes(intent, (ChangesOptions){ .has_gates = true }, diag);
-        FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
+        FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items) {
                 change->seen_generation = change->current->generation;
+                is_tried |= change->desired == JOB_STATE_LAUNCHED;
+        }
+        if (r == 0 && !is_tried)
+                xstrlist_add(&intent->folder.warnings,
+                             "nothing tries the new version: no unit of it is launched");
         return r ?: newer_check(client, &intent->changes, cluster, diag);
 }

@@ -43,6 +43,8 @@ static int deploy(Update *update, Intent *intent) {
 
         stdout = tee_open(&out);
         stderr = tee_open(&err);
+        for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
+                cli_warn("%s", intent->folder.warnings.items[i]);
         intent_print(update->cli, intent);
         code = carry_out_apply(update, intent);
         (void)fclose(stdout);

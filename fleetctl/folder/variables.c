@@ -59,6 +59,9 @@ static int assign(Variables *variables, const char *assignment, Diag *diag) {
                 return diag_set(diag, -EINVAL,
                                 "the value of %.*s has a newline, or ends in a backslash",
                                 (int)n_name, assignment);
+        if (variables_next_use(assignment))
+                return diag_set(diag, -EINVAL, "the value of %.*s cannot use a variable",
+                                (int)n_name, assignment);
         free(*entry);
         *entry = xstrdup(assignment);
         return 0;

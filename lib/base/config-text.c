@@ -131,12 +131,13 @@ int config_text_lines(const char *path, char *text, size_t n_bytes, ConfigLineFn
         unsigned number = 0;
         char *end = text + n_bytes, *line = text;
 
-        if (begins_with(text, byte_order_mark))
-                line += strlen(byte_order_mark);
         while (line < end) {
                 char *next = memchr(line, '\n', (size_t)(end - line));
                 int r;
 
+                /* Files that were joined have a mark each. */
+                if (begins_with(line, byte_order_mark))
+                        line += strlen(byte_order_mark);
                 number++;
                 next = next ? next : end;
                 *next = '\0';

@@ -30,7 +30,7 @@ class Variables(UpdateTest):
         unit = "[Service]\nExecStart=/bin/echo {{A}} ${A} %i {{.Id}} {{B}}\n"
         self.put_folder({"fleet.set": "\ufeff# the set\r\nsite\r\n\r\nA = 'one two' # a comment\r\nB=\r\n", "a.service": unit})
         for line, value in [("B=plain", "plain"), ("export B=x # comment", "x"), ('B = "a \\"b\\" # c"  ', 'a "b" # c'), ("B='\\n$X'", "\\n$X"),
-                            ("B=a#b=c", "a#b=c"), ("B=", ""), ("B=1\r\nother=2\r\nB=2", "2")]:
+                            ("\ufeffB=joined", "joined"), ("B=a#b=c", "a#b=c"), ("B=", ""), ("B=1\r\nother=2\r\nB=2", "2")]:
             (self.desk.root / "tmp/values.env").write_text(f"\ufeff# values\r\n\r\n{line}\r\n", newline="")
             said = self.fleetctl("plan", "--var-file=/tmp/values.env", FOLDER)
             self.assertIn(f"Variables: A=one two B={value}\n", said)
@@ -54,6 +54,7 @@ class Variables(UpdateTest):
             ("A=1", "ExecStart=/bin/true", ["--var=B=1"], "--var: fleet.set does not declare B"),
             ("A=1", "ExecStart=/bin/true", ["--var=A=1\n2"], "the value of A has a newline"),
             ("A=1", "ExecStart=/bin/true", ["--var-file=/tmp/values.env"], "values.env:2: a value cannot have a newline"),
+            ("A=1\nB=1", "ExecStart=/bin/true", ["--var=B={{A}}"], "the value of B cannot use a variable"),
             ("a=1", "ExecStart=/bin/true", [], "fleet.set:2: the name of a variable"),
             ("Deploy=A", "ExecStart=/bin/true", [], "Deploy= names A"),
             ("A=1\nDeploy=A", "ExecStart=/bin/echo {{A}}", [], "a.service: line 2: A is deployable"),
@@ -112,6 +113,8 @@ class Deployments(UpdateTest):
         self.assertIn("Variables: V=1\n", self.fleetctl("plan", FOLDER))
         self.fleetctl("deploy", "--set=site", "V=3")
         self.assert_alive(replicas(3, 3))
+        self.fleetctl("stop", "web@*", "migrate")
+        self.assertIn("nothing tries the new version", self.fleetctl("deploy", "--set=site", "V=2"))
 
     def test_the_later_deployment_wins_and_an_admin_comes_first(self):
         self.start(shop())
