@@ -91,7 +91,7 @@ void update_note_all(Client *client, const char *set, const StrList *services);
  * units in `found` if that is not NULL; for a secret. */
 void update_name_apply(Update *update, const Intent *intent);
 void update_name_rollback(Update *update, uint64_t release, const Found *found);
-void update_name_secret(Update *update, const char *name);
+void update_name_secret(Update *update, const char *secret);
 
 /* Upload the description of the intent or, if that is NULL, of the secret, and the attached files. Sets
  * their hashes in the record. Also returns -E2BIG, and -EPERM if the user is no admin. */
