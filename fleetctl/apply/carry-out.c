@@ -148,7 +148,7 @@ int carry_out_rollback(Update *update, Intent *intent) {
         else if (intent->release > 0)
                 release_log_rollback(&log, intent->release);
         destination = releases_find(&log.before, intent->release);
-        is_complete = destination && destination->outcome == RELEASE_COMPLETE;
+        is_complete = destination && destination->outcome >= RELEASE_COMPLETE;
         if (policy.update || cli->options.exact)
                 complete_changes(&log.before, is_complete, &intent->changes);
 

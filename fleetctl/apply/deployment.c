@@ -80,10 +80,8 @@ int deployment_find(Client *client, const char *set, const StrList *values, Inte
         variables_take(&intent->folder.variables, values, &(StrList){ 0 });
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units) {
                 /* An instance that `scale` has added follows its template. */
-                const Unit *member = unit->set && *unit->set
-                                             ? unit
-                                             : snapshot_unit(cluster,
-                                                             service_name(unit->name).text);
+                const Unit *template = snapshot_unit(cluster, service_name(unit->name).text);
+                const Unit *member = unit->set && *unit->set ? unit : template;
 
                 if (unit->options && member && streq_optional(member->set, set))
                         want(&record, unit, &intent->folder);

@@ -377,7 +377,8 @@ static int predict(Client *client, Changes *changes, const Snapshot *cluster, bo
 }
 
 /* After an interrupted swap the successors fit, so the prediction does not find them. They are the
- * units whose update has no recorded result, or else those that have not been requested yet. */
+ * units whose update has no recorded result, or else those that have not been requested yet. One that
+ * now gives up a port or its machine is none: a swap comes last, and others may need that room. */
 static void resume_swaps(Changes *changes) {
         bool are_requested = false;
 
@@ -385,7 +386,7 @@ static void resume_swaps(Changes *changes) {
                 are_requested |= change->is_unconfirmed && change->kind != CHANGE_PRUNE;
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 if (change->kind <= CHANGE_SET || change->kind == CHANGE_PRUNE ||
-                    change->predecessors.n_items > 0 ||
+                    change->predecessors.n_items > 0 || (are_requested && change->may_move) ||
                     !(are_requested ? change->is_unconfirmed : needs_machine(change)))
                         continue;
                 FOREACH_IN_ARRAY (const Change, old, changes->items, changes->n_items)

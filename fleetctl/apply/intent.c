@@ -287,7 +287,7 @@ void intent_print(const Cli *cli, const Intent *intent) {
         _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(freep) char *values = must_have(
                 strlist_join(&intent->folder.variables.values, " "));
-        /* A saved plan lacks the units that it leaves alone. */
+        /* A saved plan and a deployment lack the units that they leave alone. */
         const char *complete_set = intent->saved.n_units > 0 || intent->is_partial ? NULL
                                                                                    : intent->set;
         const ShowOptions options = { .folder = intent->name,

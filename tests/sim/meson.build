@@ -126,9 +126,14 @@ foreach fault, seed : {
   test('sim update story, ' + fault, simulate_updates, args: ['--seed', seed], suite: 'sim')
 endforeach
 
-test('sim release stories',
-  executable('simulate-releases', 'simulate-releases.c', 'release-members.c', dependencies: sim_ctl, include_directories: root),
-  args: ['--seeds', (150 / slowness).to_string()], suite: 'sim', timeout: 240)
+simulate_releases = executable('simulate-releases', 'simulate-releases.c', 'release-members.c', dependencies: sim_ctl, include_directories: root)
+test('sim release stories', simulate_releases, args: ['--seeds', (150 / slowness).to_string()], suite: 'sim', timeout: 240)
+foreach fault, seed : {
+  'a job has failed since a release that was rolled back': '3244936549',
+  'the successor in an interrupted swap gives up its port': '3244937355',
+}
+  test('sim release story, ' + fault, simulate_releases, args: ['--seed', seed], suite: 'sim')
+endforeach
 
 # What a cluster writes in a few scenes, line by line.
 test('sim transcripts',

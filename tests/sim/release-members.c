@@ -36,7 +36,8 @@ typedef struct Story {
         unsigned n_runs[SITE_PROGRAMS_MAX];        /* of the job, by program */
         ModelRelease releases[N_RELEASES_MAX + 1]; /* by number, from 1 */
         unsigned n_releases;
-        unsigned present; /* the release that runs whole, or 0 */
+        unsigned present;  /* the release that runs whole, or 0 */
+        bool is_under_way; /* the latest command has stored its update, or changed a unit */
         char broken[512];
 } Story;
 
@@ -133,12 +134,22 @@ static void begin(Story *story, Ctl *ctl, const char *label, const char *line) {
         rig_run_ms(rig, draw(story, draw(story, 2) ? 100 : 5000));
 }
 
-/* One command in three is killed. Returns its exit code, or `if_killed`. */
-static int run(Story *story, const char *line, int if_killed) {
-        Ctl ctl = { 0 };
+static void on_request(Ctl *ctl, const char *method, const char *target, const char *body) {
+        Story *story = container_of(ctl->sim, Story, site.sim);
 
+        (void)body;
+        story->is_under_way |= strstr(target, "update=") ||
+                               (streq(method, "POST") && streq(target, "/fleet/v1/units"));
+}
+
+/* One command in three is killed, but not before the cluster knows what it wants. Returns its exit
+ * code, or `if_killed`. */
+static int run(Story *story, const char *line, int if_killed) {
+        Ctl ctl = { .on_request = on_request };
+
+        story->is_under_way = false;
         begin(story, &ctl, "*", line);
-        if (draw(story, 3) == 0)
+        if (draw(story, 3) == 0 && story->is_under_way)
                 ctl_kill(&ctl);
         expect(story, ctl_wait(&ctl, LIMIT_MS) && site_await_updates(&story->site),
                "%s does not end", line);
