@@ -4,7 +4,7 @@
 import signal
 import time
 
-from harness import DOCTOR_PAUSE_S, wait_for
+from harness import DOCTOR_PAUSE_S, needs_etcd, wait_for
 from updates import EXITS_1, FOLDER, SCRATCH, UpdateTest, job, replicas, server
 
 WAITS = f"while test -e {SCRATCH}/slow; do sleep 0.1; done"
@@ -134,6 +134,7 @@ class Owners(TakeoverTest):
             self.assert_refused(self.desk.api("PUT", path, update), 410, "paused")
 
 
+@needs_etcd("the leader stops, and then a member of etcd")
 class Leaders(TakeoverTest):
     n_machines = 2
 

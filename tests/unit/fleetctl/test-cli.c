@@ -119,7 +119,7 @@ static bool is_suggested(const char *word, const char *name) {
  * lists it, so a new command must be judged. */
 START_TEST(test_suggestions_do_no_harm) {
         static const char harmless[] = " submit start cat plan export history diff secret "
-                                       "secrets-key verify why status journal ssh "
+                                       "secrets-key verify why status journal ssh exec "
                                        "events top ui doctor backup undrain invite set-role "
                                        "create-token login whoami use-cluster "
                                        "fd-forward version help ";

@@ -141,7 +141,8 @@ class Updates(SecretTest):
         self.assertEqual(self.cluster.units["db.service"]["desiredState"], "loaded")
         n_writes = len(self.writes())
         self.assertEqual(self.set(b"two"), "Secret pw has this value already\n")
-        self.assertEqual(len(self.writes()), n_writes + 1)
+        # The first is the description of the update, which is stored before the value.
+        self.assertEqual([request[1].split("/")[3] for request in self.writes()[n_writes:]], ["files", "secrets"])
 
     def test_a_failed_value_is_taken_back_everywhere(self):
         self.apply_users()
