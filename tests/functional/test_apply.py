@@ -186,7 +186,7 @@ class Apply(ClusterTest):
                 self.assertEqual(len(won), 1, "\n".join(map(str, done.values())))
                 self.assertEqual(set(self.versions().values()), set(won))
                 (lost,) = [result for version, result in done.items() if version not in won]
-                self.assertRegex(lost.err, "Stopped: .*changed")
+                self.assertRegex(lost.err, "Stopped: (another command has taken over|.*changed)")
 
     def test_prune_and_rollback(self):
         files = folder_of_fifty()

@@ -117,7 +117,9 @@ class Builtin(unittest.TestCase):
         self.said(f"{STORE} is corrupt and was moved aside as {STORE}.corrupt")
         self.assertEqual(self.machine.api("GET", "/fleet/v1/units").status, 503)
         self.machine.exec("systemctl", "kill", "-s", "KILL", "fleet.service").ok()
-        self.said(f"{STORE} was found corrupt and is kept as {STORE}.corrupt")
+        # Which of the two it says depends on whether the first daemon had time to write its witness file or a backup.
+        refusals = f"{STORE} was found corrupt and is kept as {STORE}.corrupt", "cannot be used: the store has lost its records"
+        wait_for(lambda: any(text in self.machine.journal() for text in refusals), 10, "it still refuses to begin with an empty store")
         self.assertEqual(self.pids(), pids)
 
         self.machine.exec("mv", "/root/backup.db", STORE).ok()

@@ -52,7 +52,7 @@ ROUTES = [
     ("admin", "PUT", "/releases/none", {"serial": 1, "outcome": "complete"}, 204),
     ("view", "GET", "/updates", None, 200),
     ("admin", "POST", "/updates", {}, 400),
-    ("admin", "PUT", "/updates/99999", {"request": sha1("x")}, 410),
+    ("admin", "PUT", "/updates/99999", {"request": sha1("x"), "kind": "apply", "state": "running"}, 410),
     ("admin", "POST", "/deployments/none", {}, 400),
     ("view", "GET", "/services", None, 200),
     ("view", "GET", "/secrets", None, 200),
