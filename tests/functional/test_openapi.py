@@ -86,6 +86,16 @@ class OpenApi(JoinedTest):
         self.ask("DELETE", "/sets/site")
         self.ask("DELETE", "/units/bad.service")
 
+    def use_updates(self):
+        asked = {"by": "test", "kind": "apply", "state": "running", "request": FILE_HASH, "description": FILE_HASH}
+        update = self.ask("POST", "/updates", asked).body
+        del update["owner"]
+        self.ask("PUT", f"/updates/{update['number']}", {**update, "state": "complete"})
+        release = {"number": 1, "outcome": "complete", "variables": ["TAG=1"], "deployable": ["TAG"]}
+        self.ask("PUT", "/releases/shop", {"serial": 1, "to": 1, "outcome": "complete", "releases": [release]})
+        self.ask("POST", "/deployments/shop", {"variables": ["TAG=2"]})
+        self.ask("GET", "/updates")
+
     def use_machines(self):
         own = self.ask("GET", "/machines?facts=true").body["machines"][0]["id"]
         self.ask("PATCH", "/machines", [{"op": "add", "path": f"/{own}/metadata/rack", "value": "7"}])
@@ -129,6 +139,7 @@ class OpenApi(JoinedTest):
         self.use_units()
         self.use_machines()
         self.use_secrets_and_keys()
+        self.use_updates()
         self.ask("DELETE", "/units/web.service")
         described = [operation["operationId"] for path in self.document["paths"].values() for operation in path.values()]
         self.assertEqual(len(described), len(set(described)))
