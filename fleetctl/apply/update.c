@@ -315,20 +315,21 @@ static void note_error(Update *update, UpdateState state) {
 /* The leader's child only exits if the cluster does not answer: the leader tries again. */
 static int end_stored(Update *update, int code) {
         const UpdateState state = final_state(update, code);
-        const ClientOwner *owner = &update->cli->client->owner;
-        Diag diag = { 0 };
+        Diag *why = &update->result.why;
 
         if (!update_is_handed_over(update)) {
                 update->record.is_overruled |= state == UPDATE_PAUSING && is_overruled_now(update);
                 note_error(update, state);
-                (void)release(update, state, &diag);
-                return code;
+                /* A later request may have taken over since the last heartbeat. */
+                if (release(update, state, why) != -ECANCELED || code != EXIT_OK)
+                        return code;
+                (void)cli_fail("Stopped: %s", why->message);
         }
         if (is_run_by_leader(update))
-                return cli_fail("%s", update->result.why.message);
-        if (owner->is_lost)
+                return cli_fail("%s", why->message);
+        if (update->cli->client->owner.is_lost)
                 return follow(update);
-        (void)release(update, update->record.state, &diag);
+        (void)release(update, update->record.state, why);
         return cli_fail("%s", handed_over);
 }
 
