@@ -158,7 +158,7 @@ static int take_request(UpdatesCall *self) {
         self->own = find_same(self) ?: ARRAY_APPEND(stored->items, stored->n_items);
         if (!self->own)
                 return -ENOMEM;
-        if (self->own->number > 0)
+        if (self->own->number > 0 && self->own->number != self->asked.number)
                 next.progress = self->own->progress;
         self->has_stopped_other |= self->own->number != self->asked.number;
         next.number = self->own->number ?: last + 1;

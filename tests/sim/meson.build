@@ -132,6 +132,7 @@ foreach fault, seed : {
   'a job has failed since a release that was rolled back': '3244936549',
   'the successor in an interrupted swap gives up its port': '3244937355',
   'a rollback takes over after the last heartbeat of an apply': '3604986842',
+  'the second plan of an update has another swap': '1577146771',
 }
   test('sim release story, ' + fault, simulate_releases, args: ['--seed', seed], suite: 'sim')
 endforeach
