@@ -19,6 +19,7 @@
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/base/system/state.h"
 #include "machine/config-keys.h"
 
 enum {
@@ -321,6 +322,10 @@ int config_load(Config *ret_config, const char *path, char *const *environment, 
                                 strerror(-r));
         return config_read(ret_config, name, text ? text : nothing, n_bytes, environment, notices,
                            diag);
+}
+
+bool config_names_fleet_store(const Config *config) {
+        return state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile);
 }
 
 void config_log_warnings(const Config *config) {

@@ -105,6 +105,10 @@ void config_replace(Config *config, Config *next);
 /* Free the members (zeroed afterwards). */
 void config_done(Config *config);
 
+/* Does it name a store that fleet runs? Such a store is reached with the certificate that `fleetd init`
+ * or `fleetd join` has installed. */
+bool config_names_fleet_store(const Config *config);
+
 /* Log the warnings. */
 void config_log_warnings(const Config *config);
 

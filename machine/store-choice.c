@@ -124,7 +124,7 @@ char *store_recall(void) {
 
 StoreEtcdOptions store_etcd_options(const Config *config, const StrList *endpoints) {
         const bool is_behind_nat = *config->public_ip && !address_is_here(config->public_ip) &&
-                                   state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile);
+                                   config_names_fleet_store(config);
 
         return (StoreEtcdOptions){
                 .endpoints = endpoints,

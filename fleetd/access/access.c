@@ -136,7 +136,7 @@ bool daemon_is_own_certificate(const char *path) {
 
 bool daemon_has_joined(const Config *config) {
         return daemon_is_own_certificate(config->api_certfile) ||
-               daemon_is_own_certificate(config->etcd_certfile) ||
+               config_names_fleet_store(config) ||
                daemon_is_own_certificate(config->store_certfile);
 }
 

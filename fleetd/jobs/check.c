@@ -219,8 +219,7 @@ int daemon_make_state(Daemon *daemon) {
 /* Restarting fleetd is how an admin accepts an etcd of their own after its restore, or the survivor of
  * several members that lacks the last changes. A boot never does. */
 static bool accepts_on_restart(const Daemon *daemon) {
-        return !daemon_is_own_certificate(daemon->config->etcd_certfile) ||
-               daemon->backend.cluster.n_members > 1;
+        return !config_names_fleet_store(daemon->config) || daemon->backend.cluster.n_members > 1;
 }
 
 static bool keeps_witness(const Daemon *daemon) {

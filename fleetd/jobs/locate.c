@@ -76,7 +76,7 @@ void daemon_start_search(Daemon *daemon) {
         static const PeriodicKind kind = { add_words, on_end, .limit_s = 120 };
 
         if (daemon->is_removed || daemon->sqlite || store_is_connected(daemon->store) ||
-            !daemon_is_own_certificate(daemon->config->etcd_certfile))
+            !config_names_fleet_store(daemon->config))
                 return;
 
         if (!daemon->search && (daemon->search = malloc(sizeof(*daemon->search))))

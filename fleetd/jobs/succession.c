@@ -101,7 +101,7 @@ int daemon_start_epoch(Daemon *daemon) {
                 return 0;
         registry_check_epoch(daemon->registry, daemon->backend.cluster.epoch);
         if (!daemon_has_authority(daemon) ||
-            !(daemon->serve || daemon_is_own_certificate(daemon->config->etcd_certfile)))
+            !(daemon->serve || config_names_fleet_store(daemon->config)))
                 return 0;
 
         daemon->succession = malloc(sizeof(*daemon->succession));

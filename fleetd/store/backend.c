@@ -83,7 +83,7 @@ static int list_members(const Daemon *daemon, const Config *config, StrList *url
 
         /* A machine that is configured with another certificate than fleet's uses the admin's own
          * etcd, so the members do not apply. */
-        if (daemon_is_own_certificate(config->etcd_certfile))
+        if (config_names_fleet_store(config))
                 r = cluster_record_urls(&daemon->backend.cluster, urls);
         if (urls->n_items == 0 ||
             (daemon->backend.is_cluster_current && !has_lost_member_address(daemon) &&

@@ -96,7 +96,7 @@ static InitStore judge_builtin(const Config *config) {
 
 /* Also if a run that has begun to make authorities here was interrupted. */
 static bool uses_store_of_another(const Setup *setup) {
-        return state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile) &&
+        return config_names_fleet_store(&setup->config) &&
                (!authority_is_here() || secure_is_pending());
 }
 
@@ -109,8 +109,7 @@ static int choose_replicated(Setup *setup, Init *init, Diag *diag) {
                 return r;
         /* check_cluster() refuses that without --force. */
         if (!uses_builtin && (uses_store_of_another(setup) ||
-                              (peer_is_here() && state_is_path(STATE_MACHINE_CERTIFICATE,
-                                                               setup->config.etcd_certfile)))) {
+                              (peer_is_here() && config_names_fleet_store(&setup->config)))) {
                 init->store = INIT_STORE_NEW;
                 return 0;
         }
@@ -491,7 +490,7 @@ static int start_replicated(Setup *setup, Init *init, Diag *diag) {
  * aside; otherwise every machine of the new cluster could read the former cluster's backups. */
 static int leave_cluster(Setup *setup, Diag *diag) {
         if (authority_is_here() || configure_uses_builtin(setup) ||
-            !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))
+            !config_names_fleet_store(&setup->config))
                 return 0;
         return setup_set_aside(setup, STATE_SECRETS_KEY, "secrets key", diag)
                        ?: repair_begin_afresh(setup, diag);

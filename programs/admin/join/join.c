@@ -325,8 +325,7 @@ static void edit_store(Setup *setup, const Join *join, const char *host, const c
         configure_no_serving(setup);
 
         /* The way to etcd may differ from machine to machine, so one that was written for it stays. */
-        if (state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile) &&
-            join->listed != LISTED_YES)
+        if (config_names_fleet_store(config) && join->listed != LISTED_YES)
                 configure_no_etcd(setup);
         else if (config->etcd_servers.n_items > 0 &&
                  (join->listed != LISTED_NO || join->credentials >= CREDENTIALS_UNUSABLE))
@@ -600,8 +599,7 @@ int command_join(Setup *setup, Diag *diag) {
                 return r;
 
         ports_print_closed(setup, "Warning");
-        if (setup->config.store_listen.n_items == 0 &&
-            !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))
+        if (setup->config.store_listen.n_items == 0 && !config_names_fleet_store(&setup->config))
                 (void)puts(
                         "Only the API is secured. etcd is yours: whoever can write to it is root on every machine.");
         (void)printf("%s machine is a member of the cluster%s.\n",

@@ -210,8 +210,7 @@ static int list_closed(const Setup *setup, StrList *messages) {
         Target target = { .n_ports = 2, .ports = { 0, authority_port() } };
         Diag diag;
 
-        if (config->etcd_servers.n_items == 0 ||
-            !state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile))
+        if (config->etcd_servers.n_items == 0 || !config_names_fleet_store(config))
                 return 0;
         if (cluster_record_load(&cluster, NULL) == 0 && cluster.n_members > 0)
                 return list_members(setup, &cluster, messages);

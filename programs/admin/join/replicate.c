@@ -26,8 +26,7 @@ enum { POLL_MS = 200 };
 
 static bool names_store(const Config *config) {
         return config->store_listen.n_items == 0 && config->store != STORE_MODE_BUILTIN &&
-               config->etcd_servers.n_items > 0 &&
-               state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile);
+               config->etcd_servers.n_items > 0 && config_names_fleet_store(config);
 }
 
 bool replicate_is_done(const Setup *setup) {

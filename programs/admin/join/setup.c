@@ -54,7 +54,7 @@ int setup_open(Setup *setup, Diag *diag) {
                 r = -EIO;
         r = r ?: read_config(setup, diag);
         if (r == 0 && setup->config.etcd_servers.n_items > 0 &&
-            state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile) &&
+            config_names_fleet_store(&setup->config) &&
             cluster_url_parse(setup->config.etcd_servers.items[0], host, NULL))
                 (void)address_towards(host, setup->joined_by);
         return r;

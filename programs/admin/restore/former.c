@@ -144,7 +144,7 @@ static int find_store(Former *former, const Setup *setup, Contents *contents, co
         if (r < 0)
                 return r;
         if (config->etcd_servers.n_items > 0 && contents->has_own_key == !!contents->own_key &&
-            !state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile)) {
+            !config_names_fleet_store(config)) {
                 /* An etcd of the user's, which takes the certificates or the password of fleet.conf. */
                 options.where = configured = strlist_join(&config->etcd_servers, ",");
                 options.config = config;
