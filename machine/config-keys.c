@@ -42,8 +42,8 @@ static int config_value_bool(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
-/* Reads a whole decimal number; `min` is not negative. Returns it, or -EINVAL. */
-static int read_integer(const char *text, int min, int max, Diag *diag) {
+/* Reads a whole decimal number. */
+static int read_uint16(const char *text, int min, int max, uint16_t *target, Diag *diag) {
         char *end;
         const long number = strtol(text, &end, 10);
 
@@ -52,14 +52,6 @@ static int read_integer(const char *text, int min, int max, Diag *diag) {
         if (number < min || number > max)
                 return diag_set(diag, -EINVAL, "%s is not in the range from %d to %d", text, min,
                                 max);
-        return (int)number;
-}
-
-static int read_uint16(const char *text, int min, int max, uint16_t *target, Diag *diag) {
-        const int number = read_integer(text, min, max, diag);
-
-        if (number < 0)
-                return number;
         *target = (uint16_t)number;
         return 0;
 }
@@ -80,14 +72,9 @@ static int config_value_store(const char *text, void *target, Diag *diag) {
         return diag_set(diag, -EINVAL, "\"%s\" is none of auto, builtin and etcd", text);
 }
 
-/* int: 0 to 100. */
+/* uint16_t: 0 to 100. */
 static int config_value_verbosity(const char *text, void *target, Diag *diag) {
-        const int number = read_integer(text, 0, VERBOSITY_MAX, diag);
-
-        if (number < 0)
-                return number;
-        *(int *)target = number;
-        return 0;
+        return read_uint16(text, 0, VERBOSITY_MAX, target, diag);
 }
 
 /* uint16_t: 1 to 65535. */
@@ -104,7 +91,7 @@ int config_value_evictions(const char *text, void *target, Diag *diag) {
         size_t n_bytes = strlen(text);
         bool is_percent = n_bytes > 0 && text[n_bytes - 1] == '%';
         char digits[16];
-        int number;
+        uint16_t number = 0;
 
         if (is_percent)
                 n_bytes--;
@@ -115,12 +102,11 @@ int config_value_evictions(const char *text, void *target, Diag *diag) {
 
         memcpy(digits, text, n_bytes);
         digits[n_bytes] = '\0';
-        number = read_integer(digits, is_percent, is_percent ? 100 : UINT16_MAX, diag);
-        if (number < 0)
-                return number;
+        if (read_uint16(digits, is_percent, is_percent ? 100 : UINT16_MAX, &number, diag) < 0)
+                return -EINVAL;
 
-        *(EvictRule *)target = is_percent ? (EvictRule){ .percent = (unsigned)number }
-                                          : (EvictRule){ .count = (unsigned)number };
+        *(EvictRule *)target = is_percent ? (EvictRule){ .percent = number }
+                                          : (EvictRule){ .count = number };
         return 0;
 }
 

@@ -172,13 +172,6 @@ static int check_tls(const Config *config, Diag *diag) {
         return 0;
 }
 
-/* Does the configuration select etcd? */
-static bool names_etcd(const Config *config) {
-        return config->store == STORE_MODE_ETCD ||
-               (config->store == STORE_MODE_AUTO &&
-                (config->etcd_servers.n_items > 0 || *config->etcd_username));
-}
-
 /* Rejects settings for serving the store if it is not served. */
 static int check_served(const Config *config, Diag *diag) {
         const char *key;
@@ -222,10 +215,13 @@ static int check_api(const Config *config, Diag *diag) {
         return 0;
 }
 
+/* Why the configuration selects etcd; NULL if it does not. */
 static const char *why_etcd(const Config *config) {
-        if (config->store == STORE_MODE_ETCD)
-                return "store=etcd is set";
-        return config->etcd_servers.n_items > 0 ? "etcd_servers is set" : "etcd_username is set";
+        if (config->store != STORE_MODE_AUTO)
+                return config->store == STORE_MODE_ETCD ? "store=etcd is set" : NULL;
+        if (config->etcd_servers.n_items > 0)
+                return "etcd_servers is set";
+        return *config->etcd_username ? "etcd_username is set" : NULL;
 }
 
 /* Checks settings that depend on each other. */
@@ -239,7 +235,7 @@ static int check(const Config *config, Diag *diag) {
                 return diag_set(diag, -EINVAL, "%s is set, but %s is not: set both or none",
                                 *config->etcd_certfile ? "etcd_certfile" : "etcd_keyfile",
                                 *config->etcd_certfile ? "etcd_keyfile" : "etcd_certfile");
-        if (config->store_listen.n_items > 0 && names_etcd(config))
+        if (config->store_listen.n_items > 0 && why_etcd(config))
                 return diag_set(
                         diag, -EINVAL,
                         "store_listen is set, but this machine's records are in etcd, since %s: only the built-in store can be served; set one of them",

@@ -26,7 +26,7 @@ typedef enum StoreMode {
 
 /* The settings; each member has the name of its key. Strings are owned and never NULL. */
 typedef struct Config {
-        int verbosity;          /* > 0: log debug lines */
+        uint16_t verbosity;     /* > 0: log debug lines */
         StoreMode store;        /* one of the two, or whichever is found (store-choice.h) */
         StrList store_listen;   /* addresses that serve the built-in store; none = not served */
         char *store_certfile;   /* to serve it over TLS; empty = without TLS */
