@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
+#include "machine/address.h"
 
 /* The first link stays. */
 static void link_socket(int fd, const char *link) {
@@ -54,14 +55,7 @@ int listen_inherited(HttpServer *server, const char *link) {
 }
 
 int listen_at(HttpServer *server, const char *address) {
-        ServeAddress parsed;
-        AddressList list;
-        int fd;
+        const int fd = address_listen_at(address);
 
-        if (serve_address_parse(address, &parsed, NULL) < 0)
-                return -EINVAL;
-
-        list = address_list_parse(parsed.host, parsed.port);
-        fd = address_listen(&list.items[0], true);
         return fd < 0 ? fd : http_server_listen(server, fd);
 }

@@ -197,6 +197,17 @@ bool address_of_default_route(char ret_address[static ADDRESS_BYTES]) {
         return *ret_address;
 }
 
+int address_listen_at(const char *listen) {
+        ServeAddress parsed;
+        AddressList list;
+
+        if (serve_address_parse(listen, &parsed, NULL) < 0)
+                return -EINVAL;
+
+        list = address_list_parse(parsed.host, parsed.port);
+        return address_listen(&list.items[0], true);
+}
+
 bool address_api_url(const char *listen, const char *own, char ret_url[static API_URL_BYTES]) {
         ServeAddress parsed;
         const char *host;

@@ -52,6 +52,10 @@ char *default_route_interface(char *routes, int family);
  * else with the IPv6 one. Returns false, and writes "", if there is none at the moment. */
 bool address_of_default_route(char ret_address[static ADDRESS_BYTES]);
 
+/* Listen at an address of the configuration, which the machine need not have yet. Returns the socket,
+ * or a negative errno. */
+int address_listen_at(const char *listen);
+
 enum { API_URL_BYTES = 80 }; /* with the longest address, and NUL */
 
 /* Write the URL at which others reach the API, given api_listen and this machine's address (or NULL).

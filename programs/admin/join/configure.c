@@ -119,16 +119,8 @@ bool configure_has_no_store(const Setup *setup) {
 }
 
 bool configure_port_is_taken(const char *listen) {
-        ServeAddress address;
-        AddressList parsed;
-        int fd;
+        _cleanup_(fd_closep) const int fd = address_listen_at(listen);
 
-        if (serve_address_parse(listen, &address, NULL) < 0)
-                return false;
-        parsed = address_list_parse(address.host, address.port);
-        fd = address_listen(&parsed.items[0], true);
-        if (fd >= 0)
-                (void)close(fd);
         return fd == -EADDRINUSE;
 }
 
