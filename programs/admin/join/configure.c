@@ -68,20 +68,16 @@ void configure_no_serving(Setup *setup) {
         configure_files(setup, "store", _STATE_FILE_MAX);
 }
 
-void configure_copy_shared(Edit *to, const char *from, const char *own) {
+void configure_copy_shared(Edit *to, const char *from, const Edit *own) {
         static const char keys[][20] = { "agent_ttl", "eviction_limit", "etcd_compact_after",
                                          "backup_generations", "schedule_max_age" };
-        /* `own` may be the text of `to`, which each change replaces. */
-        bool is_own[ELEMENTSOF(keys)];
 
         for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
-                _cleanup_(freep) char *value = edit_get(own, keys[i]);
+                _cleanup_(freep) char *value = own ? edit_get(own->text, keys[i]) : NULL;
 
-                is_own[i] = value != NULL;
-        }
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                if (!is_own[i])
+                if (!value)
                         edit_copy(to, from, keys[i]);
+        }
 }
 
 /* With NULL, all of these keys are unset. */

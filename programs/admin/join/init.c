@@ -504,8 +504,7 @@ static int set_up(Setup *setup, Init *init, Diag *diag) {
                                         : start(setup, init, diag);
         r = r ?: init_record_key(setup, &init->certificate, diag);
         r = r ?: service_enable(setup, "fleet-authority.socket", diag);
-        r = r ?: secure_continue(setup, diag);
-        return r;
+        return r ?: secure_continue(setup, diag);
 }
 
 int command_init(Setup *setup, Diag *diag) {

@@ -38,9 +38,7 @@ bool secure_is_pending(void) {
 }
 
 int secure_begin(Diag *diag) {
-        return secure_is_pending()
-                       ? 0
-                       : state_write_lines(STATE_AUTHORITY_ONLY_TOKENS, &(StrList){ 0 }, diag);
+        return secure_is_pending() ? 0 : state_write(STATE_AUTHORITY_ONLY_TOKENS, "", diag);
 }
 
 bool secure_admits(const char *id, const char *hash) {

@@ -30,12 +30,12 @@ static bool systemctl(const char *option, const char *verb, const char *unit, Bu
         return spawn_run((char *const *)argv, NULL, out, (uint64_t)SYSTEMCTL_MAX_S * US_PER_S) == 0;
 }
 
-/* Of fleet.service; borrowed from `out`, and empty if it is not known. */
-static const char *property(const char *option, Buf *out) {
+/* Borrowed from `out`, and empty if it is not known. */
+static const char *property(const char *unit, const char *option, Buf *out) {
         char *equals;
 
         buf_clear(out);
-        equals = systemctl(option, "show", fleet, out) && out->data ? strchr(out->data, '=') : NULL;
+        equals = systemctl(option, "show", unit, out) && out->data ? strchr(out->data, '=') : NULL;
         return equals ? text_trim(equals + 1) : "";
 }
 
@@ -71,7 +71,7 @@ int service_check_environment(Diag *diag) {
                                                 "FLEET_ETCD_KEY",      "FLEET_ETCD_CAFILE",
                                                 "FLEET_ETCD_CERTFILE", "FLEET_API_" };
         _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
-        const char *variables = property("--property=Environment", &out);
+        const char *variables = property(fleet, "--property=Environment", &out);
 
         for (size_t i = 0; i < ELEMENTSOF(prefixes); i++) {
                 const char *found = strstr(variables, prefixes[i]);
@@ -88,10 +88,8 @@ int service_check_environment(Diag *diag) {
 
 int64_t service_number(const char *unit, const char *assignment) {
         _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
-        const char *found = NULL;
+        const char *found = strstr(property(unit, "--property=Environment", &out), assignment);
 
-        if (systemctl("--property=Environment", "show", unit, &out) && out.data)
-                found = strstr(out.data, assignment);
         return found ? strtoll(found + strlen(assignment), NULL, 10) : 0;
 }
 
@@ -161,7 +159,7 @@ int service_start_fleet(Setup *setup, Diag *diag) {
 static long status_errno(void) {
         _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
 
-        return strtol(property("--property=StatusErrno", &out), NULL, 10);
+        return strtol(property(fleet, "--property=StatusErrno", &out), NULL, 10);
 }
 
 bool service_has_lost_store(void) {
@@ -176,8 +174,9 @@ int service_await_member(const Setup *setup, Diag *diag) {
         for (unsigned n = 1; local_call("GET", "machines", NULL, CALL_US, NULL, diag) != 200; n++) {
                 const bool is_late = env_now_us(env_system()) >= deadline_us;
                 const long error = is_late || n % 5 == 0 ? status_errno() : 0;
-                const char *status = is_late || error ? property("--property=StatusText", &out)
-                                                      : "";
+                const char *status = is_late || error
+                                             ? property(fleet, "--property=StatusText", &out)
+                                             : "";
 
                 if (error == ENODATA)
                         return diag_set(diag, -ENODATA,

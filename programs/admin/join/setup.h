@@ -117,9 +117,9 @@ void configure_no_etcd(Setup *setup);
 /* Edit: the machine serves no store, and uses the one at this URL with its own certificate. */
 void configure_use_store(Setup *setup, const char *url);
 
-/* Copy the settings that a cluster's machines share from the text `from`, except those that the
- * text `own` has. Both may be NULL. */
-void configure_copy_shared(Edit *to, const char *from, const char *own);
+/* Copy the settings that a cluster's machines share from the text `from`, except those that
+ * `own` has, which may be `to`. Both may be NULL. */
+void configure_copy_shared(Edit *to, const char *from, const Edit *own);
 
 /* Does the configuration on disk select the built-in store? */
 bool configure_uses_builtin(const Setup *setup);

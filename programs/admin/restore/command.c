@@ -278,7 +278,7 @@ static void make_plan(const Setup *setup, Restore *restore) {
                         !contents->files[FILE_MACHINES] &&
                                 !(*restore->pin && contents->has_own_key));
         edit_set(plan, "etcd_key_prefix", contents->head.prefix);
-        configure_copy_shared(plan, contents->files[FILE_JOIN_CONF], setup->edit.text);
+        configure_copy_shared(plan, contents->files[FILE_JOIN_CONF], &setup->edit);
         for (size_t i = 0; i < contents->n_machines; i++)
                 if (contents->machines[i].has_store &&
                     contents_awaits(&contents->machines[i], setup->identity.machine))
