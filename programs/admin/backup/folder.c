@@ -116,8 +116,8 @@ int backup_folder_lock(int *ret_fd, Diag *diag) {
                 r = remove_file(names.items[i], diag);
         if (r == 0)
                 *ret_fd = fd;
-        else if (fd >= 0)
-                (void)close(fd);
+        else
+                fd_closep(&fd);
         return r;
 }
 

@@ -29,7 +29,7 @@ const char *backup_choose_maker(const ClusterRecord *cluster, const BackupMachin
 static int offer(StrList *copies, const char *id, const char *maker, const StrList *eligible) {
         if (copies->n_items == BACKUP_COPIES || streq(id, maker) || !strlist_has(eligible, id))
                 return 0;
-        return strlist_add_once(copies, id) < 0 ? -ENOMEM : 0;
+        return strlist_add_once(copies, id);
 }
 
 int backup_choose_copies(const ClusterRecord *cluster, const char *maker,

@@ -30,8 +30,7 @@ static bool is_temporary(const struct sockaddr *address) {
         if (!table)
                 return false;
         memcpy(&v6, address, sizeof(v6));
-        for (size_t i = 0; i < sizeof(v6.sin6_addr); i++)
-                (void)snprintf(wanted + 2 * i, 3, "%02x", v6.sin6_addr.s6_addr[i]);
+        keyring_hex_encode(v6.sin6_addr.s6_addr, sizeof(v6.sin6_addr), wanted);
         for (unsigned flags; fscanf(table, "%32s %*x %*x %*x %x %*s", listed, &flags) == 2;)
                 is |= streq(listed, wanted) && (flags & IFA_F_TEMPORARY);
         (void)fclose(table);

@@ -126,27 +126,18 @@ static int write_successors(const Authority *former, Diag *diag) {
         _cleanup_(pki_secret_freep) char *machines = NULL, *people = NULL;
         _cleanup_(freep) char *cross = NULL;
         uint64_t now_s = machine_now_s();
-        int r = 0;
+        int r;
 
         if (pki_authority_new(PKI_MACHINE, now_s, &machines) < 0 ||
             pki_authority_new(PKI_PERSON, now_s, &people) < 0 ||
             pki_authority_cross_sign(former->keys[PKI_MACHINE], machines, now_s, &cross) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make the new authorities");
 
-        const struct {
-                StateFile file;
-                const char *text;
-        } files[] = {
-                { STATE_AUTHORITY_ONLY_TOKENS, "" },
-                { STATE_AUTHORITY_FORMER, former->certificates[PKI_MACHINE] },
-                { STATE_AUTHORITY_CROSS, cross },
-                { STATE_AUTHORITY_PEOPLE, people },
-                { STATE_AUTHORITY_MACHINES, machines },
-        };
-
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
-                r = state_write(files[i].file, files[i].text, diag);
-        return r;
+        r = state_write(STATE_AUTHORITY_ONLY_TOKENS, "", diag);
+        r = r ?: state_write(STATE_AUTHORITY_FORMER, former->certificates[PKI_MACHINE], diag);
+        r = r ?: state_write(STATE_AUTHORITY_CROSS, cross, diag);
+        r = r ?: state_write(STATE_AUTHORITY_PEOPLE, people, diag);
+        return r ?: state_write(STATE_AUTHORITY_MACHINES, machines, diag);
 }
 
 /* Gives this machine a new key, and records it. */

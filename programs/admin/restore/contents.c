@@ -372,8 +372,7 @@ int contents_stage(Contents *contents, const Staging *staging, Diag *diag) {
         const OriginRecord origin = { staging->epoch * REGISTRY_EPOCH_REVISIONS };
         int r = store_place_open(&place, &options, diag);
 
-        for (size_t i = 0; i < contents->known.n_items; i++)
-                contents->known.items[i].is_stored = false;
+        key_table_begin_list(&contents->known);
         r = r ?: backup_read(staging->backup, NULL, stage_record, &stage, diag);
         /* A key may be written only once in a transaction, and an unreadable one is written again. */
         r = r ?: blocking_flush(stage.store, diag);

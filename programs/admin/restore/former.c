@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "lib/base/system/file.h"
 #include "lib/pki/key.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/join/etcd.h"
@@ -12,16 +13,9 @@
 enum { URLS_MAX_BYTES = 64 * 1024 };
 
 void former_done(Former *former) {
-        const char *const names[] = { state_name(STATE_MACHINES_CA),
-                                      state_name(STATE_MACHINE_CERTIFICATE),
-                                      state_name(STATE_MACHINE_KEY), state_name(STATE_PKI), "" };
-        char path[128];
-
         store_place_close(&former->place);
-        for (size_t i = 0; *former->directory && i < ELEMENTSOF(names); i++) {
-                (void)snprintf(path, sizeof(path), "%s/%s", former->directory, names[i]);
-                (void)remove(path);
-        }
+        if (*former->directory)
+                (void)file_remove_tree(former->directory);
         *former->directory = '\0';
 }
 
