@@ -283,19 +283,12 @@ static int load(Name *name) {
 }
 
 int name_add(Answers *answers, const char *key) {
-        Name *name = calloc(1, sizeof(*name));
+        Name *name = hash_map_put_new(&answers->names, key, offsetof(Name, key));
         int r;
 
         if (!name)
                 return -ENOMEM;
         name->answers = answers;
-        (void)snprintf(name->key, sizeof(name->key), "%s", key);
-        r = hash_map_put(&answers->names, &name->node, name->key);
-        if (r < 0) {
-                free(name);
-                return r;
-        }
-
         r = load(name);
         if (r < 0)
                 name_free(name, false);

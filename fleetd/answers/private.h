@@ -70,8 +70,8 @@ typedef struct Entry {
 
 /* A name that is followed. */
 typedef struct Name {
-        Answers *answers;
         HashNode node;
+        Answers *answers;
         RegistryFollow follow; /* stopped for a host name without machines */
         Entry *entries;        /* owned */
         size_t n_entries;
@@ -80,7 +80,7 @@ typedef struct Name {
         bool is_saved;      /* its saved answer is not */
         bool is_incomplete; /* it has lost a record, for lack of room */
         bool is_sought;     /* a host name that the scan under way looks for */
-        char key[ANSWER_KEY_BYTES];
+        char key[];
 } Name;
 
 /* The eviction pause; followed while a machine with endpoints is lost. */

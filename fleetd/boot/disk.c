@@ -139,7 +139,7 @@ int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
 /* The authority stays the same when the store moves or is restored. A cluster that was set up by hand
  * has only the addresses of its store. */
 static int name_cluster(const Daemon *daemon, Buf *out) {
-        const StrList *servers = daemon_servers(daemon, daemon->config);
+        const StrList *servers = daemon_servers(daemon);
         int r = 0;
 
         if (*daemon->pin || daemon->sqlite)

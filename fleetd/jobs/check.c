@@ -42,7 +42,7 @@ typedef struct DiskState {
  * cluster that was set up by hand has no pin, so its URLs are used. */
 static uint64_t digest_cluster(const Daemon *daemon) {
         const char *prefix = daemon->config->etcd_key_prefix;
-        const StrList *names = daemon_servers(daemon, daemon->config);
+        const StrList *names = daemon_servers(daemon);
         _cleanup_(strlist_done) StrList pin = { 0 };
         uint64_t digest = text_digest(0, prefix, strlen(prefix));
 

@@ -288,7 +288,7 @@ static void on_trouble(StoreListener *listener, const char *why) {
 
 static void on_connect_deadline(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, Daemon, connection.deadline);
-        const StrList *servers = daemon_servers(daemon, daemon->config);
+        const StrList *servers = daemon_servers(daemon);
 
         log_line(LOG_WARNING,
                  "etcd cannot be reached yet (%s%s); units run, the API answers 503. Still trying",

@@ -224,14 +224,13 @@ static int append_units(const Agent *agent, const Host *host, Buf *out) {
 /* ---- the process */
 
 static double count_descriptors(void) {
-        DIR *directory = opendir("/proc/self/fd");
+        _cleanup_(directory_closep) DIR *directory = opendir("/proc/self/fd");
         double n = 0;
 
         if (!directory)
                 return 0;
         for (const struct dirent *entry; (entry = readdir(directory));)
                 n += entry->d_name[0] != '.';
-        (void)closedir(directory);
         return n - 1; /* without the descriptor that reads the folder */
 }
 

@@ -89,9 +89,9 @@ static int list_members(const Daemon *daemon, const Config *config, StrList *url
             (daemon->backend.is_cluster_current && !has_lost_member_address(daemon) &&
              strlist_equals(configured, &daemon->config->etcd_servers)))
                 return r;
-        for (size_t i = 0; r >= 0 && i < configured->n_items; i++)
+        for (size_t i = 0; r == 0 && i < configured->n_items; i++)
                 r = strlist_add_once(urls, configured->items[i]);
-        return r < 0 ? r : 0;
+        return r;
 }
 
 static int follow_members(Daemon *daemon, Diag *diag) {
@@ -147,8 +147,8 @@ static const StrList *servers_of(const Daemon *daemon, const Config *config,
                                                 : &daemon->backend.found_servers;
 }
 
-const StrList *daemon_servers(const Daemon *daemon, const Config *config) {
-        return servers_of(daemon, config, &daemon->backend.member_servers);
+const StrList *daemon_servers(const Daemon *daemon) {
+        return servers_of(daemon, daemon->config, &daemon->backend.member_servers);
 }
 
 /* Sets the URLs to use if etcd_servers is empty: the local etcd that was found, or else etcd's
@@ -168,7 +168,7 @@ static int make_etcd(Daemon *daemon, const StoreChoice *choice) {
         if (r < 0)
                 return r;
 
-        options = store_etcd_options(daemon->config, daemon_servers(daemon, daemon->config));
+        options = store_etcd_options(daemon->config, daemon_servers(daemon));
         daemon->backend.name = "etcd";
         log_line(LOG_NOTICE, "Store: etcd, %s%s (%s)", options.endpoints->items[0],
                  options.endpoints->n_items > 1 ? " and others" : "", choice->why);

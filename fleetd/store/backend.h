@@ -31,7 +31,7 @@ int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag);
 
 /* The URLs of etcd: those of its members, of the configuration, or else those that were found.
  * Borrowed from the configuration or the daemon. */
-const StrList *daemon_servers(const Daemon *daemon, const Config *config);
+const StrList *daemon_servers(const Daemon *daemon);
 
 /* The disk under the built-in store; all 0 if this machine does not have it. */
 StateDisk daemon_store_disk(const Daemon *daemon);
