@@ -169,7 +169,7 @@ void probe_quote(Checked *unit, size_t offset, size_t n_bytes, char ret_text[CHE
 void probe_report(Checked *unit, ProbeOutcome outcome, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 
-/* Call a method of systemd's manager for a unit, with one more text. `slot` and `fn` may be NULL.
+/* Call a method of systemd's manager for a unit, with one more text. Cancels the call in `slot`.
  * Returns 0 or a negative errno. */
 int probe_call(Checked *unit, sd_bus_slot **slot, const char *method, const char *name,
                const char *mode, sd_bus_message_handler_t fn);

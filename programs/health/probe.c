@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/base/system/file.h"
 #include "lib/host/files/secret-files.h"
 #include "programs/health/private.h"
 
 void probe_close(Probe *probe, ProbeStep next) {
         loop_io_stop(&probe->io);
-        if (probe->fd >= 0)
-                (void)close(probe->fd);
+        fd_closep(&probe->fd);
         probe->fd = -1;
         free(TAKE(probe->buffer));
         probe->n_bytes = 0;
@@ -62,8 +62,7 @@ int probe_call(Checked *unit, sd_bus_slot **slot, const char *method, const char
                const char *mode, sd_bus_message_handler_t fn) {
         int r;
 
-        if (slot)
-                *slot = sd_bus_slot_unref(*slot);
+        *slot = sd_bus_slot_unref(*slot);
         r = sd_bus_call_method_async(unit->checker->bus, slot, systemd_service, systemd_path,
                                      systemd_manager_interface, method, fn, unit, "ss", name, mode);
         return r < 0 ? r : 0;

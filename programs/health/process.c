@@ -18,29 +18,24 @@ static int read_proc(pid_t pid, const char *name, char **ret_text) {
         return file_read(path, PROC_FILE_MAX_BYTES, ret_text, NULL);
 }
 
+/* Zeroed if there is no such process. */
+typedef struct Stat {
+        char state;
+        pid_t parent;
+} Stat;
+
 /* "PID (NAME) STATE PARENT ...", where the name may have any character. */
-static char read_stat(pid_t pid, pid_t *ret_parent) {
+static Stat read_stat(pid_t pid) {
         _cleanup_(freep) char *text = NULL;
         const char *end = read_proc(pid, "stat", &text) == 0 ? strrchr(text, ')') : NULL;
 
-        *ret_parent = 0;
         if (!end || strlen(end) < sizeof(") S "))
-                return '\0';
-        *ret_parent = (pid_t)strtol(end + 3, NULL, 10);
-        return end[2];
+                return (Stat){ 0 };
+        return (Stat){ end[2], (pid_t)strtol(end + 3, NULL, 10) };
 }
 
 char process_state(pid_t pid) {
-        pid_t parent;
-
-        return read_stat(pid, &parent);
-}
-
-static pid_t parent_of(pid_t pid) {
-        pid_t parent;
-
-        (void)read_stat(pid, &parent);
-        return parent;
+        return read_stat(pid).state;
 }
 
 /* Returns 0 after the last. */
@@ -55,7 +50,7 @@ pid_t process_find_child(pid_t parent) {
         _cleanup_(directory_closep) DIR *stream = opendir("/proc");
         pid_t pid;
 
-        while ((pid = next_process(stream)) > 0 && parent_of(pid) != parent)
+        while ((pid = next_process(stream)) > 0 && read_stat(pid).parent != parent)
                 ;
         return pid;
 }
@@ -70,7 +65,7 @@ static bool is_in_service(pid_t pid, const char *service) {
 static bool has_escaped(pid_t pid, const char *service) {
         if (is_in_service(pid, service))
                 return false;
-        for (size_t i = 0; i < DEPTH_MAX && (pid = parent_of(pid)) > 1; i++)
+        for (size_t i = 0; i < DEPTH_MAX && (pid = read_stat(pid).parent) > 1; i++)
                 if (is_in_service(pid, service))
                         return true;
         return false;
