@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "lib/base/collections/foreach.h"
+#include "lib/base/system/file.h"
 #include "programs/dns/frame.h"
 
 enum {
@@ -94,8 +95,7 @@ static void attempt_stop(Attempt *attempt) {
         const int fd = attempt->io.event ? attempt->io.fd : -1;
 
         loop_io_stop(&attempt->io);
-        if (fd >= 0)
-                (void)close(fd);
+        fd_closep(&fd);
         frame_done(&attempt->frame);
 }
 

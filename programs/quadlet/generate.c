@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
 #include "lib/unit/unit-name.h"
@@ -147,9 +148,8 @@ static int write_services(const Task *task, const char *output) {
 
         /* systemd creates this folder only with its first link. */
         (void)mkdir(task->link_directory, 0755);
-        for (const Source *source = task->sources;
-             r == 0 && source && source < task->sources + task->n_sources; source++)
-                if (source->is_installed_here &&
+        FOREACH_IN_ARRAY (const Source, source, task->sources, task->n_sources)
+                if (r == 0 && source->is_installed_here &&
                     access(task_join(task->link_directory, ".", source->service.text, path), F_OK) <
                             0)
                         r = write_service(task, source, output, path);

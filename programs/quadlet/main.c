@@ -39,13 +39,12 @@ static int prepare(Task *task, int lock_fd, Diag *diag) {
                 r = task_own_secrets(task, diag);
         if (r == 0)
                 r = task_generate(task, diag);
-        if (r == 0) {
-                (void)task_tidy(task, false);
-                (void)flock(lock_fd, LOCK_UN);
-                r = task_pull(task, diag);
-        }
-        task_done(task);
-        return r;
+        if (r != 0)
+                return r;
+
+        (void)task_tidy(task, false);
+        (void)flock(lock_fd, LOCK_UN);
+        return task_pull(task, diag);
 }
 
 static int run(Task *task, bool prepares, Diag *diag) {
@@ -92,7 +91,6 @@ static int explain(Task *task) {
 
         if (r == 0)
                 r = task_explain(task, &line);
-        task_done(task);
         return r < 0 ? r : write_message(task, generated_error, &line);
 }
 
@@ -106,7 +104,7 @@ static void report(const Task *task, int error, Diag *diag) {
 
 int main(int argc, char **argv) {
         Diag diag = { 0 };
-        Task task;
+        _cleanup_(task_done) Task task = { 0 };
         int r;
 
         if (argc == 6 && streq(argv[1], "address")) {

@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "lib/base/system/file.h"
+
 /* The service of a network, volume or image that a unit names has the hash of its file in its name.
  * So it never changes and needs no reload; and no container stops because the same file is a unit of
  * its own that leaves the machine. */
@@ -58,8 +60,7 @@ void task_done(Task *task) {
 }
 
 const char *task_join(const char *a, const char *b, const char *c, char room[PATH_MAX]) {
-        if (snprintf(room, PATH_MAX, "%s/%s/%s", a, b, c) >= PATH_MAX)
-                *room = '\0';
+        (void)path_format(room, "%s/%s/%s", a, b, c);
         return room;
 }
 
