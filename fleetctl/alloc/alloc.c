@@ -67,16 +67,6 @@ char *xvformat(const char *format, va_list args) {
         return must_have(text_vformat(format, args));
 }
 
-char *xformat(const char *format, ...) {
-        va_list args;
-        char *text;
-
-        va_start(args, format);
-        text = xvformat(format, args);
-        va_end(args);
-        return text;
-}
-
 void xstrlist_add(StrList *list, const char *string) {
         must(strlist_add(list, string));
 }
@@ -87,16 +77,6 @@ void xstrlist_add_once(StrList *list, const char *string) {
 
 void xstrlist_add_bytes(StrList *list, const char *bytes, size_t n_bytes) {
         must(strlist_add_bytes(list, bytes, n_bytes));
-}
-
-void xstrlist_addf(StrList *list, const char *format, ...) {
-        _cleanup_(freep) char *text = NULL;
-        va_list args;
-
-        va_start(args, format);
-        text = xvformat(format, args);
-        va_end(args);
-        xstrlist_add(list, text);
 }
 
 bool xhash_map_add(HashMap *map, HashNode *node, const char *key) {

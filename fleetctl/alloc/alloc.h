@@ -13,6 +13,7 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/collections/strlist.h"
+#include "lib/base/text.h"
 
 /* Run the cleanups, print "Out of memory" and exit with 1. */
 _Noreturn void out_of_memory(void);
@@ -45,7 +46,7 @@ char *xstrndup(const char *string, size_t max_bytes);
 char *xstrdup_optional(const char *string);
 
 /* As text_format() and text_vformat(). */
-char *xformat(const char *format, ...) __attribute__((format(printf, 1, 2)));
+#define xformat(...) ((char *)must_have(text_format(__VA_ARGS__)))
 char *xvformat(const char *format, va_list args) __attribute__((format(printf, 1, 0)));
 
 /* Add a zeroed item to an array, and return it. */
@@ -57,7 +58,7 @@ char *xvformat(const char *format, va_list args) __attribute__((format(printf, 1
 void xstrlist_add(StrList *list, const char *string);
 void xstrlist_add_once(StrList *list, const char *string);
 void xstrlist_add_bytes(StrList *list, const char *bytes, size_t n_bytes);
-void xstrlist_addf(StrList *list, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define xstrlist_addf(list, ...) must(strlist_addf(list, __VA_ARGS__))
 
 /* As hash_map_put(). Returns false if the key is taken. */
 bool xhash_map_add(HashMap *map, HashNode *node, const char *key);

@@ -24,16 +24,6 @@ void cell_append(Cell *cell, const char *text) {
         xbuf_append_string(&cell->text, text ?: "");
 }
 
-void cell_printf(Cell *cell, const char *format, ...) {
-        _cleanup_(freep) char *text = NULL;
-        va_list args;
-
-        va_start(args, format);
-        text = xvformat(format, args);
-        va_end(args);
-        cell_append(cell, text);
-}
-
 void cell_append_time(Cell *cell, uint64_t at_s) {
         char text[DATE_BYTES];
 

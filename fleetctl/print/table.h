@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
@@ -27,7 +28,7 @@ typedef struct Column {
 
 /* Append text or NULL; formatted text; or seconds since the epoch (0 = none) as local time. */
 void cell_append(Cell *cell, const char *text);
-void cell_printf(Cell *cell, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define cell_printf(cell, ...) xbuf_printf(&(cell)->text, __VA_ARGS__)
 void cell_append_time(Cell *cell, uint64_t at_s);
 
 /* In a Column: `append` gets this member of the row, which must have this type. */
