@@ -201,22 +201,17 @@ static int use_login(Cli *cli, Diag *diag) {
         return login_check_expiry(cli->login, diag);
 }
 
-int cli_ssh(Cli *cli, Ssh **ret_ssh, Diag *diag) {
-        int r = cli->ssh ? 0 : ssh_new(&cli->options, &cli->ssh, diag);
-
-        *ret_ssh = cli->ssh;
-        return r;
+int cli_ssh(Cli *cli, Diag *diag) {
+        return cli->ssh ? 0 : ssh_new(&cli->options, &cli->ssh, diag);
 }
 
 /* Creates the client first: bad options are then reported before anything connects. */
 static int client_through_tunnel(Cli *cli, Diag *diag) {
-        Ssh *ssh;
-        int r;
+        int r = cli_ssh(cli, diag);
 
-        r = cli_ssh(cli, &ssh, diag);
         if (r == 0)
-                r = client_new(&cli->options, ssh_relay(ssh), &cli->client, diag);
-        return r < 0 ? r : ssh_open_tunnel(ssh, diag);
+                r = client_new(&cli->options, ssh_relay(cli->ssh), &cli->client, diag);
+        return r < 0 ? r : ssh_open_tunnel(cli->ssh, diag);
 }
 
 int cli_connect(Cli *cli) {

@@ -68,9 +68,8 @@ bool cli_has_own_target(const Cli *cli);
  * errno after printing the error. */
 int cli_connect(Cli *cli);
 
-/* Get the SSH connections to machines, set up on first use. Returns 0, or a negative errno with a
- * message. */
-int cli_ssh(Cli *cli, Ssh **ret_ssh, Diag *diag);
+/* Create `cli->ssh`, unless it exists. Returns 0, or a negative errno with a message. */
+int cli_ssh(Cli *cli, Diag *diag);
 
 /* Print a line on stderr. Returns EXIT_FAILED. */
 int cli_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -32,10 +32,9 @@ static const UnitState *choose(const Page *states, const char *word) {
 
 static int connect_to(Cli *cli, const UnitState *copy, const Place *place, Diag *diag) {
         _cleanup_(buf_done) Buf command = xbuf_make();
-        SshJob job = { place->address, .port = (uint32_t)cli->options.ssh_port.value,
+        SshJob job = { place->address,
                        .has_terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) };
         QuadletName room;
-        Ssh *ssh;
 
         xbuf_printf(&command, "exec $(test \"$(id -u)\" = 0 || echo sudo) sh -c ");
         must(shell_quote(&command, exec_sh));
@@ -46,7 +45,7 @@ static int connect_to(Cli *cli, const UnitState *copy, const Place *place, Diag 
         if (command.n_bytes > SSH_TEXT_MAX_BYTES)
                 return diag_set(diag, -E2BIG, "the command is too long");
         job.command = command.data;
-        return place_check(place, diag) ?: cli_ssh(cli, &ssh, diag) ?: ssh_run(ssh, &job, diag);
+        return place_check(place, diag) ?: cli_ssh(cli, diag) ?: ssh_run(cli->ssh, &job, diag);
 }
 
 static int run(Cli *cli) {

@@ -61,20 +61,14 @@ static int run_job(Fan *fan, size_t job) {
         _cleanup_(freep) char *command = xformat(
                 "$(test \"$(id -u)\" = 0 || echo sudo -n) fleetd secrets-key %s",
                 round->subcommand);
-        const SshJob ssh_job = { .address = place.address,
-                                 .command = command,
-                                 .port = (uint32_t)round->cli->options.ssh_port.value,
-                                 .leaves_stdin = !imports };
+        const SshJob ssh_job = { place.address, command, .leaves_stdin = !imports };
         Diag diag = { 0 };
-        Ssh *ssh = NULL;
         int r = place_check(&place, &diag);
 
         if (r == 0 && imports)
                 r = set_input(&round->keyring);
         if (r == 0)
-                r = cli_ssh(round->cli, &ssh, &diag);
-        if (r == 0)
-                r = ssh_run(ssh, &ssh_job, &diag);
+                r = ssh_run(round->cli->ssh, &ssh_job, &diag);
         return r < 0 ? cli_fail_because("Unable to establish SSH connection", r, &diag) : r;
 }
 
@@ -119,8 +113,7 @@ static void on_end(Fan *fan, size_t job, int code) {
 /* Returns EXIT_OK, even if machines have failed, or an exit code after printing an error. */
 static int run_round(Round *round, const char *subcommand) {
         Diag diag = { 0 };
-        Ssh *ssh;
-        int r = cli_ssh(round->cli, &ssh, &diag);
+        int r;
 
         round->subcommand = subcommand;
         round->n_failed = 0;
@@ -130,8 +123,7 @@ static int run_round(Round *round, const char *subcommand) {
                             .on_out = on_out,
                             .on_err = on_err,
                             .on_end = on_end };
-        if (r == 0)
-                r = fan_run(&round->fan, ssh);
+        r = fan_run(&round->fan, round->cli, &diag);
         return r < 0 ? cli_fail_because("Unable to proceed", r, &diag) : EXIT_OK;
 }
 

@@ -28,23 +28,20 @@ static int connect_to(Cli *cli, const Place *place, size_t n_skipped) {
         SshJob job = {
                 .address = place->address,
                 .command = n_words > 0 ? command : NULL,
-                .port = (uint32_t)cli->options.ssh_port.value,
-                .forward_agent = cli->options.forward_agent,
                 .has_terminal = isatty(STDIN_FILENO) && (n_words == 0 || isatty(STDOUT_FILENO)),
                 .leaves_stdin = is_for_all(cli),
         };
         bool may_be_wrong_user = false;
         Diag diag = { 0 };
-        Ssh *ssh;
         int r = place_check(place, &diag);
 
         if (r == 0 && strlen(command) > SSH_TEXT_MAX_BYTES)
                 r = diag_set(&diag, -E2BIG, "the command is longer than %d bytes",
                              SSH_TEXT_MAX_BYTES);
         if (r == 0)
-                r = cli_ssh(cli, &ssh, &diag);
+                r = cli_ssh(cli, &diag);
         if (r == 0) {
-                r = ssh_run(ssh, &job, &diag);
+                r = ssh_run(cli->ssh, &job, &diag);
                 may_be_wrong_user = r == -EHOSTUNREACH && !cli->options.ssh_username;
         }
         if (r >= 0)
@@ -169,7 +166,6 @@ static int ssh_all(Cli *cli) {
                 .cli = cli,
         };
         Diag diag = { 0 };
-        Ssh *ssh;
         int r;
 
         r = check_usage(&all, &diag);
@@ -180,9 +176,7 @@ static int ssh_all(Cli *cli) {
 
         r = choose_targets(&all, &diag);
         if (r == 0)
-                r = cli_ssh(cli, &ssh, &diag);
-        if (r == 0)
-                r = fan_run(&all.fan, ssh);
+                r = fan_run(&all.fan, cli, &diag);
         return r < 0 ? cli_fail_because("Unable to proceed", r, &diag)
                      : summarize(all.targets, all.fan.n_jobs);
 }

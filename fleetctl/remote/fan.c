@@ -178,9 +178,9 @@ static int pool_turn(Pool *pool) {
         return r;
 }
 
-int fan_run(Fan *fan, Ssh *ssh) {
-        Pool pool = { .fan = fan, .ssh = ssh };
-        int r = 0;
+int fan_run(Fan *fan, Cli *cli, Diag *diag) {
+        int r = cli_ssh(cli, diag);
+        Pool pool = { .fan = fan, .ssh = cli->ssh };
 
         assert(fan->n_parallel > 0 && fan->n_parallel <= FAN_PARALLEL_MAX);
 

@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-#include "fleetctl/ssh/ssh.h"
+#include "fleetctl/cli.h"
 
 enum {
         FAN_PARALLEL_MAX = 256,           /* each takes two descriptors */
@@ -34,8 +34,9 @@ struct Fan {
         int (*on_tick)(Fan *fan);
 };
 
-/* Run all jobs, which may use `ssh`. Returns 0 when all have ended, or a negative errno. */
-int fan_run(Fan *fan, Ssh *ssh);
+/* Run all jobs, which may use `cli->ssh`. Returns 0 when all have ended, or a negative errno; that of
+ * cli_ssh() has a message. */
+int fan_run(Fan *fan, Cli *cli, Diag *diag);
 
 /* Print a line of a job as "LABEL: LINE"; on a terminal, as plain text. */
 void fan_print(FILE *file, const char *label, const Buf *line);

@@ -278,15 +278,12 @@ static int on_tick(Fan *fan) {
 }
 
 static int run_round(Journals *journals, bool follows, Diag *diag) {
-        Ssh *ssh;
-        int r = cli_ssh(journals->cli, &ssh, diag);
-
         journals->logs.follows = follows;
         journals->logs.output = "json";
         journals->logs.fields = journals->format->is_json ? NULL : journal_entry_fields;
         for (size_t i = 0; i < journals->fan.n_jobs; i++)
                 journals->queues[i].is_open = true;
-        return r < 0 ? r : fan_run(&journals->fan, ssh);
+        return fan_run(&journals->fan, journals->cli, diag);
 }
 
 int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t n_units,

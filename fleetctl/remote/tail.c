@@ -27,7 +27,6 @@ typedef struct Tail {
         const char *machine_id;
         Places places;
         LogsRequest logs;
-        Ssh *ssh;
         uint64_t timeout_us, began_us;
         void (*meanwhile)(void *userdata); /* or NULL */
         void *userdata;
@@ -97,7 +96,7 @@ static int on_tick(Fan *fan) {
         Tail *tail = container_of(fan, Tail, fan);
         const uint64_t now_us = env_now_us(env_system());
 
-        if (tail->began_us == 0 || ssh_ask(tail->ssh)->is_put)
+        if (tail->began_us == 0 || ssh_ask(tail->cli->ssh)->is_put)
                 tail->began_us = now_us;
         if (tail->meanwhile && now_us - tail->began_us >= MEANWHILE_US)
                 TAKE(tail->meanwhile)(tail->userdata);
@@ -142,7 +141,7 @@ static void reverse(StrList *list) {
 static int fetch(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
         const StrList units = { .items = &(char *){ (char *)unit }, .n_items = 1 };
         char lines[16];
-        int r = unit_name_check(unit, diag) ?: cli_ssh(tail->cli, &tail->ssh, diag);
+        int r = unit_name_check(unit, diag) ?: cli_ssh(tail->cli, diag);
 
         if (r != 0)
                 return r;
@@ -160,7 +159,7 @@ static int fetch(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
                  * container's lines. Those of podman are in the reason, which has been printed. */
                 if (tail->is_of_failure && tail->is_unprepared)
                         return 0;
-                r = fan_run(&tail->fan, tail->ssh);
+                r = fan_run(&tail->fan, tail->cli, diag);
         }
         if (logs_is_reversed(&tail->logs)) {
                 reverse(&tail->all);

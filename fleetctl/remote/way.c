@@ -37,20 +37,18 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Esca
         bool has_terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
         SshJob job = {
                 .address = place->address,
-                .port = (uint32_t)cli->options.ssh_port.value,
                 .escaper = escaper,
                 .has_terminal = has_terminal,
                 .leaves_stdin = !has_terminal,
                 .probes_host = true,
                 .is_batch = cli->asks_nothing,
         };
-        Ssh *ssh;
         int r = place_check(place, diag);
 
         if (r == 0)
                 r = shell_quote_all(&command, words);
         if (r == 0)
-                r = cli_ssh(cli, &ssh, diag);
+                r = cli_ssh(cli, diag);
         if (r < 0)
                 return r;
         /* ssh tells the remote terminal this type, and sudo keeps it. The programs there then use no
@@ -58,7 +56,7 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Esca
         if (has_terminal)
                 must(setenv("TERM", "dumb", 1));
         job.command = command.data;
-        r = ssh_run(ssh, &job, diag);
+        r = ssh_run(cli->ssh, &job, diag);
         /* ssh may be silent about this. It has the same code for a command that Ctrl-C on its
          * terminal or a closed pipe has ended, which needs no message. */
         if (r == SSH_FAILED && !has_terminal && !is_output_closed())

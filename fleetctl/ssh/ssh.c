@@ -411,7 +411,7 @@ static int run_call(Ssh *ssh, const SshCall *call, const SshJob *job, Diag *diag
 }
 
 int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
-        const SshHost host = { .name = job->address, .port = job->port };
+        const SshHost host = { job->address, (uint32_t)ssh->options->ssh_port.value };
         SshCall call = ssh_call(ssh, SSH_SESSION, &host);
         int r;
 
@@ -427,7 +427,7 @@ int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
                 return r;
 
         call.command = job->command;
-        call.forward_agent = job->forward_agent;
+        call.forward_agent = ssh->options->forward_agent;
         call.has_terminal = job->has_terminal;
         call.probes_host = job->probes_host;
         call.is_batch = job->is_batch;

@@ -38,17 +38,15 @@ int ssh_fork(Ssh *ssh, Diag *diag);
 /* Where those questions arrive. Owned by `ssh`. */
 Ask *ssh_ask(Ssh *ssh);
 
-/* A command or login on a machine. */
+/* A command or login on a machine. --ssh-port and --forward-agent apply to it. */
 typedef struct SshJob {
         const char *address; /* of the machine; reached through the tunnel, if any */
         const char *command; /* for the remote shell; NULL = log in */
         Escaper *escaper;    /* takes its output; NULL = it goes straight to ours */
-        uint32_t port;       /* 0 = as configured for ssh */
-        bool forward_agent;
-        bool has_terminal; /* request a terminal on the remote host */
-        bool leaves_stdin; /* the command does not read our stdin */
-        bool probes_host;  /* end with SSH_FAILED once the machine has not answered for 45 s */
-        bool is_batch;     /* fail rather than ask the user */
+        bool has_terminal;   /* request a terminal on the remote host */
+        bool leaves_stdin;   /* the command does not read our stdin */
+        bool probes_host;    /* end with SSH_FAILED once the machine has not answered for 45 s */
+        bool is_batch;       /* fail rather than ask the user */
 } SshJob;
 
 /* Run the job and wait until it ends. Returns its exit code, 0 for a login that succeeded, 128 + N
