@@ -73,12 +73,9 @@ static int run_job(Fan *fan, size_t job) {
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
-        const Round *round = container_of(fan, Round, fan);
-        _cleanup_(buf_done) Buf label = xbuf_make();
-        const Place place = place_of(round, job);
+        const Place place = place_of(container_of(fan, Round, fan), job);
 
-        place_append_label(&place, &label);
-        fan_print(stderr, label.data, line);
+        fan_print(stderr, place_heading(&place).text, line);
         return 0;
 }
 

@@ -56,7 +56,7 @@ static int connect_to(Cli *cli, const Place *place, size_t n_skipped) {
 
 typedef struct Target {
         Place place;
-        Buf label;
+        MachineName label;
         int code;
 } Target;
 
@@ -69,8 +69,6 @@ typedef struct All {
 } All;
 
 static void all_done(All *all) {
-        for (size_t i = 0; i < all->fan.n_jobs; i++)
-                buf_done(&all->targets[i].label);
         free(all->targets);
         places_done(&all->places);
         filter_done(&all->filter);
@@ -83,12 +81,12 @@ static int run_target(Fan *fan, size_t job) {
 }
 
 static int on_out(Fan *fan, size_t job, const Buf *line) {
-        fan_print(stdout, container_of(fan, All, fan)->targets[job].label.data, line);
+        fan_print(stdout, container_of(fan, All, fan)->targets[job].label.text, line);
         return 0;
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
-        fan_print(stderr, container_of(fan, All, fan)->targets[job].label.data, line);
+        fan_print(stderr, container_of(fan, All, fan)->targets[job].label.text, line);
         return 0;
 }
 
@@ -104,7 +102,7 @@ static int on_tick(Fan *fan) {
 static int compare_targets(const void *a, const void *b) {
         const Target *x = a, *y = b;
 
-        return x->code != y->code ? x->code - y->code : strverscmp(x->label.data, y->label.data);
+        return x->code != y->code ? x->code - y->code : strverscmp(x->label.text, y->label.text);
 }
 
 static int choose_targets(All *all, Diag *diag) {
@@ -118,8 +116,7 @@ static int choose_targets(All *all, Diag *diag) {
                         continue;
                 target = &all->targets[all->fan.n_jobs++];
                 target->place = places_get(&all->places, machines->machines[i].id);
-                target->label = xbuf_make();
-                place_append_label(&target->place, &target->label);
+                target->label = place_heading(&target->place);
         }
         qsort(all->targets, all->fan.n_jobs, sizeof(Target), compare_targets);
         return all->fan.n_jobs > 0 ? 0 : diag_set(diag, -ENOENT, "no machine matches");
@@ -138,7 +135,7 @@ static int summarize(Target *targets, size_t n_targets) {
                               code == EXIT_NO_SSH ? " or no connection" : "", end - first,
                               n_targets, code ? ":" : "");
                 for (size_t i = first; code && i < end; i++)
-                        (void)fprintf(stderr, " %s", targets[i].label.data);
+                        (void)fprintf(stderr, " %s", targets[i].label.text);
                 (void)fputc('\n', stderr);
         }
         return code ? EXIT_FAILED : EXIT_OK;

@@ -93,7 +93,7 @@ MergeLine *merge_take(MergeQueue *queues, size_t n_queues, uint64_t now_us) {
 /* One journalctl. */
 typedef struct Source {
         char *machine; /* owned: its ID */
-        Buf label;
+        MachineName label;
         StrList units;
         const char *cursor;   /* owned: of its last entry, or NULL */
         const Former *former; /* borrowed: the only time to read, or NULL */
@@ -117,7 +117,6 @@ typedef struct Journals {
 static void journals_done(Journals *journals) {
         for (size_t i = 0; i < journals->fan.n_jobs; i++) {
                 free(journals->sources[i].machine);
-                buf_done(&journals->sources[i].label);
                 strlist_done(&journals->sources[i].units);
                 free_text(journals->sources[i].cursor);
                 merge_queue_done(&journals->sources[i].reversed);
@@ -145,9 +144,8 @@ static int add_unit(Journals *journals, const char *unit, const Place *place, co
                         FAN_PARALLEL_MAX);
 
         journals->fan.n_jobs++;
-        *source = (Source){ .machine = xstrdup(place->id), .label = xbuf_make(), .former = former };
-        place_append_label(place, &source->label);
-        journals->label_width = MAX(journals->label_width, (int)source->label.n_bytes);
+        *source = (Source){ xstrdup(place->id), place_heading(place), .former = former };
+        journals->label_width = MAX(journals->label_width, (int)strlen(source->label.text));
         xstrlist_add(&source->units, unit);
         return 0;
 }
@@ -217,7 +215,7 @@ static int append_entry(const Journals *journals, const Source *source, const Jo
         (void)snprintf(heading, sizeof(heading), "%-*s %-*s| ", journals->unit_width,
                        entry->unit ? entry->unit : "-",
                        journals->has_copies ? journals->label_width + 1 : 0,
-                       journals->has_copies ? source->label.data : "");
+                       journals->has_copies ? source->label.text : "");
         return entry_format_append(journals->format, entry, heading, out);
 }
 
@@ -236,7 +234,7 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
                                               : append_entry(journals, source, &entry, &text);
         if (r == -EBADMSG || r == -ENOBUFS) {
                 (void)cli_fail("%s: skipped %zu bytes that are not a valid entry, or too long",
-                               source->label.data, line->n_bytes);
+                               source->label.text, line->n_bytes);
                 return 0;
         }
         /* A daemon that does not know stays sends the present, if the unit is back. */
@@ -251,7 +249,7 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
-        fan_print(stderr, container_of(fan, Journals, fan)->sources[job].label.data, line);
+        fan_print(stderr, container_of(fan, Journals, fan)->sources[job].label.text, line);
         return 0;
 }
 

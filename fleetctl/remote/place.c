@@ -6,6 +6,7 @@
 #include "fleetctl/remote/place.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
@@ -120,11 +121,13 @@ Place places_get(const Places *places, const char *id) {
         return (Place){ .id = id, .label = machine_name(id, NULL, false) };
 }
 
-void place_append_label(const Place *place, Buf *out) {
-        if (place->name)
-                xbuf_append_string(out, place->label.text);
-        else
-                label_append_id(out, place->id, false);
+MachineName place_heading(const Place *place) {
+        MachineName heading = place->label;
+
+        if (!place->name)
+                (void)snprintf(heading.text, sizeof(heading.text), "%.*s...", LABEL_ID_SHORT,
+                               place->id);
+        return heading;
 }
 
 static void places_add(Places *places, const char *id) {

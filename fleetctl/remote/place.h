@@ -80,8 +80,8 @@ int places_read_one(Cli *cli, const char *id, Places *places);
  * and the host name in `formers`. */
 Place places_get(const Places *places, const char *id);
 
-/* Append a short label for lines of output: its name, or without a host name the shortened ID. */
-void place_append_label(const Place *place, Buf *out);
+/* What heads its lines of output: its name, or without a host name the shortened ID. */
+MachineName place_heading(const Place *place);
 
 /* Find the machine that `word` names (client/machines.h). Returns 0, -ENOENT if there is none,
  * or -ENOTUNIQ if there are several. */
