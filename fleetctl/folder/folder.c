@@ -111,7 +111,7 @@ static void warn_missed(Builder *builder, const char *name, StrList *owners) {
         drop_ins_missed(&builder->tree.drop_ins, owners, n_own, &paths);
         for (size_t i = 0; i < paths.n_items; i++)
                 faults_add(
-                        &builder->tree.warnings, paths.items[i],
+                        &builder->folder->warnings, paths.items[i],
                         "it does not reach the service of %s: move or copy it into %s.d/, or into %s.d/ for all such files",
                         name, name, owners->items[n_own - 1]);
 }
@@ -302,7 +302,7 @@ static void build(Builder *builder) {
         _cleanup_(freep) char *states_path = source_join(builder->path, "fleet.states");
         Folder *folder = builder->folder;
 
-        if (tree_read(builder->path, &folder->variables, &builder->tree, builder->faults) < 0)
+        if (tree_read(builder->path, folder, &builder->tree, builder->faults) < 0)
                 return;
         drop_ins_sort(&builder->tree.drop_ins);
         tree_check_files(&builder->tree, builder->faults);
@@ -348,13 +348,7 @@ int folder_read_with(const char *path, const StrList *files, const StrList *assi
                 return FOLDER_E_FAULTS;
         }
 
-        builder.tree.warnings = ret_folder->warnings;
         build(&builder);
-        ret_folder->set = TAKE(builder.tree.set);
-        ret_folder->drop_in_places = builder.tree.drop_in_places;
-        builder.tree.drop_in_places = (StrList){ 0 };
-        ret_folder->warnings = builder.tree.warnings;
-        builder.tree.warnings = (StrList){ 0 };
         tree_done(&builder.tree);
 
         has_faults = ret_faults->n_items > n_before;

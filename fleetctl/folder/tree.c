@@ -33,9 +33,9 @@ typedef struct Level {
 
 /* The walk. */
 typedef struct Walk {
-        Tree *tree;      /* borrowed, like the faults */
+        Tree *tree;      /* borrowed, like the next two */
         StrList *faults; /* result, too */
-        const Variables *variables;
+        Folder *folder;
         size_t n_entries;
         size_t n_bytes; /* of unit files */
 } Walk;
@@ -50,9 +50,6 @@ void tree_done(Tree *tree) {
                 tree_file_done(&tree->files[i]);
         free(tree->files);
         drop_ins_done(&tree->drop_ins);
-        strlist_done(&tree->drop_in_places);
-        strlist_done(&tree->warnings);
-        free(tree->set);
         free(tree->states);
         *tree = (Tree){ 0 };
 }
@@ -103,7 +100,7 @@ static int read_unit(Walk *walk, const char *path, const char *name) {
         file->path = xstrdup(path);
         file->name = file->path + strlen(path) - strlen(name);
 
-        r = source_read_unit(path, walk->variables, &file->file, &diag);
+        r = source_read_unit(path, &walk->folder->variables, &file->file, &diag);
         if (r != 0) {
                 faults_add(walk->faults, path, "%s", r < 0 ? diag.message : "it leads to no file");
                 return 0;
@@ -135,7 +132,7 @@ static void read_set(Walk *walk, const char *path, const struct stat *status, co
                 faults_add(walk->faults, path,
                            "all units here are one set: its name belongs in the outermost folder");
         else if (read_text(walk, path, status, SET_FILE_MAX_BYTES, &text, NULL) &&
-                 set_name_read(text, &walk->tree->set, &diag) < 0)
+                 set_name_read(text, &walk->folder->set, &diag) < 0)
                 faults_add(walk->faults, path, "%s", diag.message);
 }
 
@@ -152,11 +149,10 @@ static void read_states(Walk *walk, const char *path, const struct stat *status,
 }
 
 static int read_drop_ins(Walk *walk, const char *path, const char *name, const Level *level) {
-        StrList *places = &walk->tree->drop_in_places;
         _cleanup_(freep) char *owner = xstrndup(name, strlen(name) - strlen(".d"));
 
-        xstrlist_add_once(places, level->path);
-        return source_read_drop_ins(path, owner, walk->variables, &walk->tree->drop_ins,
+        xstrlist_add_once(&walk->folder->drop_in_places, level->path);
+        return source_read_drop_ins(path, owner, &walk->folder->variables, &walk->tree->drop_ins,
                                     walk->faults);
 }
 
@@ -192,7 +188,7 @@ static void warn_unsupported(Walk *walk, const char *path) {
         if (r < 0 || !strstr(text, header))
                 return;
         (void)quadlet_check_supported(path, &diag);
-        faults_add(&walk->tree->warnings, path, "it is left out, because %s", diag.message);
+        faults_add(&walk->folder->warnings, path, "it is left out, because %s", diag.message);
 }
 
 static void check_other(Walk *walk, const char *path, const char *name) {
@@ -277,8 +273,8 @@ static int read_folder(Walk *walk, const char *path, const struct stat *status,
         return r;
 }
 
-int tree_read(const char *path, const Variables *variables, Tree *ret_tree, StrList *ret_faults) {
-        Walk walk = { .tree = ret_tree, .faults = ret_faults, .variables = variables };
+int tree_read(const char *path, Folder *folder, Tree *ret_tree, StrList *ret_faults) {
+        Walk walk = { .tree = ret_tree, .faults = ret_faults, .folder = folder };
         struct stat status;
 
         if (stat(path, &status) < 0) {

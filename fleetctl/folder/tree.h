@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "fleetctl/folder/drop-ins.h"
+#include "fleetctl/folder/folder.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/model/record/variables.h"
 #include "lib/unit/unit-file.h"
@@ -41,20 +42,18 @@ typedef struct TreeFile {
 typedef struct Tree {
         TreeFile *files; /* owned array; several may have one name */
         size_t n_files;
-        DropIns drop_ins;       /* not sorted */
-        StrList drop_in_places; /* the folders that contain folders with drop-ins */
-        StrList warnings;       /* as "PATH: what is left out" */
-        char *set;              /* owned; from fleet.set, or NULL */
-        char *states;           /* owned; the text of fleet.states, or NULL */
+        DropIns drop_ins; /* not sorted */
+        char *states;     /* owned; the text of fleet.states, or NULL */
 } Tree;
 
 /* Free everything and zero the struct. */
 void tree_done(Tree *tree);
 
-/* Read the folder at `path`, with the folders in it. What cannot be read is appended to
- * `ret_faults`. Returns 0, or -E2BIG if a limit ended the search, which is one of the
- * faults. The caller calls tree_done(), even after an error. */
-int tree_read(const char *path, const Variables *variables, Tree *ret_tree, StrList *ret_faults);
+/* Read the folder at `path`, with the folders in it. `folder` has the variables, and gets the name of
+ * the set, the places of drop-ins and the warnings. What cannot be read is appended to `ret_faults`.
+ * Returns 0, or -E2BIG if a limit ended the search, which is one of the faults. The caller calls
+ * tree_done(), even after an error. */
+int tree_read(const char *path, Folder *folder, Tree *ret_tree, StrList *ret_faults);
 
 /* Is this file ignored in spite of its suffix? Others use podman's, too: eth0.network of
  * systemd-networkd, manual.pod, disk.image. */
