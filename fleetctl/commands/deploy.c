@@ -11,9 +11,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 
-static const Flag rows[] = {
-        { .name = "set", .metavar = "NAME", .help = "The set to deploy", FLAG_SETS(set) },
-};
+static const Flag rows[] = { SET_NAME_FLAG("The set to deploy") };
 
 static int check_flags(const Options *options, Diag *diag) {
         return options->set ? set_name_check(options->set, diag)

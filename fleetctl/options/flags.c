@@ -100,16 +100,12 @@ const FlagTable global_flags = { global_rows, ELEMENTSOF(global_rows) };
 
 /* The spellings that Go's flag parser, and therefore fleet 1.0, accepted. */
 static int parse_bool(const char *text, bool *ret_value) {
-        static const char *const yes[] = { "1", "t", "T", "true", "True", "TRUE" };
-        static const char *const no[] = { "0", "f", "F", "false", "False", "FALSE" };
+        const bool is_true = STREQ_ANY(text, "1", "t", "T", "true", "True", "TRUE");
 
-        for (size_t i = 0; i < ELEMENTSOF(yes); i++) {
-                if (!streq(text, yes[i]) && !streq(text, no[i]))
-                        continue;
-                *ret_value = streq(text, yes[i]);
-                return 0;
-        }
-        return -EINVAL;
+        if (!is_true && !STREQ_ANY(text, "0", "f", "F", "false", "False", "FALSE"))
+                return -EINVAL;
+        *ret_value = is_true;
+        return 0;
 }
 
 static int parse_count(const char *text, uint64_t min, uint64_t max, Count *ret_count) {

@@ -6,19 +6,15 @@
 #include "fleetctl/options/suggest.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 
 enum {
         WORD_MAX_BYTES = 32,
         NEAR_MAX_EDITS = 2,
 };
-
-static size_t min3(size_t a, size_t b, size_t c) {
-        size_t least = a < b ? a : b;
-
-        return least < c ? least : c;
-}
 
 static size_t edit_distance(const char *a, size_t n_a, const char *b, size_t n_b) {
         size_t row[WORD_MAX_BYTES + 1];
@@ -33,7 +29,7 @@ static size_t edit_distance(const char *a, size_t n_a, const char *b, size_t n_b
                 for (size_t j = 1; j <= n_b; j++) {
                         size_t above = row[j];
 
-                        row[j] = min3(above + 1, row[j - 1] + 1, diagonal + (a[i - 1] != b[j - 1]));
+                        row[j] = MIN(MIN(above, row[j - 1]) + 1, diagonal + (a[i - 1] != b[j - 1]));
                         diagonal = above;
                 }
         }
@@ -92,11 +88,10 @@ static const Habit habits[] = {
           "'fleetctl why UNIT' explains a unit or a machine, and 'fleetctl cat UNIT' shows its file." },
         { NULL, "is-active is-failed", "'fleetctl status UNIT' exits with 3 unless it is active." },
         { NULL, "log logs tail", "Use 'fleetctl journal UNIT'." },
-        { NULL, "exec", "'fleetctl ssh UNIT COMMAND' runs a command on the machine of a unit." },
         { NULL, "stats", "Use 'fleetctl top'." },
         { NULL, "run up create enable",
           "Use 'fleetctl start FILE' or 'fleetctl apply FOLDER'. Started units survive a reboot." },
-        { NULL, "edit patch set update deploy daemon-reload",
+        { NULL, "edit patch set update daemon-reload",
           "Change the unit file, and run 'fleetctl apply FOLDER'. 'fleetctl cat UNIT' shows the present one." },
         { NULL, "reload",
           "With ReloadOn= in [X-Fleet], 'fleetctl apply FOLDER' reloads a unit whose File= has changed.\nBy hand: fleetctl ssh UNIT sudo systemctl reload UNIT" },
@@ -126,19 +121,12 @@ static const Habit habits[] = {
           "\tfleetctl ssh UNIT -- sudo journalctl -u UNIT FLAG..." },
 };
 
-static bool has_word(const char *list, const char *word, size_t n_bytes) {
-        for (size_t n; *list; list += n + (list[n] == ' ')) {
-                n = strcspn(list, " ");
-                if (n == n_bytes && memcmp(list, word, n) == 0)
-                        return true;
-        }
-        return false;
-}
-
 bool habit_append(const char *command, const char *word, size_t n_bytes, Diag *diag) {
+        _cleanup_(freep) char *typed = xstrndup(word, n_bytes);
+
         for (const Habit *habit = habits; diag && habit < habits + ELEMENTSOF(habits); habit++) {
-                if (!command != !habit->commands || !has_word(habit->words, word, n_bytes) ||
-                    (command && !has_word(habit->commands, command, strlen(command))))
+                if (!command != !habit->commands || !text_has_word(habit->words, typed) ||
+                    (command && !text_has_word(habit->commands, command)))
                         continue;
                 append_line(diag, "", "", habit->advice);
                 return true;

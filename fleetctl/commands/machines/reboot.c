@@ -5,6 +5,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/maintenance/maintenance.h"
+#include "fleetctl/rollout/policy.h"
 
 /* A reboot in progress comes first, so that two machines are never down at once. */
 static int rank(const RebootTurn *turn) {
@@ -119,11 +120,7 @@ static const Flag rows[] = {
         FORCE_FLAG("Reboot a machine even if some of its units cannot move"),
         TIMEOUT_FLAG("900",
                      "How long a machine may take to drain, to come back, and to run its units"),
-        { .name = "healthy-for",
-          .metavar = "SECONDS",
-          .fallback = "2",
-          .help = "How long these units must keep running",
-          FLAG_SETS(healthy_for) },
+        HEALTHY_FOR_FLAG("2", "How long these units must keep running"),
         { .name = "cancel",
           .help = "Cancel an unfinished reboot of these machines",
           FLAG_SETS(cancel) },
