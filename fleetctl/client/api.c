@@ -31,7 +31,8 @@ enum {
         RESUME_FACTOR = 10,               /* a daemon takes longer to restart than to reply */
 };
 
-char *author_name(void) {
+/* For the history of units: "anna@laptop". Under sudo(8), the user who ran sudo. */
+static char *author_name(void) {
         char host[VERSION_BY_MAX_BYTES / 2] = "", text[VERSION_BY_MAX_BYTES + 1];
         const char *user = getenv("SUDO_USER");
         const struct passwd *entry = user && *user ? NULL : getpwuid(geteuid());
@@ -362,8 +363,7 @@ int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *d
 }
 
 int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag) {
-        _cleanup_(buf_done) Buf content = { 0 };
-        ClientCall call = { "GET", "files", hash, .reply = &content };
+        ClientCall call = { "GET", "files", hash, .reply = ret_content };
         char found[UNIT_HASH_BYTES];
         int r = client_call(client, &call, diag);
 
@@ -377,12 +377,10 @@ int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *dia
         if (r < 0)
                 return r;
 
-        unit_text_hash(content.data ?: "", content.n_bytes, found);
+        unit_text_hash(ret_content->data ?: "", ret_content->n_bytes, found);
         if (!streq(found, hash))
                 return diag_set(diag, -EBADMSG, "the server sent another content for the file %s",
                                 hash);
-        *ret_content = content;
-        content = (Buf){ 0 };
         return 0;
 }
 

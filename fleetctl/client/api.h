@@ -66,10 +66,6 @@ static inline int api_tolerate(int outcome, Diag *diag) {
         return diag_set(diag, outcome, "%s", "");
 }
 
-/* The user who runs fleetctl, for the history of units: "anna@laptop". Under sudo(8), the user who
- * ran sudo. At most VERSION_BY_MAX_BYTES bytes. The caller frees it. */
-char *author_name(void);
-
 /* Read events, as client_read_events() describes. */
 int api_read_events(Client *client, const EventsQuery *query, ClientListener *listener, Diag *diag);
 

@@ -223,9 +223,9 @@ int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *d
 /* Upload at most ATTACHED_MAX_BYTES, and return their hash. */
 int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_BYTES], Diag *diag);
 
-/* Read the content with this hash (GET /fleet/v1/files/HASH). The caller calls buf_done(). Returns as
- * the other calls, and with a message -ENOENT if the store does not have it, or -EPERM if the
- * server sends no such files to this client. */
+/* Read the content with this hash (GET /fleet/v1/files/HASH). The caller calls buf_done(), even after
+ * an error. Returns as the other calls, and with a message -ENOENT if the store does not have it, or
+ * -EPERM if the server sends no such files to this client. */
 int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag);
 
 /* --- A client that shows a cluster of one machine: the one that answers, as it knows itself

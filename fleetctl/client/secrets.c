@@ -39,10 +39,9 @@ int secrets_set(Client *client, const char *name, const Buf *value, const char *
                             .body = value->data,
                             .n_body_bytes = value->n_bytes,
                             .reads = { &secret_entry_schema, ret_entry } };
-        _cleanup_(freep) char *author = by ? NULL : author_name();
         _cleanup_(buf_done) Buf query = xbuf_make();
 
-        api_append_parameter(&query, "?by=", by ?: author);
+        api_append_parameter(&query, "?by=", by ?: client->author);
         call.query = query.data;
         return call_run(client, &call, diag);
 }

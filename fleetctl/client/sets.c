@@ -29,12 +29,12 @@ int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag)
 }
 
 int sets_put(Client *client, const char *set, const SetRecord *record, Diag *diag) {
-        _cleanup_(freep) char *author = record->by ? NULL : author_name(), *body = NULL;
+        _cleanup_(freep) char *body = NULL;
         ClientCall call = { "PUT", "sets", set };
         SetRecord sent = *record; /* borrows */
         int r;
 
-        sent.by = record->by ?: author;
+        sent.by = record->by ?: client->author;
         r = set_record_encode(&sent, &body);
         if (r < 0)
                 return diag_set(diag, r, "cannot encode the record of set %s: %s", set,

@@ -111,20 +111,18 @@ static int read_names(const UnitFile *stored, StrList *ret_names, Diag *diag) {
 /* Copy a content, with paths in File= that attach the same files in the same order, if each is at
  * place_of(). Returns 0, or -EINVAL with the reason. */
 static int paths_restore(const UnitFile *stored, UnitFile **ret_file, Diag *diag) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
         size_t n_seen = 0, n_covered = 0;
         int r = read_names(stored, &names, diag);
 
         if (r < 0)
                 return r;
-        must(unit_file_new(&file));
+        must(unit_file_new(ret_file));
         for (size_t i = 0; i < stored->n_options; i++)
                 if (!attached_is_option(&stored->options[i]))
-                        must(unit_file_add_option(file, &stored->options[i]));
+                        must(unit_file_add_option(*ret_file, &stored->options[i]));
                 else if (n_seen++ == n_covered && n_covered < names.n_items)
-                        n_covered += add_path(file, &names, n_covered);
-        *ret_file = TAKE(file);
+                        n_covered += add_path(*ret_file, &names, n_covered);
         return 0;
 }
 

@@ -91,9 +91,7 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {
         maintenance->next_probe = deadline_begin(PROBE_MS);
         maintenance->operations.timeout_ms = maintenance->answer_ms =
                 ANSWER_FACTOR * cli->options.request_timeout_ms;
-        for (const Deadline deadline = deadline_begin(maintenance->answer_ms);
-             (r = read_machines(maintenance, route)) == -EAGAIN && deadline_pause(&deadline);)
-                page_done(&maintenance->machines);
+        r = read_machines(maintenance, route);
         for (size_t i = 0; r == 0 && i < cli->args.n_items; i++) {
                 const char *word = cli->args.items[i];
 

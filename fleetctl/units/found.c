@@ -186,8 +186,6 @@ int resolved_read_units(Resolved *resolved, Client *client, Diag *diag) {
         assert(!resolved->units);
 
         resolved->units = xcalloc(resolved->names.n_items + 1, sizeof(Unit));
-        if (resolved->names.n_items == 0)
-                return 0;
         if (!resolved->is_listed && resolved->names.n_items >= LIST_FROM_NAMES)
                 r = list_units(client, &resolved->names, resolved, diag);
         if (r < 0)
