@@ -21,8 +21,7 @@ enum { NAME_MAX_BYTES = 128, LIST_MAX_BYTES = 64 * 1024 };
 Login *login_free(Login *login) {
         if (!login)
                 return NULL;
-        if (login->refresh_fd >= 0)
-                (void)close(login->refresh_fd);
+        fd_closep(&login->refresh_fd);
         free(login->name);
         free(login->directory);
         free(login->ca_file);

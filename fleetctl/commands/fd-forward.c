@@ -21,12 +21,9 @@ enum { CHUNK_BYTES = 64 * 1024 };
  * errno. */
 static ssize_t forward(int from, int to) {
         static char chunk[CHUNK_BYTES];
-        ssize_t n;
+        const ssize_t n = TEMP_FAILURE_RETRY(read(from, chunk, sizeof(chunk)));
         int r;
 
-        do
-                n = read(from, chunk, sizeof(chunk));
-        while (n < 0 && errno == EINTR);
         if (n <= 0)
                 return n < 0 ? -errno : 0;
         r = file_write_all(to, chunk, (size_t)n);

@@ -7,6 +7,7 @@
  * unloaded like any other. */
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
@@ -94,12 +95,9 @@ static int conclude(const Sorted *sorted, const TakeDown *how, int r, const Diag
 static int send_all(Client *client, const Sorted *sorted, Diag *diag) {
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < sorted->n_changed; i += REQUEST_MAX_UNITS) {
-                size_t n_left = sorted->n_changed - i;
-
+        for (size_t i = 0; r == 0 && i < sorted->n_changed; i += REQUEST_MAX_UNITS)
                 r = client_set_units(client, sorted->changed + i,
-                                     n_left < REQUEST_MAX_UNITS ? n_left : REQUEST_MAX_UNITS, diag);
-        }
+                                     MIN(sorted->n_changed - i, REQUEST_MAX_UNITS), diag);
         return r;
 }
 

@@ -75,8 +75,7 @@ int ask_open(Ask *ask, Diag *diag) {
 }
 
 static void ask_drop_peer(Ask *ask) {
-        if (ask->peer_fd >= 0)
-                (void)close(ask->peer_fd);
+        fd_closep(&ask->peer_fd);
         ask->peer_fd = -1;
         ask->is_put = false;
         buf_clear(&ask->text);
@@ -84,8 +83,7 @@ static void ask_drop_peer(Ask *ask) {
 
 void ask_close(Ask *ask) {
         ask_drop_peer(ask);
-        if (ask->listen_fd >= 0)
-                (void)close(ask->listen_fd);
+        fd_closep(&ask->listen_fd);
         buf_done(&ask->text);
         *ask = ASK_CLOSED;
 }
@@ -190,15 +188,12 @@ static bool helper_copy_answer(int fd) {
 
 static int ask_over_socket(const char *folder, const char *question) {
         _cleanup_(freep) char *path = xformat("%s/ask", folder);
-        int fd = unix_socket_connect(path);
-        bool is_answered;
+        _cleanup_(fd_closep) int fd = unix_socket_connect(path);
 
-        if (fd < 0)
+        if (fd < 0 || send(fd, question, strlen(question), MSG_NOSIGNAL) < 0 ||
+            shutdown(fd, SHUT_WR) < 0)
                 return EXIT_FAILURE;
-        is_answered = send(fd, question, strlen(question), MSG_NOSIGNAL) >= 0 &&
-                      shutdown(fd, SHUT_WR) == 0 && helper_copy_answer(fd);
-        (void)close(fd);
-        return is_answered ? EXIT_SUCCESS : EXIT_FAILURE;
+        return helper_copy_answer(fd) ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 /* Reads a secret from the terminal without echoing it. */

@@ -16,6 +16,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
 #include "lib/base/text.h"
 
@@ -221,8 +222,7 @@ int child_wait(ChildWait *wait) {
                 return -errno;
         fd = signalfd(-1, &awaited, SFD_CLOEXEC | SFD_NONBLOCK);
         r = fd < 0 ? -errno : wait_with(wait, fd);
-        if (fd >= 0)
-                (void)close(fd);
+        fd_closep(&fd);
         (void)sigprocmask(SIG_SETMASK, &before, NULL);
         return r;
 }

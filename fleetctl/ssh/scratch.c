@@ -58,33 +58,24 @@ static void catch_signals(void) {
         }
 }
 
-static int make_in(const char *parent) {
-        int n = snprintf(folder, sizeof(folder), "%s/fleetctl-XXXXXX", parent);
+static bool make_in(const char *parent) {
+        const int n = snprintf(folder, sizeof(folder), "%s/fleetctl-XXXXXX", parent);
 
-        if (n < 0 || (size_t)n >= sizeof(folder)) {
-                folder[0] = '\0';
-                return -ENAMETOOLONG;
-        }
-        if (mkdtemp(folder))
-                return 0;
+        if ((size_t)n < sizeof(folder) && mkdtemp(folder))
+                return true;
         folder[0] = '\0';
-        return -errno;
+        return false;
 }
 
 int scratch_open(Diag *diag) {
         const char *runtime = getenv("XDG_RUNTIME_DIR");
-        int r = -ENOENT;
 
         if (folder[0] != '\0')
                 return 0;
 
-        if (runtime && runtime[0] == '/')
-                r = make_in(runtime);
-        if (r < 0)
-                r = make_in("/tmp");
-        if (r < 0)
-                return diag_set(diag, r, "unable to make a private folder in /tmp: %s",
-                                strerror(-r));
+        if (!(runtime && runtime[0] == '/' && make_in(runtime)) && !make_in("/tmp"))
+                return diag_set(diag, -errno, "unable to make a private folder in /tmp: %s",
+                                strerror(errno));
 
         for (size_t i = first_own; i < _SCRATCH_MAX; i++)
                 (void)snprintf(paths[i], sizeof(paths[i]), "%s/%s", folder, file_names[i]);

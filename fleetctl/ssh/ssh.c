@@ -65,17 +65,13 @@ static const char *home_of(const char *user, size_t n_bytes) {
 
 /* Expands a leading ~ or ~USER (section 2.1 of tests/compatibility.md, --known-hosts-file). */
 static int expand_home(const char *text, char **ret_path, Diag *diag) {
-        size_t n_user = text[0] == '~' ? strcspn(text + 1, "/") : 0;
-        const char *home = "", *rest = text;
+        const size_t n_tilde = text[0] == '~' ? strcspn(text, "/") : 0;
+        const char *home = n_tilde > 0 ? home_of(text + 1, n_tilde - 1) : "";
 
-        if (text[0] == '~') {
-                home = home_of(text + 1, n_user);
-                rest = text + 1 + n_user;
-        }
         if (!home)
                 return diag_set(diag, -ENOENT, "no home directory is known for %s",
-                                n_user > 0 ? text : "~");
-        *ret_path = xformat("%s%s", home, rest);
+                                n_tilde > 1 ? text : "~");
+        *ret_path = xformat("%s%s", home, text + n_tilde);
         return 0;
 }
 
@@ -237,8 +233,7 @@ Ssh *ssh_free(Ssh *ssh) {
         for (size_t i = 0; i < CHANNELS_MAX; i++)
                 child_end(ssh->channels[i]);
         child_end(ssh->master);
-        if (ssh->api_fd >= 0)
-                (void)close(ssh->api_fd);
+        fd_closep(&ssh->api_fd);
         ask_close(&ssh->ask);
         scratch_close();
         ssh_host_done(&ssh->tunnel);
@@ -399,8 +394,7 @@ static int run_call(Ssh *ssh, const SshCall *call, const SshJob *job, Diag *diag
                         return -errno;
         }
         r = ssh_start(call, &spec, &wait.pid, diag);
-        if (spec.stdin_fd >= 0)
-                (void)close(spec.stdin_fd);
+        fd_closep(&spec.stdin_fd);
         if (r == 0)
                 r = child_wait(&wait);
         if (r < 0)
