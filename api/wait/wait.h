@@ -56,11 +56,9 @@ typedef struct WaitAssignment {
 
 /* The watches of one unit of a narrow wait. */
 typedef struct WaitNarrow {
-        RegistryFollow unit;  /* unit/ and placement/ */
-        RegistryFollow state; /* on `machines` */
-        StrList machines;     /* the machines that it is or was on */
-        bool unit_is_synced;
-        bool state_is_synced;
+        RegistryFollow unit;    /* unit/ and placement/ */
+        RegistryFollow state;   /* on `machines` */
+        StrList machines;       /* the machines that it is or was on */
         struct WaitUnit *owner; /* back pointer */
 } WaitNarrow;
 
@@ -128,7 +126,6 @@ struct WaitCall {
         size_t n_spare; /* its share of Api.n_spare */
         RegistryFollow wide;
         bool is_wide;
-        bool wide_is_synced;
         int error; /* negative errno that ends it: out of memory, or a client that does not read */
         bool has_started; /* the watches have started */
         /* Report where global units are scheduled, instead of waiting for them. */

@@ -172,7 +172,6 @@ static void unit_synced(WaitUnit *unit) {
 static void on_wide_reset(RegistryFollow *follow) {
         WaitCall *wait = container_of(follow, WaitCall, wide);
 
-        wait->wide_is_synced = false;
         for (size_t i = 0; i < wait->n_units; i++) {
                 unit_clear_records(&wait->units[i]);
                 unit_clear_states(&wait->units[i]);
@@ -187,7 +186,6 @@ static void on_wide_synced(RegistryFollow *follow, int64_t revision) {
         WaitCall *wait = container_of(follow, WaitCall, wide);
 
         (void)revision;
-        wait->wide_is_synced = true;
         for (size_t i = 0; i < wait->n_units; i++)
                 unit_synced(&wait->units[i]);
 }
@@ -204,10 +202,7 @@ static const RegistryFollowFns wide_fns = { .wants = wide_wants,
 /* Narrow */
 
 static void on_unit_reset(RegistryFollow *follow) {
-        WaitNarrow *narrow = container_of(follow, WaitNarrow, unit);
-
-        narrow->unit_is_synced = false;
-        unit_clear_records(narrow->owner);
+        unit_clear_records(container_of(follow, WaitNarrow, unit)->owner);
 }
 
 static void on_unit_record(RegistryFollow *follow, const Record *record) {
@@ -223,11 +218,8 @@ static void on_unit_record(RegistryFollow *follow, const Record *record) {
 }
 
 static void on_unit_synced(RegistryFollow *follow, int64_t revision) {
-        WaitNarrow *narrow = container_of(follow, WaitNarrow, unit);
-
         (void)revision;
-        narrow->unit_is_synced = true;
-        unit_synced(narrow->owner);
+        unit_synced(container_of(follow, WaitNarrow, unit)->owner);
 }
 
 /* It may follow the assignments of all units; see narrow_start(). */
@@ -243,10 +235,7 @@ static const RegistryFollowFns unit_fns = { .wants = unit_wants,
                                             .on_synced = on_unit_synced };
 
 static void on_state_reset(RegistryFollow *follow) {
-        WaitNarrow *narrow = container_of(follow, WaitNarrow, state);
-
-        narrow->state_is_synced = false;
-        unit_clear_states(narrow->owner);
+        unit_clear_states(container_of(follow, WaitNarrow, state)->owner);
 }
 
 static void on_state_record(RegistryFollow *follow, const Record *record) {
@@ -254,11 +243,8 @@ static void on_state_record(RegistryFollow *follow, const Record *record) {
 }
 
 static void on_state_synced(RegistryFollow *follow, int64_t revision) {
-        WaitNarrow *narrow = container_of(follow, WaitNarrow, state);
-
         (void)revision;
-        narrow->state_is_synced = true;
-        wait_mark(narrow->owner);
+        wait_mark(container_of(follow, WaitNarrow, state)->owner);
 }
 
 static const RegistryFollowFns state_fns = { .on_reset = on_state_reset,
@@ -307,7 +293,6 @@ void wait_watch_follow_machines(WaitUnit *unit) {
 
         registry_follow_stop(&narrow->state);
         unit_clear_states(unit);
-        narrow->state_is_synced = false;
         for (size_t i = 0; i < narrow->machines.n_items; i++)
                 keys[i] = (RegistryFollowKey){ { RECORD_STATE, narrow->machines.items[i],
                                                  unit->name } };
@@ -384,7 +369,7 @@ bool wait_watch_is_synced(const WaitUnit *unit) {
         const WaitNarrow *narrow = unit->narrow;
 
         if (unit->wait->is_wide)
-                return unit->wait->wide_is_synced;
-        return narrow && narrow->unit_is_synced &&
-               (narrow->machines.n_items == 0 || narrow->state_is_synced);
+                return unit->wait->wide.is_synced;
+        return narrow && narrow->unit.is_synced &&
+               (narrow->machines.n_items == 0 || narrow->state.is_synced);
 }
