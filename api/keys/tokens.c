@@ -101,17 +101,8 @@ static int put_reply(ApiCall *call, const TokenRecord *token) {
                                     &(TokenEntry){ call->name, *token, pin, authorities });
 }
 
-static TokenRecord put_record(ApiCall *call) {
-        TokenRecord token = token_of(call)->request.token;
-
-        token.by = call->user;
-        return token;
-}
-
 static int put_on_written(ApiCall *call) {
-        const TokenRecord token = put_record(call);
-
-        return put_reply(call, &token);
+        return put_reply(call, &token_of(call)->request.token);
 }
 
 /* Returns how many records are left. */
@@ -153,7 +144,7 @@ static int put_on_tokens(ApiCall *call, const RegistryPage *page) {
                         "the cluster has %d valid tokens and invitations, which is the limit: revoke some",
                         TOKENS_MAX);
         registry_write_if_absent(&call->write, key_of(call));
-        registry_write_put(&call->write, &(Record){ key_of(call), .token = put_record(call) });
+        registry_write_put(&call->write, &(Record){ key_of(call), .token = *asked });
         return api_call_save(call, put_on_written);
 }
 
@@ -164,6 +155,7 @@ static int put_read(ApiCall *call) {
 static int put_on_level(ApiCall *call) {
         TokenRequest *request = &token_of(call)->request;
 
+        request->token.by = call->user; /* borrowed: it is no field of the request */
         request->token.created_s = api_call_wall_s(call);
         request->token.expires_s = request->token.created_s +
                                    (request->ttl_s ?: TOKEN_TTL_DEFAULT_S);

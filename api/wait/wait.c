@@ -100,14 +100,10 @@ static void wait_report(WaitUnit *unit, const char *id, const char *outcome, con
                 wait_abort(wait, r);
 }
 
-static void unit_report(WaitUnit *unit, const char *outcome, const char *why) {
-        wait_report(unit, wait_unit_machine(unit), outcome, why);
-}
-
 static void unit_close(WaitUnit *unit, const char *outcome, const char *why) {
         assert(!unit->is_done);
 
-        unit_report(unit, outcome, why);
+        wait_report(unit, wait_unit_machine(unit), outcome, why);
         unit->is_done = true;
         list_remove(&unit->dirty);
         unit->wait->n_open--;
@@ -121,7 +117,7 @@ static void unit_report_interim(WaitUnit *unit, const char *outcome, const char 
         free(unit->reported);
         unit->reported = strdup(why);
         if (unit->reported)
-                unit_report(unit, outcome, why);
+                wait_report(unit, wait_unit_machine(unit), outcome, why);
         else
                 wait_abort(unit->wait, -ENOMEM);
 }
@@ -273,15 +269,14 @@ static void wait_done(ApiCall *call) {
 /* A step: start the watches. */
 static int wait_start(ApiCall *call) {
         WaitCall *wait = container_of(call, WaitCall, call);
-        bool must_be_wide = wait->n_units > API_WAIT_NARROW_MAX && wait->n_spare == 0;
         int r;
 
+        wait->is_wide = wait->n_units > API_WAIT_NARROW_MAX && wait->n_spare == 0;
         /* Without a hint, a leaving unit may be on any machine. Templates have no states. */
-        for (size_t i = 0; i < wait->n_units && !must_be_wide; i++)
-                must_be_wide = !wait_is_for_arrival(wait) && !wait->units[i].hint &&
-                               !unit_name_is_template(wait->units[i].name);
+        for (size_t i = 0; i < wait->n_units && !wait->is_wide; i++)
+                wait->is_wide = !wait_is_for_arrival(wait) && !wait->units[i].hint &&
+                                !unit_name_is_template(wait->units[i].name);
 
-        wait->is_wide = must_be_wide;
         wait->has_started = true;
         r = wait_watch_start(wait);
         if (r < 0)
