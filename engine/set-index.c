@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/*   DUE --write "building"--> WAITING --> LISTING --> REPAIRING --write "complete"--> COMPLETE
+/*   DUE --write "building"--> WAITING --> LISTING --> REPAIRING --write "complete"--> SETTLED
  *    |  ^                        |           |            |                              |
  *    |  +------------------------+-----------+------------+--- a failure; an older daemon
- *    +--delete engine/sets, if there is an older daemon--> WITHDRAWN --none is left--> DUE
+ *    +--delete engine/sets, if there is an older daemon--> SETTLED --none is left--> DUE
  *
  * The list begins after "building" is written, so the API writes the entries of all later changes. An
  * entry too many is harmless. One is removed only if the API has not written it again since the list.
@@ -30,10 +30,7 @@ typedef enum IndexState {
         INDEX_WAITING, /* for the end of another list */
         INDEX_LISTING,
         INDEX_REPAIRING,
-        INDEX_COMPLETING,
-        INDEX_COMPLETE,
-        INDEX_WITHDRAWING,
-        INDEX_WITHDRAWN,
+        INDEX_SETTLED, /* complete or withdrawn, unless the last write fails */
 } IndexState;
 
 /* An entry that only one of in-set/ and versions/ has. */
@@ -115,7 +112,7 @@ static void repair(SetIndex *index) {
         }
         if (is_complete)
                 put_text(index, index_key, SET_INDEX_COMPLETE);
-        commit(index, is_complete ? INDEX_COMPLETING : INDEX_REPAIRING);
+        commit(index, is_complete ? INDEX_SETTLED : INDEX_REPAIRING);
 }
 
 /* Listing */
@@ -193,8 +190,6 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                 index->state = INDEX_WAITING;
         } else if (index->state == INDEX_REPAIRING)
                 repair(index);
-        else
-                index->state = index->state == INDEX_COMPLETING ? INDEX_COMPLETE : INDEX_WITHDRAWN;
 }
 
 static void on_timer(LoopTimer *timer) {
@@ -209,7 +204,7 @@ static void on_timer(LoopTimer *timer) {
                 registry_write_delete(&index->write, index_key);
         else
                 put_text(index, index_key, "building");
-        commit(index, index->has_older ? INDEX_WITHDRAWING : INDEX_ANNOUNCING);
+        commit(index, index->has_older ? INDEX_SETTLED : INDEX_ANNOUNCING);
 }
 
 static void set_has_older(SetIndex *index, bool has_older) {
