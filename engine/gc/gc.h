@@ -35,7 +35,6 @@ typedef struct UnusedBlobs {
         HashMap unused;     /* Blob.node, by hash: what no version was found to refer to */
         int64_t scanned_at; /* revision of the previous scan, even in an earlier term; 0 = none */
         int64_t revision;   /* of this scan */
-        uint64_t n_removed; /* in total */
         /* A scan has seen SECRET_NOTICE_HASH, which it leaves to unused-secrets.c. The owner clears
          * this. */
         bool has_secret_notice;

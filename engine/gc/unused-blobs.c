@@ -83,7 +83,6 @@ static void remove_unused(UnusedBlobs *blobs) {
                 if (++n == BLOBS_REMOVALS_MAX)
                         break;
         }
-        blobs->n_removed += n;
         r = registry_write_commit(&blobs->write, on_removed);
         if (r < 0)
                 scan_ended(blobs, strerror(-r));

@@ -108,7 +108,6 @@ START_TEST(test_unused_contents_go) {
         ck_assert_uint_eq(count_kept(&f, N), N);
         rig_run_ms(&f.rig, 10 * 1000);
         ck_assert_uint_eq(count_kept(&f, N), 2);
-        ck_assert_uint_eq(f.kept.n_removed, N - 2);
 
         rig_remove(&f.rig, "versions/a.service");
         rig_set(&f.rig, "versions/c.service",
@@ -132,7 +131,7 @@ START_TEST(test_a_release_keeps_its_contents) {
         rig_set(&f.rig, "release/shop/1", text);
         rig_run_ms(&f.rig, 2 * HOUR_MS + 10000);
         ck_assert_uint_eq(count_kept(&f, 2), 2);
-        ck_assert_uint_eq(f.kept.n_removed, 1);
+        ck_assert_uint_eq(count_kept(&f, 3), 2);
         tear_down(&f);
 }
 END_TEST
