@@ -96,22 +96,6 @@ static void on_leading(Election *election) {
 
 /* Public */
 
-static void engine_init(Engine *engine, Registry *registry, uint64_t seed) {
-        *engine = (Engine){
-                .term = { registry, &engine->scope },
-                .loop = registry_loop(registry),
-                .list = { registry, &engine->cluster },
-                .scan = { &engine->term, &engine->cluster, &engine->pause.missing_set },
-        };
-        store_scope_bind(&engine->scope, &engine->commit.request);
-        cluster_init(&engine->cluster, seed);
-        engine_follow_init(engine);
-        engine_turn_init(engine);
-        stopped_copies_init(&engine->stopped, &engine->term, &engine->cluster);
-        operations_init(&engine->operations, registry, &engine->cluster);
-        locks_init(&engine->locks, &engine->term, &engine->cluster, &engine->pause.missing_set);
-}
-
 int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *options) {
         Engine *engine = calloc(1, sizeof(*engine) + strlen(options->machine) + 1);
         uint64_t seed;
@@ -121,7 +105,12 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
                 return -ENOMEM;
 
         env_random_bytes(loop_env(registry_loop(registry)), &seed, sizeof(seed));
-        engine_init(engine, registry, seed);
+        *engine = (Engine){
+                .term = { registry, &engine->scope },
+                .loop = registry_loop(registry),
+                .list = { registry, &engine->cluster },
+                .scan = { &engine->term, &engine->cluster, &engine->pause.missing_set },
+        };
         memcpy(engine->machine, options->machine, strlen(options->machine) + 1);
         r = election_start(&engine->election, registry, engine->machine, options->is_disabled,
                            on_leading);
@@ -130,6 +119,13 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
                 return r;
         }
 
+        store_scope_bind(&engine->scope, &engine->commit.request);
+        cluster_init(&engine->cluster, seed);
+        engine_follow_init(engine);
+        engine_turn_init(engine);
+        stopped_copies_init(&engine->stopped, &engine->term, &engine->cluster);
+        operations_init(&engine->operations, registry, &engine->cluster);
+        locks_init(&engine->locks, &engine->term, &engine->cluster, &engine->pause.missing_set);
         pause_init(&engine->pause, &engine->term, engine->machine, seed);
         unused_blobs_init(&engine->blobs, &engine->term, &engine->list);
         unused_secrets_init(&engine->secrets, &engine->term);
