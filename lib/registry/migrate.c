@@ -23,15 +23,6 @@
 #include "lib/base/text.h"
 #include "lib/registry/private.h"
 
-/* How a copy treats a record. */
-typedef enum Class {
-        CLASS_LASTING, /* copied */
-        CLASS_MACHINE, /* copied when moving, if it has a lease */
-        CLASS_STATE,
-        CLASS_ENDPOINT, /* goes with its state */
-        CLASS_LOCAL,    /* concerns only this store: never copied */
-} Class;
-
 typedef struct Migration {
         const RegistryMigrateOptions *options;
         BlockingStore *from, *to;
@@ -62,19 +53,12 @@ static bool is_history(const BlockingStore *store, const StoreKv *kv) {
                key_is(store, RECORD_INDEX, kv);
 }
 
-static Class classify(const BlockingStore *store, const StoreKv *kv) {
+/* Does the record concern only this store? Then it is never copied. */
+static bool is_local(const BlockingStore *store, const StoreKv *kv) {
         for (RecordKind kind = 0; kind < _RECORD_KIND_MAX; kind++)
                 if (record_format(kind)->flags & RECORD_IS_LOCAL && key_is(store, kind, kv))
-                        return CLASS_LOCAL;
-        if (kv->lease == 0)
-                return CLASS_LASTING;
-        if (key_is(store, RECORD_MACHINE, kv))
-                return CLASS_MACHINE;
-        if (key_is(store, RECORD_ENDPOINT, kv))
-                return CLASS_ENDPOINT;
-        if (key_is(store, RECORD_STATE, kv))
-                return CLASS_STATE;
-        return CLASS_LOCAL;
+                        return true;
+        return false;
 }
 
 /* Preparing the stores */
@@ -169,14 +153,6 @@ static int close_target(Migration *copy, Diag *diag) {
         return r;
 }
 
-static int close_source(Migration *copy, Diag *diag) {
-        _cleanup_(freep) char *why = text_format(
-                "its records are in %s now, or on their way there, copied by %s", copy->to->name,
-                copy->options->copier);
-
-        return why ? blocking_close(copy->from, why, diag) : -ENOMEM;
-}
-
 /* Copying */
 
 static int take_base(const Record *record, void *userdata) {
@@ -199,15 +175,20 @@ static int read_source_revision(Migration *copy, Diag *diag) {
 /* Queues a record if it is to be copied. */
 static int take_key(const StoreKv *kv, void *userdata) {
         Migration *copy = userdata;
-        Class class = classify(copy->from, kv);
 
-        if (class == CLASS_LOCAL || (class != CLASS_LASTING && !copy->options->moves))
+        if (is_local(copy->from, kv) || (kv->lease != 0 && !copy->options->moves))
                 return 0;
-        copy->report.n_records += class == CLASS_LASTING;
-        copy->n_history += class == CLASS_LASTING && is_history(copy->from, kv);
-        copy->report.n_machines += class == CLASS_MACHINE;
-        copy->report.n_states += class == CLASS_STATE;
-        copy->report.n_endpoints += class == CLASS_ENDPOINT;
+        if (kv->lease == 0) {
+                copy->report.n_records++;
+                copy->n_history += is_history(copy->from, kv);
+        } else if (key_is(copy->from, RECORD_MACHINE, kv))
+                copy->report.n_machines++;
+        else if (key_is(copy->from, RECORD_STATE, kv))
+                copy->report.n_states++;
+        else if (key_is(copy->from, RECORD_ENDPOINT, kv))
+                copy->report.n_endpoints++;
+        else
+                return 0;
         return blocking_queue(copy->to, kv->key, kv->value, kv->lease);
 }
 
@@ -268,7 +249,7 @@ static int count_target(Migration *copy, Diag *diag) {
 static int take_changes(const StoreKv *kv, void *userdata) {
         Migration *copy = userdata;
 
-        if (classify(copy->from, kv) != CLASS_LASTING || is_history(copy->from, kv))
+        if (kv->lease != 0 || is_local(copy->from, kv) || is_history(copy->from, kv))
                 return 0;
         copy->n_lasting++;
         copy->last = MAX(copy->last, kv->mod_revision);
@@ -278,7 +259,7 @@ static int take_changes(const StoreKv *kv, void *userdata) {
 /* Checks whether the source has changed since the copy. Returns 0, REGISTRY_MIGRATE_E_CHANGED or
  * a negative errno. */
 static int recheck_source(Migration *copy, Diag *diag) {
-        /* With values, because classify() needs the leases. */
+        /* With values, because take_changes() needs the leases. */
         int r = blocking_list(copy->from, 0, false, take_changes, NULL, copy, diag);
 
         if (r < 0)
@@ -311,8 +292,11 @@ static int copy_records(Migration *copy, Diag *diag) {
 }
 
 static int copy_moving(Migration *copy, Diag *diag) {
+        _cleanup_(freep) char *why = text_format(
+                "its records are in %s now, or on their way there, copied by %s", copy->to->name,
+                copy->options->copier);
         Diag trouble = { 0 };
-        int r = close_source(copy, diag);
+        int r = why ? blocking_close(copy->from, why, diag) : -ENOMEM;
 
         if (r < 0)
                 return r;
