@@ -22,6 +22,7 @@ typedef struct Wait {
         Buf *next; /* receives the first key of the next page, or is emptied; or NULL */
         int status;
         bool succeeded;
+        bool has_keys;
 } Wait;
 
 static int note_next(Buf *next, const StoreReply *reply) {
@@ -41,6 +42,7 @@ static void on_done(StoreRequest *request, int status, const StoreReply *reply) 
         if (reply) {
                 wait->store->revision = reply->revision;
                 wait->succeeded = reply->succeeded;
+                wait->has_keys = reply->n_kvs > 0;
         }
         for (size_t i = 0; status == 0 && wait->take && i < reply->n_kvs; i++)
                 status = wait->take(&reply->kvs[i], wait->userdata);
@@ -142,19 +144,14 @@ int blocking_read(BlockingStore *store, RecordKind kind, BlockingRecordFn take, 
         return read_range(&wait, &(StoreRange){ store_bytes_of(&key), store_bytes_of(&end) }, diag);
 }
 
-static int take_any(const StoreKv *kv, void *userdata) {
-        (void)kv;
-        *(bool *)userdata = true;
-        return 0;
-}
-
 int blocking_has(BlockingStore *store, const Buf *key, const Buf *end, bool *ret_has, Diag *diag) {
         const StoreRange range = { store_bytes_of(key), store_bytes_of(end), .limit = 1,
                                    .keys_only = true };
+        Wait wait = { .store = store };
+        const int r = read_range(&wait, &range, diag);
 
-        *ret_has = false;
-        return read_range(&(Wait){ .store = store, .take = take_any, .userdata = ret_has }, &range,
-                          diag);
+        *ret_has = wait.has_keys;
+        return r;
 }
 
 /* Writing */
