@@ -34,12 +34,11 @@ static const char *class_take_character(const char *pattern, unsigned char *ret_
  * if the class is malformed. */
 static const char *class_match(const char *pattern, char c, bool *ret_matches) {
         bool is_negated = *pattern == '^', contains = false;
-        size_t n_ranges = 0;
 
         if (is_negated)
                 pattern++;
 
-        for (; *pattern != ']' || n_ranges == 0; n_ranges++) {
+        do {
                 unsigned char low, high;
 
                 pattern = class_take_character(pattern, &low);
@@ -55,31 +54,23 @@ static const char *class_match(const char *pattern, char c, bool *ret_matches) {
 
                 if ((unsigned char)c >= low && (unsigned char)c <= high)
                         contains = true;
-        }
+        } while (*pattern != ']');
 
         *ret_matches = contains != is_negated && c != '/';
         return pattern + 1;
 }
 
 bool unit_glob_is_valid(const char *pattern) {
-        while (*pattern) {
+        while (pattern && *pattern) {
+                const char c = *pattern++;
                 bool ignored;
 
-                switch (*pattern++) {
-                case '[':
+                if (c == '[')
                         pattern = class_match(pattern, 'x', &ignored);
-                        if (!pattern)
-                                return false;
-                        break;
-                case '\\':
-                        if (!*pattern++)
-                                return false;
-                        break;
-                default:
-                        break;
-                }
+                else if (c == '\\' && !*pattern++)
+                        return false;
         }
-        return true;
+        return pattern;
 }
 
 /* Matches `c`, which is not the string's end, against one element of a valid pattern, which is not
@@ -87,20 +78,14 @@ bool unit_glob_is_valid(const char *pattern) {
 static const char *element_match(const char *pattern, char c) {
         bool matches;
 
-        switch (*pattern) {
-        case '\0':
-                return NULL;
-        case '?':
+        if (*pattern == '?')
                 return c != '/' ? pattern + 1 : NULL;
-        case '[':
+        if (*pattern == '[') {
                 pattern = class_match(pattern + 1, c, &matches);
                 return matches ? pattern : NULL;
-        case '\\':
-                pattern++;
-                break;
-        default:
-                break;
         }
+        if (*pattern == '\\')
+                pattern++;
         return *pattern == c ? pattern + 1 : NULL;
 }
 
