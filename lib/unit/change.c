@@ -84,12 +84,12 @@ typedef struct Filter {
         bool (*counts)(const UnitOption *option, const struct Filter *filter);
         UnitChange least;         /* for costs_enough() */
         StrList reload_on;        /* likewise */
-        const UnitFile *new_file; /* likewise, or NULL */
+        const UnitFile *new_file; /* likewise */
 } Filter;
 
 static bool costs_enough(const UnitOption *option, const Filter *filter) {
         /* Only the next pull needs a login. */
-        if (filter->new_file && secret_pins_login(filter->new_file, option))
+        if (secret_pins_login(filter->new_file, option))
                 return filter->least <= UNIT_CHANGE_RELOAD;
         return option_change(option, &filter->reload_on) >= filter->least;
 }
@@ -145,13 +145,10 @@ static bool sets_limit(const UnitFile *file, const UnitOption *limit) {
 
 /* Would a reload leave a limit in force that the new file does not have? */
 static bool leaves_limit(const UnitFile *old_file, const UnitFile *new_file) {
-        const Filter filter = { costs_enough, UNIT_CHANGE_RELOAD };
-        const UnitOption *limit;
-        size_t i = 0;
-
-        while ((limit = next_option(old_file, &filter, &i)))
-                if (outlasts_reload(limit) && sets_limit(old_file, limit) &&
-                    !sets_limit(new_file, limit))
+        FOREACH_OPTION (limit, old_file, NULL, NULL)
+                if (outlasts_reload(limit) &&
+                    option_change(limit, &(StrList){ 0 }) != UNIT_CHANGE_NOTHING &&
+                    sets_limit(old_file, limit) && !sets_limit(new_file, limit))
                         return true;
         return false;
 }
