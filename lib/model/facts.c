@@ -154,8 +154,7 @@ static void facts_write(JsonOut *out, const char *key, const void *value) {
         json_out_string(out, "result", unit_result_to_string(facts->result));
         for (size_t i = 0; i < ELEMENTSOF(numbers); i++)
                 field_write(&numbers[i], NULL, facts, out);
-        if (facts->is_unprepared)
-                json_out_members(out, "\"unprepared\":true");
+        json_out_true(out, "unprepared", facts->is_unprepared);
 }
 
 static bool facts_equal(const void *a, const void *b) {

@@ -2,6 +2,7 @@
 
 #include "lib/model/usage.h"
 
+#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 
 static const Field usage_fields[] = {
@@ -39,19 +40,17 @@ void usages_sort(Usages *usages) {
                 qsort(usages->items, usages->n_items, sizeof(Usage), compare);
 }
 
+static bool is_before(const void *entry, const void *key) {
+        return compare(key, entry) > 0;
+}
+
 Usages usages_find(const Usages *usages, const char *unit, const char *machine) {
         const Usage key = { .machine = machine, .unit = unit };
-        Usage *first = NULL, *end;
+        const size_t first = sorted_position(&key, usages->items, usages->n_items, sizeof(key),
+                                             is_before);
+        size_t end = first;
 
-        if (usages->n_items > 0)
-                first = bsearch(&key, usages->items, usages->n_items, sizeof(key), compare);
-        if (!first)
-                return (Usages){ 0 };
-
-        end = first;
-        while (first > usages->items && compare(&key, first - 1) == 0)
-                first--;
-        while (end < usages->items + usages->n_items && compare(&key, end) == 0)
+        while (end < usages->n_items && compare(&key, &usages->items[end]) == 0)
                 end++;
-        return (Usages){ first, (size_t)(end - first) };
+        return (Usages){ end > first ? &usages->items[first] : NULL, end - first };
 }
