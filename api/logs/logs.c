@@ -41,9 +41,7 @@ typedef struct LogsCall {
         /* For previous=true, from the history: */
         int64_t revision;
         uint64_t first_ms; /* the history begins here */
-        uint32_t *batches; /* owned: the numbers of those that may name the unit */
-        size_t n_batches;
-        char number[HISTORY_NUMBER_BYTES]; /* of the read that is being started */
+        StrList batches;   /* the numbers of those that may name the unit */
         Stays stays;
         LoopTimer pause; /* before it is read again */
         unsigned n_pauses;
@@ -58,7 +56,7 @@ static void logs_done(ApiCall *call) {
         loop_defer_cancel(&logs->taken);
         timer_clear(&logs->keep_alive);
         timer_clear(&logs->pause);
-        free(logs->batches);
+        strlist_done(&logs->batches);
         stays_done(&logs->stays);
         logs_query_done(&logs->query);
 }
@@ -222,8 +220,7 @@ static int on_event(Event *event, void *userdata) {
 static void batch_range(ApiCall *call, size_t i, RegistryRange *range) {
         LogsCall *logs = container_of(call, LogsCall, call);
 
-        history_number_print(logs->batches[i], logs->number);
-        range->key = (RecordKey){ .kind = RECORD_BATCH, .unit = logs->number };
+        range->key = (RecordKey){ .kind = RECORD_BATCH, .unit = logs->batches.items[i] };
         range->revision = logs->revision;
 }
 
@@ -242,14 +239,12 @@ static int on_indexes(ApiCall *call, const RegistryPage *page) {
         LogsCall *logs = container_of(call, LogsCall, call);
 
         logs->revision = page->revision;
-        logs->batches = calloc(page->n_records + 1, sizeof(*logs->batches));
-        if (!logs->batches)
-                return -ENOMEM;
         FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records)
                 if (!record->is_bad &&
-                    history_index_may_have(&record->index, logs->query.units.items[0]))
-                        logs->batches[logs->n_batches++] = history_number_parse(record->key.unit);
-        return api_call_fetch(call, logs->n_batches, batch_range, batch_take, on_stays);
+                    history_index_may_have(&record->index, logs->query.units.items[0]) &&
+                    strlist_add(&logs->batches, record->key.unit) < 0)
+                        return -ENOMEM;
+        return api_call_fetch(call, logs->batches.n_items, batch_range, batch_take, on_stays);
 }
 
 static int on_head(ApiCall *call, const Record *record) {
@@ -262,8 +257,7 @@ static int on_head(ApiCall *call, const Record *record) {
 
 /* Reads from the history when the unit was on this machine. */
 static int read_stays(LogsCall *logs) {
-        free(TAKE(logs->batches));
-        logs->n_batches = 0;
+        strlist_done(&logs->batches);
         stays_done(&logs->stays);
         return api_call_get(&logs->call, (RecordKey){ RECORD_HEAD }, on_head);
 }
