@@ -190,7 +190,7 @@ static bool election_has_stale_record(const Election *election) {
                 return false;
 
         /* With a record that does not parse nobody leads, and nobody could be elected. */
-        return election->is_bad || streq_optional(election->leader, election->machine);
+        return election->is_bad || election->names_us;
 }
 
 /* The status is ignored, because the watch reports what the leader's record has become. Until then,
@@ -225,7 +225,6 @@ static void on_closing(LoopDeferred *deferred) {
         timer_clear(&election->timer);
         timer_clear(&election->grace);
         registry_write_clear(&election->write);
-        free(TAKE(election->leader));
         free(TAKE(election->predecessor));
         free(TAKE(election->standby));
         free(TAKE(election->wanted_standby));
@@ -281,6 +280,7 @@ static void on_reset(RegistryFollow *follow) {
 
 static void on_record(RegistryFollow *follow, const Record *record) {
         Election *election = container_of(follow, Election, follow);
+        const bool has_leader = !record->is_deleted && !record->is_bad;
 
         /* This may be older than what the answer to our own write has reported. */
         if (record->mod_revision < election->seen)
@@ -290,22 +290,20 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 election_forget_failures(election);
         election->seen = record->mod_revision;
         election->was_listed = true;
-        free(TAKE(election->leader));
         election->leader_created = record->is_deleted ? 0 : record->create_revision;
         election->is_bad = record->is_bad;
+        election->names_us = has_leader && streq(record->leader.machine, election->machine);
         if (election->fence > 0 && election->leader_created == election->fence &&
             record->lease != 0)
                 election->fence_lease = record->lease;
         if (!record->is_deleted && cluster_ttl_is_valid(record->leader.ttl_s))
                 election->ttl_s = record->leader.ttl_s;
-        if (!record->is_deleted && !record->is_bad) {
-                election->leader = strdup(record->leader.machine);
+        if (has_leader)
                 set_text(&election->standby, record->leader.standby);
-        }
         /* A standby may see its own leader record before the answer to its write. It must keep its
          * view then, so only another machine's record counts here. */
-        if (election->leader && !streq(election->leader, election->machine)) {
-                set_text(&election->predecessor, election->leader);
+        if (has_leader && !election->names_us) {
+                set_text(&election->predecessor, record->leader.machine);
                 election_check_standby(election);
         }
         if (election->is_synced)
@@ -316,7 +314,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         Election *election = container_of(follow, Election, follow);
 
         if (!election->was_listed && revision >= election->seen) {
-                free(TAKE(election->leader));
+                election->names_us = false;
                 election->leader_created = 0;
                 election->seen = revision;
         }

@@ -20,7 +20,6 @@ struct Election {
         RegistryFollow follow;  /* engine/leader */
         RegistryWrite write;    /* creating, rewriting or removing it */
         LoopTimer timer;        /* spreads the candidates, and delays retries */
-        char *leader;           /* owned: ID of the leader's machine, or NULL if unknown */
         char *predecessor;      /* owned: ID of the last leader other than this machine, or NULL */
         char *standby;          /* owned: whom the last record has named, or NULL */
         char *wanted_standby;   /* owned: whom our record is to name, or NULL */
@@ -35,6 +34,7 @@ struct Election {
         uint32_t wanted_ttl_s; /* that our record is to name */
         unsigned n_failures;   /* attempts that have failed since the record last changed */
         bool is_bad;           /* the leader's record does not parse */
+        bool names_us;         /* it has this machine's ID */
         bool is_disabled;      /* never stand */
         bool is_standby;       /* another leader has named this machine, which has not led since */
         bool is_synced;        /* leader_created matches the store */
