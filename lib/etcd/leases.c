@@ -77,32 +77,16 @@ void etcd_leases_on_granted(EtcdStore *etcd, int64_t ttl_s, uint64_t sent_us) {
 }
 
 static void entry_unlink(EtcdKeepAlive *entry) {
-        if (list_node_is_linked(&entry->node)) {
-                if (entry->is_sent)
-                        entry->etcd->leases.n_sent--;
-                else
-                        entry->etcd->leases.n_waiting--;
-        }
         list_remove(&entry->node);
         entry->is_sent = false;
-        if (entry->etcd->leases.n_sent == 0)
+        if (list_is_empty(&entry->etcd->leases.sent))
                 timer_clear(&entry->etcd->leases.late);
 }
 
-static void entry_link(EtcdKeepAlive *entry, bool is_sent) {
-        EtcdLeases *leases = &entry->etcd->leases;
-
+static void entry_free(EtcdKeepAlive *entry) {
         entry_unlink(entry);
-        entry->is_sent = is_sent;
-        list_append(is_sent ? &leases->sent : &leases->waiting, &entry->node);
-        if (is_sent)
-                leases->n_sent++;
-        else
-                leases->n_waiting++;
-
-        leases->late.fn = leases_on_late;
-        if (is_sent && !timer_is_set(&leases->late))
-                timer_set_in(entry->etcd->store.loop, &leases->late, STORE_KEEP_ALIVE_TIMEOUT_US);
+        entry->etcd->leases.n_entries--;
+        free(entry);
 }
 
 /* Detaches the request from its entry. An unsent entry is freed; a sent one waits
@@ -112,11 +96,18 @@ static StoreRequest *entry_detach(EtcdKeepAlive *entry) {
 
         timer_clear(&request->deadline);
         request->backend = NULL;
-        if (!entry->is_sent) {
-                entry_unlink(entry);
-                free(entry);
-        }
+        if (!entry->is_sent)
+                entry_free(entry);
         return request;
+}
+
+/* No answer is due any more: frees the entry, and finishes its request if it still has one. */
+static void entry_finish(EtcdKeepAlive *entry, int status, const StoreReply *reply) {
+        entry_unlink(entry);
+        if (entry->request)
+                store_request_finish(entry_detach(entry), status, reply);
+        else
+                entry_free(entry);
 }
 
 static void leases_on_deadline(LoopTimer *timer) {
@@ -138,36 +129,28 @@ static void leases_requeue(EtcdLeases *leases) {
 
         list_splice(&later, &leases->waiting);
         FOREACH_IN_LIST_SAFE (EtcdKeepAlive, entry, &leases->sent, node) {
-                entry_link(entry, false);
-                if (!entry->request) {
-                        entry_unlink(entry);
-                        free(entry);
-                }
+                entry_unlink(entry);
+                if (entry->request)
+                        list_append(&leases->waiting, &entry->node);
+                else
+                        entry_free(entry);
         }
         list_splice(&leases->waiting, &later);
 }
 
-/* Finishes everything sent so far, but nothing that the callbacks send. */
-static void leases_finish_sent(EtcdLeases *leases, int status) {
+/* Finishes the entries that are in the list now, but none that the callbacks add. */
+static void entries_finish(List *entries, int status) {
         List ended = { 0 };
         ListNode *node;
 
-        list_splice(&ended, &leases->sent);
-        while ((node = list_first(&ended))) {
-                EtcdKeepAlive *entry = entry_of(node);
-
-                entry_unlink(entry);
-                if (entry->request)
-                        store_request_finish(entry_detach(entry), status, NULL);
-                else
-                        free(entry);
-        }
+        list_splice(&ended, entries);
+        while ((node = list_first(&ended)))
+                entry_finish(entry_of(node), status, NULL);
 }
 
 static int leases_answer(EtcdLeases *leases, const GrpcMessage *message) {
         EtcdReply reply;
         EtcdKeepAlive *entry;
-        StoreRequest *request;
         int r;
 
         r = etcd_decode_lease_keep_alive(message, &reply);
@@ -184,16 +167,10 @@ static int leases_answer(EtcdLeases *leases, const GrpcMessage *message) {
         entry_unlink(entry);
         timer_clear(&leases->backlog);
         etcd_calls_on_ready(entry->etcd);
-        if (!entry->request) {
-                free(entry);
-                return 0;
-        }
-
-        request = entry_detach(entry);
         if (reply.reply.lease_ttl_s > 0)
-                store_request_finish(request, 0, &reply.reply);
+                entry_finish(entry, 0, &reply.reply);
         else
-                store_request_finish(request, STORE_E_NO_LEASE, NULL);
+                entry_finish(entry, STORE_E_NO_LEASE, NULL);
         return 0;
 }
 
@@ -234,7 +211,7 @@ static void leases_on_ended(GrpcCall *call, const GrpcStatus *status) {
         if (etcd_status_is_backlog(status)) {
                 leases->backlog.fn = leases_on_backlog_over;
                 timer_set_in(etcd->store.loop, &leases->backlog, etcd_link_slack_us(etcd));
-                leases_finish_sent(leases, STORE_E_UNREACHABLE);
+                entries_finish(&leases->sent, STORE_E_UNREACHABLE);
         } else if (status->code == GRPC_OK || etcd_status_blames_member(status, UINT64_MAX)) {
                 etcd_link_suspect(etcd, status->code == GRPC_OK ? "it ended the keep-alives"
                                                                 : status->message);
@@ -248,7 +225,7 @@ static void leases_on_ended(GrpcCall *call, const GrpcStatus *status) {
                 etcd_login_on_renewal_refused(etcd);
                 etcd_link_reauthenticate(etcd, token_number);
         } else {
-                leases_finish_sent(leases, etcd_outcome(status, false, 0));
+                entries_finish(&leases->sent, etcd_outcome(status, false, 0));
         }
         etcd_leases_on_ready(etcd);
         etcd_calls_on_ready(etcd);
@@ -270,14 +247,19 @@ void etcd_leases_on_ready(EtcdStore *etcd) {
                                   "/etcdserverpb.Lease/LeaseKeepAlive") < 0)
                 return;
 
-        while (leases->n_sent < ETCD_WAITING_MAX && (node = list_first(&leases->waiting))) {
+        while ((node = list_first(&leases->waiting))) {
                 EtcdKeepAlive *entry = entry_of(node);
 
                 if (etcd_encode_lease(&leases->stream, entry->lease) < 0)
                         break; /* the requests time out */
                 entry->token_number = etcd->login.token_number;
                 entry->sent_us = loop_now_us(etcd->store.loop);
-                entry_link(entry, true);
+                entry->is_sent = true;
+                list_remove(node);
+                list_append(&leases->sent, node);
+                leases->late.fn = leases_on_late;
+                if (!timer_is_set(&leases->late))
+                        timer_set_in(etcd->store.loop, &leases->late, STORE_KEEP_ALIVE_TIMEOUT_US);
         }
         grpc_call_send(&leases->stream);
         etcd_link_on_sent(etcd);
@@ -288,7 +270,7 @@ int etcd_leases_keep_alive(Store *store, StoreRequest *request, int64_t lease,
         EtcdStore *etcd = etcd_of(store);
         EtcdKeepAlive *entry;
 
-        if (etcd->leases.n_waiting + etcd->leases.n_sent >= ETCD_WAITING_MAX) {
+        if (etcd->leases.n_entries >= ETCD_WAITING_MAX) {
                 etcd_finish_later(request, STORE_E_UNREACHABLE);
                 return 0;
         }
@@ -304,7 +286,8 @@ int etcd_leases_keep_alive(Store *store, StoreRequest *request, int64_t lease,
         entry->request = request;
         entry->lease = lease;
         request->backend = entry;
-        entry_link(entry, false);
+        list_append(&etcd->leases.waiting, &entry->node);
+        etcd->leases.n_entries++;
         etcd_link_use(etcd);
         etcd_leases_on_ready(etcd);
         return 0;
@@ -315,13 +298,8 @@ void etcd_leases_cancel(StoreRequest *request) {
 }
 
 void etcd_leases_on_denied(EtcdStore *etcd) {
-        List denied = { 0 };
-        ListNode *node;
-
         leases_requeue(&etcd->leases);
-        list_splice(&denied, &etcd->leases.waiting);
-        while ((node = list_first(&denied)))
-                store_request_finish(entry_detach(entry_of(node)), STORE_E_DENIED, NULL);
+        entries_finish(&etcd->leases.waiting, STORE_E_DENIED);
 }
 
 void etcd_leases_restart(EtcdStore *etcd) {

@@ -135,10 +135,9 @@ typedef struct EtcdCalls {
 /* The keep-alive stream. etcd answers in order. */
 typedef struct EtcdLeases {
         GrpcCall stream;
-        List waiting; /* EtcdKeepAlive.node; not sent yet */
-        List sent;    /* EtcdKeepAlive.node; in the order of the expected answers */
-        size_t n_waiting;
-        size_t n_sent;
+        List waiting;            /* EtcdKeepAlive.node; not sent yet */
+        List sent;               /* EtcdKeepAlive.node; in the order of the expected answers */
+        size_t n_entries;        /* in both lists */
         LoopTimer late;          /* set while a keep-alive is unanswered */
         LoopTimer backlog;       /* set for a while after etcd has given one up */
         int64_t ttl_s;           /* of the lease that was granted or renewed last; or 0 */

@@ -32,13 +32,6 @@
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 
-/* One message of a reassembly. It has events. */
-typedef struct EtcdFragment {
-        ListNode node;        /* in the watch's fragments */
-        GrpcMessage *message; /* owned */
-        size_t n_events;      /* known once decoded */
-} EtcdFragment;
-
 /* A watch. */
 struct EtcdWatch {
         StoreWatch *watch; /* borrowed; NULL for a ghost */
@@ -51,43 +44,28 @@ struct EtcdWatch {
         unsigned token_number;   /* of the token its stream was started with */
         uint64_t refused_us;     /* time of the first refusal since it was last on; 0 = none */
         bool is_denied;          /* the denial is still to be reported */
-        List fragments;          /* owned EtcdFragments */
+        List fragments;          /* owned GrpcMessages, each with events */
         size_t n_fragment_bytes; /* memory used by all fragments */
         size_t n_key;            /* length of the key, at the start of `bytes` */
         size_t n_end;            /* length of the end, which follows the key */
         char bytes[];
 };
 
-static size_t fragment_size(const EtcdFragment *fragment) {
-        return sizeof *fragment + sizeof *fragment->message + fragment->message->n_bytes;
+/* Takes ownership of the message. */
+static void watch_add_fragment(EtcdWatch *w, GrpcMessage *message) {
+        list_append(&w->fragments, &message->node);
+        w->n_fragment_bytes += sizeof *message + message->n_bytes;
 }
 
-static void watch_drop_first_fragment(EtcdWatch *w) {
-        EtcdFragment *fragment = container_of(list_pop(&w->fragments), EtcdFragment, node);
-
-        w->n_fragment_bytes -= fragment_size(fragment);
-        free(fragment->message);
-        free(fragment);
-}
-
-/* Takes ownership of the message, even on error. */
-static int watch_add_fragment(EtcdWatch *w, GrpcMessage *message) {
-        EtcdFragment *fragment = calloc(1, sizeof *fragment);
-
-        if (!fragment) {
+/* Drops the fragments before `kept`; NULL = all. */
+static void watch_drop_fragments(EtcdWatch *w, const GrpcMessage *kept) {
+        FOREACH_IN_LIST_SAFE (GrpcMessage, message, &w->fragments, node) {
+                if (message == kept)
+                        break;
+                list_remove(&message->node);
+                w->n_fragment_bytes -= sizeof *message + message->n_bytes;
                 free(message);
-                return -ENOMEM;
         }
-
-        fragment->message = message;
-        list_append(&w->fragments, &fragment->node);
-        w->n_fragment_bytes += fragment_size(fragment);
-        return 0;
-}
-
-static void watch_drop_fragments(EtcdWatch *w) {
-        while (!list_is_empty(&w->fragments))
-                watch_drop_first_fragment(w);
 }
 
 /* The registry: an array ordered by identifier. */
@@ -123,7 +101,7 @@ static void watches_remove(EtcdWatches *watches, EtcdWatch *w) {
         watches->n_items--;
         memmove(&watches->items[i], &watches->items[i + 1],
                 (watches->n_items - i) * sizeof watches->items[0]);
-        watch_drop_fragments(w);
+        watch_drop_fragments(w, NULL);
         free(w);
 
         if (watches->n_items == 0)
@@ -137,7 +115,7 @@ static void watches_requeue(EtcdWatches *watches) {
                 EtcdWatch *w = watches->items[i];
 
                 w->state = WATCH_UNSENT;
-                watch_drop_fragments(w);
+                watch_drop_fragments(w, NULL);
                 if (!w->watch)
                         watches_remove(watches, w);
         }
@@ -163,6 +141,8 @@ typedef struct Reassembly {
         Arena arena;
         StoreEvent *events; /* owned */
         size_t n_events;
+        size_t n_before_last;           /* events before those of the last revision... */
+        const GrpcMessage *last_begins; /* ...and the fragment in which that revision begins */
 } Reassembly;
 
 static void reassembly_done(Reassembly *whole) {
@@ -171,78 +151,66 @@ static void reassembly_done(Reassembly *whole) {
 }
 
 static int watch_reassemble(EtcdWatch *w, Reassembly *whole) {
-        FOREACH_IN_LIST (EtcdFragment, fragment, &w->fragments, node) {
+        int64_t revision = 0;
+
+        FOREACH_IN_LIST (GrpcMessage, fragment, &w->fragments, node) {
                 EtcdWatchReply reply;
-                int r = etcd_decode_watch(fragment->message, &whole->arena, &reply);
+                int r = etcd_decode_watch(fragment, &whole->arena, &reply);
 
                 if (r < 0)
                         return r;
-                fragment->n_events = reply.n_events;
                 if (ARRAY_RESERVE(whole->events, whole->n_events + reply.n_events) < 0)
                         return -ENOMEM;
-                for (size_t i = 0; i < reply.n_events; i++)
-                        whole->events[whole->n_events++] = reply.events[i];
+                FOREACH_IN_ARRAY (const StoreEvent, event, reply.events, reply.n_events) {
+                        if (event->kv.mod_revision != revision) {
+                                whole->n_before_last = whole->n_events;
+                                whole->last_begins = fragment;
+                        }
+                        revision = event->kv.mod_revision;
+                        whole->events[whole->n_events++] = *event;
+                }
         }
         return 0;
-}
-
-/* Drops the messages that have only the first `n_events` events. A message that also has later ones
- * is kept; the front-end drops events it has already reported. */
-static void watch_drop_reported(EtcdWatch *w, size_t n_events) {
-        size_t n_passed = 0;
-
-        FOREACH_IN_LIST_SAFE (EtcdFragment, fragment, &w->fragments, node) {
-                n_passed += fragment->n_events;
-                if (n_passed > n_events)
-                        break;
-                watch_drop_first_fragment(w);
-        }
 }
 
 /* Reports every revision received so far except the last, which may be incomplete. */
 static int watch_flush_whole_revisions(EtcdWatch *w) {
         _cleanup_(reassembly_done) Reassembly whole = { 0 };
-        size_t n_whole;
-        int64_t last;
-        int r;
+        int r = watch_reassemble(w, &whole);
 
-        r = watch_reassemble(w, &whole);
         if (r < 0)
                 return r;
 
-        n_whole = whole.n_events;
-        last = whole.events[n_whole - 1].kv.mod_revision;
-        while (n_whole > 0 && whole.events[n_whole - 1].kv.mod_revision == last)
-                n_whole--;
-        if (n_whole == 0 && w->n_fragment_bytes > GRPC_MESSAGE_MAX_BYTES) {
+        if (whole.n_before_last == 0 && w->n_fragment_bytes > GRPC_MESSAGE_MAX_BYTES) {
                 /* etcd has not ended this watch, so it stays on until the report cancels it. */
-                store_watch_report(w->watch, &(StoreWatchReport){ .kind = STORE_WATCH_COMPACTED,
-                                                                  .revision = last });
+                store_watch_report(w->watch, &(StoreWatchReport){
+                                                     .kind = STORE_WATCH_COMPACTED,
+                                                     .revision = whole.events[0].kv.mod_revision });
                 return 0;
         }
 
-        watch_drop_reported(w, n_whole);
-        watch_report(w, whole.events, n_whole);
+        /* The first fragment that stays may repeat events; the front-end drops those. */
+        watch_drop_fragments(w, whole.last_begins);
+        watch_report(w, whole.events, whole.n_before_last);
         return 0;
 }
 
 static int watch_on_fragment(EtcdWatch *w, GrpcMessage *message) {
         size_t before = w->n_fragment_bytes / ETCD_FRAGMENTS_FLUSH_BYTES;
-        int r = watch_add_fragment(w, message);
 
-        if (r == 0 && w->n_fragment_bytes / ETCD_FRAGMENTS_FLUSH_BYTES > before)
+        watch_add_fragment(w, message);
+        if (w->n_fragment_bytes / ETCD_FRAGMENTS_FLUSH_BYTES > before)
                 return watch_flush_whole_revisions(w);
-        return r;
+        return 0;
 }
 
 static int watch_on_last_fragment(EtcdWatch *w, GrpcMessage *message) {
         _cleanup_(reassembly_done) Reassembly whole = { 0 };
         int r;
 
-        r = watch_add_fragment(w, message);
-        if (r == 0)
-                r = watch_reassemble(w, &whole);
-        watch_drop_fragments(w);
+        watch_add_fragment(w, message);
+        r = watch_reassemble(w, &whole);
+        watch_drop_fragments(w, NULL);
         if (r < 0)
                 return r;
 
@@ -515,7 +483,7 @@ void etcd_watches_stop(StoreWatch *watch) {
         }
 
         if (w->state == WATCH_CREATING)
-                watch_drop_fragments(w); /* stays as a ghost until confirmed */
+                watch_drop_fragments(w, NULL); /* stays as a ghost until confirmed */
         else
                 watches_remove(watches, w);
 }

@@ -136,8 +136,7 @@ void tear_down(Fixture *f) {
         store_close(f->store, on_closed, f);
         turn_until(f->loop, &f->is_closed);
         ck_assert_uint_eq(etcd->calls.n_waiting, 0);
-        ck_assert_uint_eq(etcd->leases.n_waiting, 0);
-        ck_assert_uint_eq(etcd->leases.n_sent, 0);
+        ck_assert_uint_eq(etcd->leases.n_entries, 0);
         ck_assert_uint_eq(etcd->watches.n_items, 0);
         ck_assert(!etcd->link.channel && !timer_is_set(&etcd->login.pause));
         f->store = store_free(f->store);
