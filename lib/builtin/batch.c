@@ -19,6 +19,7 @@
 enum {
         BATCH_CALLS_MAX = 256,             /* per transaction */
         BATCH_BYTES_MAX = 4 * 1024 * 1024, /* of arguments; no further call is taken then */
+        HISTORY_US = 600 * US_PER_S,       /* kept at least, unless there are too many revisions */
         HISTORY_SLACK = 1000,      /* revisions above the limit before history is compacted */
         BUSY_REPORT_US = US_PER_S, /* before a file held by another process is reported */
 };
@@ -26,8 +27,7 @@ enum {
 typedef struct SqliteBatch {
         Builtin *builtin;   /* borrowed */
         List calls;         /* SqliteCall.node */
-        List granted;       /* SqliteLease.node: added by the batch; removed again if it fails */
-        List ended;         /* SqliteLease.node: removed if the batch succeeds */
+        List leases;        /* SqliteLease.node: those that it grants or ends */
         int64_t revision;   /* before the batch */
         int64_t compact_to; /* 0 = do not compact */
         bool has_due;       /* end expired leases */
@@ -127,7 +127,7 @@ static int batch_grant(SqliteBatch *batch, SqliteCall *call) {
                 return -ENOMEM;
 
         lease->is_new = true;
-        list_append(&batch->granted, &lease->node);
+        list_append(&batch->leases, &lease->node);
         call->reply.lease = lease_info(builtin, &lease->lease);
         return builtin->engine->lease_add(builtin->file, lease->lease.id, ttl_s, &batch->diag);
 }
@@ -136,9 +136,8 @@ static int batch_end_lease(SqliteBatch *batch, SqliteLease *lease) {
         Builtin *builtin = batch->builtin;
 
         lease->is_ending = true;
-        if (lease->is_new)
-                list_remove(&lease->node);
-        list_append(&batch->ended, &lease->node);
+        if (!lease->is_new)
+                list_append(&batch->leases, &lease->node);
         return builtin->engine->lease_end(builtin->file, lease->lease.id, &batch->diag);
 }
 
@@ -164,28 +163,16 @@ static int batch_end_due(SqliteBatch *batch) {
         return r;
 }
 
-static void sqlite_lease_drop(Builtin *builtin, SqliteLease *lease) {
-        list_remove(&lease->node);
-        store_leases_remove(&builtin->leases, &lease->lease);
-        free(lease);
-}
-
 /* Updates the leases after the batch: removes those it ended if it was made, or those it granted
  * if it failed. */
 static void batch_settle_leases(SqliteBatch *batch, bool is_made) {
-        List *over = is_made ? &batch->ended : &batch->granted;
-        List *kept = is_made ? &batch->granted : &batch->ended;
-
-        FOREACH_IN_LIST_SAFE (SqliteLease, lease, kept, node) {
-                if (lease->is_new && lease->is_ending) {
-                        sqlite_lease_drop(batch->builtin, lease);
-                        continue;
-                }
-                lease->is_new = lease->is_ending = false;
+        FOREACH_IN_LIST_SAFE (SqliteLease, lease, &batch->leases, node) {
                 list_remove(&lease->node);
+                if (is_made ? lease->is_ending : lease->is_new)
+                        builtin_lease_free(batch->builtin, &lease->lease);
+                else
+                        lease->is_new = lease->is_ending = false;
         }
-        FOREACH_IN_LIST_SAFE (SqliteLease, lease, over, node)
-                sqlite_lease_drop(batch->builtin, lease);
 }
 
 /* ---- carrying out calls */
@@ -380,7 +367,7 @@ static void sqlite_limit_history(Builtin *builtin) {
                 builtin_compact(builtin, revision - builtin->history_revisions);
         if (revision > compacted && !timer_is_set(&builtin->history)) {
                 builtin->mark = revision;
-                timer_set_in(builtin->loop, &builtin->history, builtin->history_us);
+                timer_set_in(builtin->loop, &builtin->history, HISTORY_US);
         }
 }
 

@@ -20,10 +20,9 @@
 #include "lib/builtin/private.h"
 
 enum {
-        HISTORY_US = 600 * US_PER_S, /* kept at least, unless there are too many revisions */
-        HISTORY_REVISIONS = 10000,   /* kept at most */
-        REOPEN_US = US_PER_S,        /* between attempts to open the file */
-        BUSY_US = 20 * US_PER_MS,    /* before retrying what another process blocked */
+        HISTORY_REVISIONS = 10000, /* kept at most */
+        REOPEN_US = US_PER_S,      /* between attempts to open the file */
+        BUSY_US = 20 * US_PER_MS,  /* before retrying what another process blocked */
 };
 
 /* The module stays loaded. */
@@ -56,13 +55,14 @@ SqliteLease *builtin_lease_add(Builtin *builtin, int64_t id, int64_t ttl_s, uint
         return store_leases_add(&builtin->leases, &lease->lease, left_us) < 0 ? NULL : TAKE(lease);
 }
 
-static void sqlite_drop_leases(Builtin *builtin) {
-        while (builtin->leases.n_leases > 0) {
-                StoreLease *last = builtin->leases.all[builtin->leases.n_leases - 1];
+void builtin_lease_free(Builtin *builtin, StoreLease *lease) {
+        store_leases_remove(&builtin->leases, lease);
+        free(container_of(lease, SqliteLease, lease));
+}
 
-                store_leases_remove(&builtin->leases, last);
-                free(container_of(last, SqliteLease, lease));
-        }
+static void sqlite_drop_leases(Builtin *builtin) {
+        while (builtin->leases.n_leases > 0)
+                builtin_lease_free(builtin, builtin->leases.all[builtin->leases.n_leases - 1]);
 }
 
 typedef struct LeaseReading {
@@ -284,7 +284,6 @@ int builtin_new(Builtin **ret_builtin, Loop *loop, const BuiltinOptions *options
         builtin->batch.fn = builtin_on_batch;
         builtin->retry.fn = builtin_on_retry;
         builtin->history.fn = builtin_on_history;
-        builtin->history_us = options->history_us ?: HISTORY_US;
         builtin->history_revisions = options->history_revisions ?: HISTORY_REVISIONS;
         store_leases_init(&builtin->leases, loop, builtin_on_due);
         store_leases_pause(&builtin->leases, true);

@@ -25,9 +25,8 @@ typedef struct BuiltinOptions {
         const char *path;   /* of the file; created, with its directory, if missing */
         const char *module; /* NULL = the installed module */
 
-        /* History is kept for at least `history_us` and at most twice as long, but for no more than
-         * `history_revisions` revisions (plus some slack); 0 = the default. */
-        uint64_t history_us;
+        /* History is kept for ten to twenty minutes, but for no more than this many revisions (plus
+         * some slack); 0 = the default. */
         int64_t history_revisions;
 
         /* Asked before a file is used or created; may be NULL. Returns 0, or a negative errno with a

@@ -32,6 +32,8 @@ static size_t command_count(const StoreCommand *commands, size_t n_commands) {
  * is repeated, or deleted by one of [first_delete, last_delete). */
 static int written_settle(Written *written, size_t first, size_t from, size_t first_delete,
                           size_t last_delete) {
+        const size_t n_puts = written->n_puts - first;
+
         for (size_t i = first_delete; i < last_delete; i++) {
                 const StoreCommand *delete = written->deletes[i];
 
@@ -43,9 +45,7 @@ static int written_settle(Written *written, size_t first, size_t from, size_t fi
                         return STORE_E_TWICE;
         }
 
-        store_keys_sort(written->puts + first, written->n_puts - first);
-        return store_keys_repeat(written->puts + first, written->n_puts - first) ? STORE_E_TWICE
-                                                                                 : 0;
+        return store_keys_unite(written->puts + first, n_puts) < n_puts ? STORE_E_TWICE : 0;
 }
 
 static int written_collect(Written *written, const StoreCommand *commands, size_t n_commands);
@@ -228,19 +228,16 @@ static StoreCommand *copy_commands(Copy *copy, const StoreCommand *from, size_t 
 
 int store_command_copy(StoreCommand **ret_copy, const StoreCommand *command, size_t *ret_n_bytes) {
         Copy copy = { 0 };
-        size_t n_bytes;
         char *block;
 
         (void)copy_commands(&copy, command, 1);
-        n_bytes = copy.n_structure_bytes + copy.n_bytes;
-        block = malloc(n_bytes + 1);
+        *ret_n_bytes = copy.n_structure_bytes + copy.n_bytes;
+        block = malloc(*ret_n_bytes + 1);
         if (!block)
                 return -ENOMEM;
 
         copy = (Copy){ .structures = block, .bytes = block + copy.n_structure_bytes };
         *ret_copy = copy_commands(&copy, command, 1);
-        if (ret_n_bytes)
-                *ret_n_bytes = n_bytes;
         return 0;
 }
 

@@ -134,7 +134,7 @@ int store_command_check(const StoreCommand *command, size_t max_ops);
 bool store_command_writes(const StoreCommand *command);
 
 /* Copy a command and everything in it, as one allocation that the caller frees with free().
- * `*ret_n_bytes` (may be NULL) is its size. Returns 0 or -ENOMEM. */
+ * `*ret_n_bytes` is its size. Returns 0 or -ENOMEM. */
 int store_command_copy(StoreCommand **ret_copy, const StoreCommand *command, size_t *ret_n_bytes);
 
 /* Free what an answer owns. */

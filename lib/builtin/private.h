@@ -13,7 +13,7 @@
 /* A lease. */
 typedef struct SqliteLease {
         StoreLease lease; /* first: the head */
-        ListNode node;    /* in the `granted` or `ended` list of the current batch */
+        ListNode node;    /* in the current batch, if that changes the lease */
         bool is_new;      /* the current batch grants it... */
         bool is_ending;   /* ...or ends it, or does both */
 } SqliteLease;
@@ -33,7 +33,6 @@ struct Builtin {
         LoopDeferred batch;         /* carries out the queued calls */
         LoopTimer retry;            /* reopens the file, or retries a blocked batch */
         LoopTimer history;          /* compacts by age */
-        uint64_t history_us;
         int64_t history_revisions;
         int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
         void *userdata;
@@ -76,6 +75,9 @@ void builtin_note_trouble(Builtin *builtin, const char *why);
 /* Add a lease to those in memory. It expires in `left_us`, or after its TTL if that is shorter. Returns
  * NULL if out of memory. */
 SqliteLease *builtin_lease_add(Builtin *builtin, int64_t id, int64_t ttl_s, uint64_t left_us);
+
+/* Remove a lease from those in memory, and free it. */
+void builtin_lease_free(Builtin *builtin, StoreLease *lease);
 
 /* Retry soon. */
 void builtin_retry(Builtin *builtin);

@@ -42,13 +42,6 @@ void store_keys_sort(StoreBytes *keys, size_t n_keys) {
                 qsort(keys, n_keys, sizeof(*keys), compare_keys);
 }
 
-bool store_keys_repeat(const StoreBytes *keys, size_t n_keys) {
-        for (size_t i = 1; i < n_keys; i++)
-                if (store_bytes_compare(keys[i - 1], keys[i]) == 0)
-                        return true;
-        return false;
-}
-
 size_t store_keys_unite(StoreBytes *keys, size_t n_keys) {
         size_t n = 0;
 

@@ -38,9 +38,6 @@ bool store_bytes_is_in_range(StoreBytes key, StoreBytes start, StoreBytes end);
 /* Sort keys in byte order. */
 void store_keys_sort(StoreBytes *keys, size_t n_keys);
 
-/* Does any key occur twice? The keys must be sorted. */
-bool store_keys_repeat(const StoreBytes *keys, size_t n_keys);
-
 /* Sort keys and remove duplicates. Returns how many are left. */
 size_t store_keys_unite(StoreBytes *keys, size_t n_keys);
 

@@ -101,7 +101,7 @@ SqliteState builtin_state(Builtin *builtin);
  * used. Unlike builtin_state(), this queries the file. */
 void builtin_size(Builtin *builtin, int64_t *ret_bytes, int64_t *ret_used_bytes);
 
-/* Read a key's contents before the change `kv` (from a watch, for example): one row, or none if the
+/* Append a key's contents before the change `kv` (from a watch, for example): one row, or none if the
  * key did not exist or that revision has been compacted. The caller frees the rows. Returns 0, or
  * STORE_E_UNREACHABLE or a negative errno if it cannot be read now. */
 int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *ret_rows);

@@ -40,9 +40,8 @@ static int check_written_once(const StoreTxn *txn) {
         for (size_t i = 0; i < txn->n_ops; i++)
                 if (txn->ops[i].kind == STORE_OP_PUT)
                         puts[n_puts++] = txn->ops[i].key;
-        store_keys_sort(puts, n_puts);
 
-        if (store_keys_repeat(puts, n_puts))
+        if (store_keys_unite(puts, n_puts) < n_puts)
                 return STORE_E_INVALID;
 
         for (size_t i = 0; i < txn->n_ops; i++)
