@@ -94,8 +94,9 @@ int grpc_call_submit(GrpcCall *call) {
         assert(!call->is_open && !channel->is_lost);
 
         for (size_t i = 0; i < channel->n_metadata; i++)
-                headers[n_headers++] = grpc_header(channel->metadata[i].name,
-                                                   channel->metadata[i].value);
+                if (channel->metadata[i].value)
+                        headers[n_headers++] = grpc_header(channel->metadata[i].name,
+                                                           channel->metadata[i].value);
 
         if (timer_is_set(&call->deadline))
                 headers[n_headers++] = timeout_header(call, timeout);

@@ -570,17 +570,11 @@ int grpc_channel_set_metadata(GrpcChannel *channel, const char *name, const char
 
         while (i < channel->n_metadata && !streq(channel->metadata[i].name, name))
                 i++;
-        if (i == channel->n_metadata) {
-                if (!value)
-                        return 0;
-                if (i == GRPC_METADATA_MAX)
-                        return -ENOSPC;
-                channel->metadata[channel->n_metadata++] = (GrpcMetadata){ .name = name };
-        }
+        if (i == GRPC_METADATA_MAX)
+                return -ENOSPC;
 
+        channel->n_metadata += i == channel->n_metadata;
         free(channel->metadata[i].value);
-        channel->metadata[i].value = TAKE(copy);
-        if (!value)
-                channel->metadata[i] = channel->metadata[--channel->n_metadata];
+        channel->metadata[i] = (GrpcMetadata){ name, TAKE(copy) };
         return 0;
 }

@@ -106,7 +106,7 @@ DEFINE_CLEANUP(GrpcChannel, grpc_channel_free)
 void grpc_channel_abort(GrpcChannel *channel, const char *reason);
 
 /* Send this header with every call that is started later; NULL removes it. `name` is static and
- * lower-case. Returns 0, -ENOMEM, or -ENOSPC beyond GRPC_METADATA_MAX. */
+ * lower-case. Returns 0, -ENOMEM, or -ENOSPC beyond GRPC_METADATA_MAX names. */
 int grpc_channel_set_metadata(GrpcChannel *channel, const char *name, const char *value);
 
 /* Make a zeroed or finished call ready for messages and a start. */

@@ -10,7 +10,7 @@
 /* A header that goes with every call. */
 typedef struct GrpcMetadata {
         const char *name; /* static */
-        char *value;      /* owned */
+        char *value;      /* owned; NULL = it is not sent */
 } GrpcMetadata;
 
 struct GrpcChannel {

@@ -113,8 +113,7 @@ struct GrpcServer {
         LoopTimer pause;   /* while it is set, no client is accepted: descriptors ran out */
         LoopTimer bound;   /* bounds closing */
         LoopDeferred done; /* reports that everything is closed */
-        void (*closed)(GrpcServer *server, void *service); /* or NULL */
-        bool is_closing;
+        void (*closed)(GrpcServer *server, void *service); /* NULL unless it is closing */
         bool is_calling_out; /* a callback of the service is on the stack */
         RateLimit troubles;
 };

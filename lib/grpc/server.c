@@ -58,7 +58,7 @@ void grpc_server_note_end(GrpcServer *server) {
         assert(server->n_connections > 0);
 
         server->n_connections--;
-        if (server->is_closing && server->n_connections == 0 && server->closed)
+        if (server->n_connections == 0 && server->closed)
                 loop_defer(server->loop, &server->done);
 }
 
@@ -241,29 +241,20 @@ static int listener_new(GrpcServer *server, int fd, const StreamTlsServer *tls, 
         return 0;
 }
 
-/* Parses an address to listen on; "" means IPv6's "::", which also takes IPv4. */
-static bool parse_address(const char *host, uint16_t port, Address *ret_address) {
-        *ret_address = (Address){ .v6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) } };
-        if (!*host || inet_pton(AF_INET6, host, &ret_address->v6.sin6_addr) == 1)
-                return true;
-
-        *ret_address = (Address){ .v4 = { .sin_family = AF_INET, .sin_port = htons(port) } };
-        return inet_pton(AF_INET, host, &ret_address->v4.sin_addr) == 1;
-}
-
 int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                        const StreamTlsServer *tls, Diag *diag) {
-        Address address;
+        AddressList parsed = address_list_parse(host, 1); /* not `port`, which may be 0 */
         int fd;
 
-        if (!parse_address(host, port, &address))
+        if (parsed.n_items == 0)
                 return diag_set(diag, -EINVAL, "%s is not an address, and names are not looked up",
                                 host);
 
-        fd = address_listen(&address, false);
+        parsed.items[0].v4.sin_port = htons(port); /* both families have it in this place */
+        fd = address_listen(&parsed.items[0], false);
         if (fd < 0)
-                return diag_set(diag, fd, "cannot listen on %s port %u: %s",
-                                *host ? host : "any address", (unsigned)port, strerror(-fd));
+                return diag_set(diag, fd, "cannot listen on %s port %u: %s", host, (unsigned)port,
+                                strerror(-fd));
 
         return listener_new(server, fd, tls, diag);
 }
@@ -319,9 +310,8 @@ static void server_stop_listening(GrpcServer *server) {
 }
 
 void grpc_server_close(GrpcServer *server, void (*closed)(GrpcServer *server, void *service)) {
-        assert(!server->is_closing);
+        assert(closed && !server->closed);
 
-        server->is_closing = true;
         server->closed = closed;
         server_stop_listening(server);
         FOREACH_IN_LIST (GrpcConnection, connection, &server->connections, node)

@@ -92,8 +92,8 @@ typedef struct GrpcService {
 /* Make a server that does not listen yet. Returns 0 or -ENOMEM. */
 int grpc_server_new(GrpcServer **ret_server, Loop *loop, const GrpcService *service);
 
-/* Listen on an IPv4 or IPv6 address, "" = all of both; `port` 0 = any free one. `tls` NULL = plain; it
- * is copied, and its files are checked at once. Returns 0, or a negative errno with a message. */
+/* Listen on an IPv4 or IPv6 address, "::" = all of both; `port` 0 = any free one. `tls` NULL = plain;
+ * it is copied, and its files are checked at once. Returns 0, or a negative errno with a message. */
 int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                        const StreamTlsServer *tls, Diag *diag);
 

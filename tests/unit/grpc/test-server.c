@@ -474,7 +474,7 @@ END_TEST
 
 /* A server listens on addresses of both families and reports its port, or why it cannot listen. */
 START_TEST(test_listening) {
-        static const char *const hosts[] = { "127.0.0.1", "::1", "" };
+        static const char *const hosts[] = { "127.0.0.1", "::1", "::" };
         GrpcTarget target = { .host = "127.0.0.1" };
         ServerFixture f;
         Client client = { 0 };
