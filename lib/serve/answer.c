@@ -6,7 +6,12 @@
 #include "lib/builtin/rules.h"
 #include "lib/serve/codec.h"
 
-static void kv_fill(Etcd__KeyValue *message, const StoreKv *kv) {
+Etcd__KeyValue *serve_kv(Arena *arena, const StoreKv *kv) {
+        Etcd__KeyValue *message = serve_allocate(arena, 1, sizeof(*message));
+
+        if (!message)
+                return NULL;
+
         etcd__key_value__init(message);
         message->key = etcd_lend_bytes(kv->key);
         message->value = etcd_lend_bytes(kv->value);
@@ -14,26 +19,16 @@ static void kv_fill(Etcd__KeyValue *message, const StoreKv *kv) {
         message->mod_revision = kv->mod_revision;
         message->version = kv->version;
         message->lease = kv->lease;
-}
-
-Etcd__KeyValue *serve_kv(Arena *arena, const StoreKv *kv) {
-        Etcd__KeyValue *message = serve_allocate(arena, 1, sizeof(*message));
-
-        if (message)
-                kv_fill(message, kv);
         return message;
 }
 
 static Etcd__KeyValue **kvs_of(Arena *arena, const StoreKv *kvs, size_t n_kvs) {
-        Etcd__KeyValue *messages = serve_allocate(arena, n_kvs, sizeof(*messages));
         Etcd__KeyValue **list = serve_allocate(arena, n_kvs, sizeof(Etcd__KeyValue *));
 
-        if (!messages || !list)
-                return NULL;
-
-        for (size_t i = 0; i < n_kvs; i++) {
-                kv_fill(&messages[i], &kvs[i]);
-                list[i] = &messages[i];
+        for (size_t i = 0; list && i < n_kvs; i++) {
+                list[i] = serve_kv(arena, &kvs[i]);
+                if (!list[i])
+                        return NULL;
         }
         return list;
 }

@@ -224,8 +224,6 @@ void serve_on_keep_alive_gone(GrpcServerCall *call, void *service) {
         Renewals *renewals = grpc_server_call_data(call);
 
         (void)service;
-        if (!renewals)
-                return;
         renewals->call = NULL;
         renewals_maybe_end(renewals);
 }

@@ -16,13 +16,13 @@ enum { SERVE_TIMEOUT_US = 7 * US_PER_S };
 struct Serve {
         const char *(*refusal)(const char *fingerprint, void *userdata); /* from ServeOptions */
         void *refusal_userdata;
-        Loop *loop;       /* borrowed */
-        Builtin *builtin; /* borrowed */
-        Store *watched;   /* owned: the store client that has the watches */
-        GrpcServer *grpc; /* owned */
-        char *address;    /* the first specific address it listens on; owned, or NULL */
-        StrList urls;     /* under which clients reach it */
-        List requests;    /* ServeRequest.node */
+        Loop *loop;                  /* borrowed */
+        Builtin *builtin;            /* borrowed */
+        Store *watched;              /* owned: the store client that has the watches */
+        GrpcServer *grpc;            /* owned */
+        char address[ADDRESS_BYTES]; /* the first specific one that it listens on, or "" */
+        StrList urls;                /* under which clients reach it */
+        List requests;               /* ServeRequest.node */
         size_t n_request_bytes;
         size_t n_watches;
         LoopDeferred closing; /* checks whether everything has ended */
@@ -116,7 +116,6 @@ void serve_on_keep_alive_gone(GrpcServerCall *call, void *service);
 
 /* watch.c */
 void serve_on_watch(GrpcServerCall *call, GrpcMessage *message, void *service);
-void serve_on_watch_finished(GrpcServerCall *call, void *service);
 void serve_on_watch_drained(GrpcServerCall *call, void *service);
 void serve_on_watch_gone(GrpcServerCall *call, void *service);
 

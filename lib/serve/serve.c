@@ -23,7 +23,6 @@ static const GrpcMethod methods[] = {
         { "/etcdserverpb.KV/Compact", true, serve_on_compact, .gone = serve_request_gone },
         { .path = "/etcdserverpb.Watch/Watch",
           .message = serve_on_watch,
-          .finished = serve_on_watch_finished,
           .drained = serve_on_watch_drained,
           .gone = serve_on_watch_gone },
         { "/etcdserverpb.Lease/LeaseGrant", true, serve_on_grant, .gone = serve_request_gone },
@@ -105,11 +104,8 @@ static int serve_listen(Serve *serve, const ServeOptions *options, Diag *diag) {
                         r = serve_note_url(serve, &address, options);
                 if (r < 0)
                         return r;
-                if (!serve->address && address_is_reachable(address.host)) {
-                        serve->address = strdup(address.host);
-                        if (!serve->address)
-                                return -ENOMEM;
-                }
+                if (!*serve->address && address_is_reachable(address.host))
+                        memcpy(serve->address, address.host, ADDRESS_BYTES);
         }
         return 0;
 }
@@ -164,9 +160,9 @@ unsigned serve_connections(const Serve *serve) {
 }
 
 bool serve_network(const Serve *serve, char ret_address[static ADDRESS_BYTES]) {
-        if (!serve->address)
+        if (!*serve->address)
                 return grpc_server_client(serve->grpc, ret_address);
-        (void)snprintf(ret_address, ADDRESS_BYTES, "%s", serve->address);
+        memcpy(ret_address, serve->address, ADDRESS_BYTES);
         return true;
 }
 
@@ -203,7 +199,6 @@ Serve *serve_free(Serve *serve) {
         loop_defer_cancel(&serve->closing);
         serve->watched = store_free(serve->watched);
         strlist_done(&serve->urls);
-        free(serve->address);
         free(serve);
         return NULL;
 }

@@ -119,15 +119,13 @@ static void watch_stream_end(WatchStream *stream, int status) {
 /* The messages for a report. */
 typedef struct WatchEvents {
         Arena arena;
-        SqliteRows *previous; /* for each event, the previous contents; the array is in the
-                                 arena, the rows are owned */
+        SqliteRows previous; /* the former contents, from which the messages borrow */
         Etcd__Event **list;
         size_t n;
 } WatchEvents;
 
 static void watch_events_done(WatchEvents *events) {
-        for (size_t i = 0; events->previous && i < events->n; i++)
-                sqlite_rows_done(&events->previous[i]);
+        sqlite_rows_done(&events->previous);
         arena_done(&events->arena);
 }
 
@@ -139,7 +137,8 @@ static bool watch_wants(const ServeWatch *w, const StoreEvent *event) {
  * if they have been compacted. */
 static int events_add(WatchEvents *events, const ServeWatch *w, const StoreEvent *event) {
         Etcd__Event *message = serve_allocate(&events->arena, 1, sizeof(*message));
-        SqliteRows *previous = &events->previous[events->n];
+        SqliteRows *previous = &events->previous;
+        const size_t n_before = previous->n_kvs;
         int r = 0;
 
         if (!message)
@@ -154,17 +153,16 @@ static int events_add(WatchEvents *events, const ServeWatch *w, const StoreEvent
         events->list[events->n++] = message;
         if (r != 0)
                 return r;
-        if (previous->n_kvs > 0)
-                message->prev_kv = serve_kv(&events->arena, &previous->kvs[0]);
-        return message->kv && (previous->n_kvs == 0 || message->prev_kv) ? 0 : -ENOMEM;
+        if (previous->n_kvs > n_before)
+                message->prev_kv = serve_kv(&events->arena, &previous->kvs[n_before]);
+        return message->kv && (previous->n_kvs == n_before || message->prev_kv) ? 0 : -ENOMEM;
 }
 
 static int events_make(WatchEvents *events, const ServeWatch *w, const StoreWatchReport *report) {
         int r = 0;
 
-        events->previous = serve_allocate(&events->arena, report->n_events, sizeof(SqliteRows));
         events->list = serve_allocate(&events->arena, report->n_events, sizeof(Etcd__Event *));
-        if (!events->previous || !events->list)
+        if (!events->list)
                 return -ENOMEM;
 
         for (size_t i = 0; r == 0 && i < report->n_events; i++)
@@ -207,8 +205,8 @@ static int watch_send(ServeWatch *w, const WatchEvents *events, int64_t revision
 
 /* ---- ending and pausing watches */
 
-/* Reports the end of a watch and frees it. Returns false if the stream had to be ended too. */
-static bool watch_cancel(ServeWatch *w, const char *why, int64_t compacted) {
+/* Frees a watch and reports its end. Returns as watch_stream_notify(). */
+static int watch_end(ServeWatch *w, const char *why, int64_t compacted) {
         WatchStream *stream = w->stream;
         Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
 
@@ -217,8 +215,15 @@ static bool watch_cancel(ServeWatch *w, const char *why, int64_t compacted) {
         response.cancel_reason = etcd_lend_text(why);
         response.compact_revision = compacted;
         watch_free(w);
-        if (watch_stream_notify(stream, compacted > 0 ? 0 : watch_stream_revision(stream),
-                                &response) == 0)
+        return watch_stream_notify(stream, compacted > 0 ? 0 : watch_stream_revision(stream),
+                                   &response);
+}
+
+/* The same, but ends the stream if the report has no room. Returns false then. */
+static bool watch_cancel(ServeWatch *w, const char *why, int64_t compacted) {
+        WatchStream *stream = w->stream;
+
+        if (watch_end(w, why, compacted) == 0)
                 return true;
         watch_stream_end(stream, -ENOBUFS);
         return false;
@@ -273,9 +278,6 @@ void serve_on_watch_drained(GrpcServerCall *call, void *service) {
         WatchStream *stream = grpc_server_call_data(call);
 
         (void)service;
-        if (!stream)
-                return;
-
         timer_clear(&stream->held);
         FOREACH_IN_LIST (ServeWatch, w, &stream->watches, node) {
                 int r = w->held_at > 0 ? watch_start(w, w->held_at) : 0;
@@ -431,15 +433,8 @@ static int watch_stream_create(WatchStream *stream, const Etcd__WatchCreateReque
 /* As in etcd, cancelling an unknown watch gets no answer. */
 static int watch_stream_cancel(WatchStream *stream, int64_t id) {
         ServeWatch *w = watch_stream_find(stream, id);
-        Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
 
-        if (!w)
-                return 0;
-
-        watch_free(w);
-        response.watch_id = id;
-        response.canceled = true;
-        return watch_stream_notify(stream, watch_stream_revision(stream), &response);
+        return w ? watch_end(w, "", 0) : 0;
 }
 
 static int watch_stream_dispatch(WatchStream *stream, const Etcd__WatchRequest *request) {
@@ -455,12 +450,9 @@ static int watch_stream_dispatch(WatchStream *stream, const Etcd__WatchRequest *
         }
 }
 
-static WatchStream *watch_stream_of(Serve *serve, GrpcServerCall *call) {
-        WatchStream *stream = grpc_server_call_data(call);
+static WatchStream *watch_stream_new(Serve *serve, GrpcServerCall *call) {
+        WatchStream *stream = calloc(1, sizeof(*stream));
 
-        if (stream)
-                return stream;
-        stream = calloc(1, sizeof(*stream));
         if (!stream)
                 return NULL;
 
@@ -482,7 +474,7 @@ void serve_on_watch(GrpcServerCall *call, GrpcMessage *message, void *service) {
         /* An existing stream continues once the file can be used again. */
         if (!stream && !serve_is_usable(service, call))
                 return;
-        stream = watch_stream_of(service, call);
+        stream = stream ?: watch_stream_new(service, call);
         if (!stream) {
                 serve_end(call, -ENOMEM);
                 return;
@@ -495,20 +487,8 @@ void serve_on_watch(GrpcServerCall *call, GrpcMessage *message, void *service) {
                 watch_stream_end(stream, r);
 }
 
-/* etcd ends the watches when the client closes its side of the stream. */
-void serve_on_watch_finished(GrpcServerCall *call, void *service) {
-        WatchStream *stream = grpc_server_call_data(call);
-
-        (void)service;
-        if (stream)
-                watch_stream_free(stream);
-        grpc_server_call_end(call, GRPC_OK, "");
-}
-
+/* As in etcd, the watches also end when the client closes its side of the stream. */
 void serve_on_watch_gone(GrpcServerCall *call, void *service) {
-        WatchStream *stream = grpc_server_call_data(call);
-
         (void)service;
-        if (stream)
-                watch_stream_free(stream);
+        watch_stream_free(grpc_server_call_data(call));
 }
