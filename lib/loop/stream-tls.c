@@ -347,16 +347,9 @@ int stream_accept_tls(Stream **ret_stream, Loop *loop, int fd, const StreamTlsSe
         return 0;
 }
 
-static int send_nowhere(const void *bytes, size_t n_bytes, void *userdata) {
-        (void)bytes;
-        (void)n_bytes;
-        (void)userdata;
-        return 0;
-}
-
 int stream_tls_server_check(const StreamTlsServer *options, Diag *diag) {
         const TlsIdentity identity = server_identity(options);
-        const TlsSink sink = { .send = send_nowhere };
+        const TlsSink sink = { 0 }; /* nothing is sent before the handshake */
         TlsSession *session;
         int r;
 
