@@ -25,15 +25,11 @@ bool pki_name_is_valid(const char *name) {
         return strspn(name, ALPHANUMERIC) > 0 && n < PKI_NAME_BYTES && !name[n];
 }
 
-static bool is_address(const char *host) {
-        return !strchr(host, '%') && address_list_parse(host, 1).n_items > 0;
-}
-
 bool pki_host_is_valid(const char *host) {
         size_t n = strspn(host, ALPHANUMERIC ".-_");
 
-        return is_address(host) || (strspn(host, ALPHANUMERIC) > 0 && n <= HOST_MAX_BYTES &&
-                                    !host[n] && strspn(host, "0123456789.") < n);
+        return address_is_numeric(host) || (strspn(host, ALPHANUMERIC) > 0 && n <= HOST_MAX_BYTES &&
+                                            !host[n] && strspn(host, "0123456789.") < n);
 }
 
 /* Allocates a new time if `field` is NULL. Passes days and seconds separately, since 100 years in
@@ -157,8 +153,8 @@ static int add_hosts(X509 *certificate, const StrList *hosts) {
 
                 if (!pki_host_is_valid(host))
                         return -EINVAL;
-                if (buf_printf(&list, "%s%s:%s", i > 0 ? "," : "", is_address(host) ? "IP" : "DNS",
-                               host) < 0)
+                if (buf_printf(&list, "%s%s:%s", i > 0 ? "," : "",
+                               address_is_numeric(host) ? "IP" : "DNS", host) < 0)
                         return -ENOMEM;
         }
         return !list.data || extend(certificate, NULL, NID_subject_alt_name, list.data) ? 0
