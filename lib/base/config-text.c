@@ -14,22 +14,19 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-/* Removes the quotes around a value, in place. Returns 0, or -EINVAL if they do not match. */
-static int unquote(char *value, char **ret_value) {
+/* The value without the quotes around it, which are removed in place; NULL if they do not match. */
+static char *unquote(char *value) {
         char *end;
 
-        if (*value != '"' && *value != '\'') {
-                *ret_value = value;
-                return 0;
-        }
+        if (*value != '"' && *value != '\'')
+                return value;
 
         end = strchr(value + 1, *value);
         if (!end || end[1] != '\0')
-                return -EINVAL;
+                return NULL;
 
         *end = '\0';
-        *ret_value = value + 1;
-        return 0;
+        return value + 1;
 }
 
 /* The first `mark` after a blank in an unquoted value, or NULL. */
@@ -108,7 +105,8 @@ static int parse_assignment(char *line, unsigned number, void *userdata, Diag *d
                 return diag_set(diag, -EINVAL, "there is no key before \"=\"");
 
         value = text_trim(equals + 1);
-        if (unquote(value, &assignment.value) < 0)
+        assignment.value = unquote(value);
+        if (!assignment.value)
                 return diag_set(
                         diag, -EINVAL,
                         "%s: the quote that the value begins with must close at its end, and only there",
