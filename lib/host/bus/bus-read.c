@@ -4,6 +4,17 @@
 
 #include "lib/base/macro.h"
 
+/* Enters the list of properties, which in a signal follows the name of the interface. */
+static int enter_properties(sd_bus_message *message) {
+        int r = -sd_bus_message_get_errno(message);
+
+        if (r >= 0)
+                r = sd_bus_message_rewind(message, true);
+        if (r >= 0 && sd_bus_message_is_signal(message, NULL, NULL))
+                r = sd_bus_message_skip(message, "s");
+        return r < 0 ? r : sd_bus_message_enter_container(message, 'a', "{sv}");
+}
+
 /* Reads one property and counts it, or skips it. */
 static int read_property(sd_bus_message *reply, const SystemdProperty *wanted, size_t n_wanted,
                          size_t *n_found) {
@@ -19,7 +30,7 @@ static int read_property(sd_bus_message *reply, const SystemdProperty *wanted, s
 }
 
 int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted, size_t n_wanted) {
-        int r = sd_bus_message_enter_container(reply, 'a', "{sv}");
+        int r = enter_properties(reply);
         size_t n_found = 0;
 
         while (r > 0 && n_found < n_wanted &&
@@ -31,20 +42,9 @@ int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted
         return r < 0 ? r : 0;
 }
 
-/* Goes to the list of properties, which in a signal follows the name of the interface. */
-static int rewind_to_properties(sd_bus_message *message) {
-        int r = sd_bus_message_rewind(message, true);
-
-        return r >= 0 && sd_bus_message_is_signal(message, NULL, NULL)
-                       ? sd_bus_message_skip(message, "s")
-                       : r;
-}
-
 int systemd_find_property(sd_bus_message *reply, const char *name, const char *type) {
-        int r = rewind_to_properties(reply);
+        int r = enter_properties(reply);
 
-        if (r >= 0)
-                r = sd_bus_message_enter_container(reply, 'a', "{sv}");
         while (r > 0 && (r = sd_bus_message_enter_container(reply, 'e', "sv")) > 0) {
                 const char *found;
 
@@ -57,13 +57,6 @@ int systemd_find_property(sd_bus_message *reply, const char *name, const char *t
                         r = sd_bus_message_exit_container(reply);
         }
         return r;
-}
-
-int systemd_reread_properties(sd_bus_message *message, const SystemdProperty *wanted,
-                              size_t n_wanted) {
-        int r = rewind_to_properties(message);
-
-        return r < 0 ? r : systemd_read_properties(message, wanted, n_wanted);
 }
 
 uint32_t systemd_read_job(sd_bus_message *message) {

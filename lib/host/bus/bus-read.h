@@ -20,17 +20,13 @@ typedef struct SystemdProperty {
         void *value;      /* where it goes; a string belongs to the answer */
 } SystemdProperty;
 
-/* Read properties from a message; missing ones keep their values. Returns 0 or a negative errno. */
+/* Read properties, from the beginning of an answer to GetAll or of PropertiesChanged; missing ones keep
+ * their values. Returns 0 or a negative errno, also if the answer is an error. */
 int systemd_read_properties(sd_bus_message *reply, const SystemdProperty *wanted, size_t n_wanted);
 
-/* Go to the value of a property of this type, from the beginning of an answer to GetAll or of
- * PropertiesChanged. Returns 1, 0 if it is missing, or a negative errno. */
+/* Go to the value of a property of this type, from the beginning of such a message. Returns 1, 0 if it
+ * is missing, or a negative errno. */
 int systemd_find_property(sd_bus_message *reply, const char *name, const char *type);
-
-/* Like systemd_read_properties(), but start at the beginning of the message, which may also be a
- * PropertiesChanged signal. */
-int systemd_reread_properties(sd_bus_message *message, const SystemdProperty *wanted,
-                              size_t n_wanted);
 
 /* The ID of the unit's job, from such a message about its interface Unit; 0 if it has none. */
 uint32_t systemd_read_job(sd_bus_message *message);

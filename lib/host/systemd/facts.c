@@ -35,7 +35,7 @@ static Times read_times(sd_bus_message *common) {
                 { "InactiveExitTimestampMonotonic", "t", &times.began_us },
         };
 
-        (void)systemd_reread_properties(common, wanted, ELEMENTSOF(wanted));
+        (void)systemd_read_properties(common, wanted, ELEMENTSOF(wanted));
         return times;
 }
 
@@ -71,7 +71,7 @@ static void read_end(HostSystemd *host, HostEntry *entry, const Times *times, sd
         };
         UnitFacts end = { .ended_s = to_seconds(times->changed_wall_us) };
 
-        (void)systemd_reread_properties(own, wanted, ELEMENTSOF(wanted));
+        (void)systemd_read_properties(own, wanted, ELEMENTSOF(wanted));
         end.result = result_of(host, &entry->unit, word);
         /* A start that the limit refuses leaves the result of the run before. */
         if (!has_run && end.result == former.result)
@@ -105,7 +105,7 @@ static void read_runs(HostSystemd *host, HostEntry *entry, const Times *times,
         };
         uint32_t next_s, other_s = 0;
 
-        (void)systemd_reread_properties(own, wanted, ELEMENTSOF(wanted));
+        (void)systemd_read_properties(own, wanted, ELEMENTSOF(wanted));
         next_s = to_seconds(next_wall_us);
         if (next_us > 0 && next_us < INT64_MAX && times->changed_wall_us > 0)
                 other_s = to_seconds(times->changed_wall_us + next_us - times->changed_us);
@@ -171,8 +171,8 @@ static void catch_up(HostSystemd *host, HostEntry *entry, sd_bus_message *reply)
                 return;
         if (changed_s > 0)
                 set_since(host, entry, changed_s);
-        (void)systemd_reread_properties(reply, &(SystemdProperty){ "NRestarts", "u", &n_restarts },
-                                        1);
+        (void)systemd_read_properties(reply, &(SystemdProperty){ "NRestarts", "u", &n_restarts },
+                                      1);
         if (is_new)
                 host_facts_raise_restarts(
                         &host->base, entry,

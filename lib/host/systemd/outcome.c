@@ -140,8 +140,7 @@ static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *r
         if (systemd_reply_is_void(host))
                 return 0;
         /* As in refresh.c: the unit's state cannot be trusted. */
-        if (sd_bus_message_is_method_error(reply, NULL) ||
-            systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0) {
+        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0) {
                 systemd_disconnect(host);
                 return 0;
         }

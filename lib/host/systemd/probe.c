@@ -282,7 +282,6 @@ static void decide(SystemdOp *op, const FoundUnit *found) {
 }
 
 static void on_found(SystemdOp *op, sd_bus_message *reply) {
-        const sd_bus_error *error = sd_bus_message_get_error(reply);
         FoundUnit found = { "", "", "", "", "" };
         const SystemdProperty wanted[] = {
                 { "LoadState", "s", &found.load },           { "ActiveState", "s", &found.active },
@@ -290,8 +289,8 @@ static void on_found(SystemdOp *op, sd_bus_message *reply) {
                 { "UnitFileState", "s", &found.file_state },
         };
 
-        if (error || systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0)
-                give_up(op, error);
+        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0)
+                give_up(op, sd_bus_message_get_error(reply));
         else
                 decide(op, &found);
 }

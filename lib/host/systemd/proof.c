@@ -125,7 +125,7 @@ void systemd_proof_note(HostSystemd *host, const char *name, sd_bus_message *own
         /* Over a message bus, the process IDs may be those of another namespace. */
         if (!op || host->base.units.n_nodes <= MANY_UNITS || host->is_bus || op->proof_until_us > 0)
                 return;
-        if (systemd_reread_properties(own, &(SystemdProperty){ "MainPID", "u", &pid }, 1) >= 0)
+        if (systemd_read_properties(own, &(SystemdProperty){ "MainPID", "u", &pid }, 1) >= 0)
                 op->main_pid = pid;
 }
 

@@ -108,11 +108,8 @@ static void on_timer(HostSystemd *host, sd_bus_message *reply) {
                 { "SubState", "s", &sub },
                 { "InactiveExitTimestampMonotonic", "t", &since_us },
         };
-        int r;
+        int r = systemd_read_properties(reply, wanted, ELEMENTSOF(wanted));
 
-        r = sd_bus_message_is_method_error(reply, NULL)
-                    ? -sd_bus_message_get_errno(reply)
-                    : systemd_read_properties(reply, wanted, ELEMENTSOF(wanted));
         /* One that has elapsed remains so. */
         if (r >= 0 && streq(active, "active") && !streq(sub, "elapsed"))
                 r = since_us < host->startup_us

@@ -35,8 +35,7 @@ static bool stop_was_orderly(sd_bus_message *reply) {
                 { "InactiveEnterTimestampMonotonic", "t", &ended_us },
         };
 
-        if (sd_bus_message_is_method_error(reply, NULL) ||
-            systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0)
+        if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0)
                 return false;
         if (!streq(result, "exit-code") && !streq(result, "signal"))
                 return false;
