@@ -38,11 +38,6 @@ static void on_stop_asked(SystemdOp *op, sd_bus_message *reply) {
                 systemd_op_end_by_error(op, HOST_E_JOB, "systemd does not stop the unit", error);
 }
 
-static int compose_stop(SystemdOp *op, sd_bus_message **ret_call) {
-        op->is_job_asked = true;
-        return systemd_job_compose(op, "StopUnit", ret_call);
-}
-
 /* A full /run must not keep the unit on this machine for ever. */
 static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
         (void)id;
@@ -51,7 +46,8 @@ static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *er
                          "Other units can start %s here until you run systemctl daemon-reload: %s",
                          host_op_user_name(&op->base), error->message);
         op->on_job = on_stopped;
-        systemd_op_call(op, compose_stop, on_stop_asked);
+        op->is_job_asked = true;
+        systemd_op_call(op, systemd_job_compose_stop, on_stop_asked);
 }
 
 static void on_unit(SystemdOp *op, sd_bus_message *reply) {
@@ -70,7 +66,6 @@ static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
         const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
 
         (void)error; /* the last known state has to do */
-        op->on_refreshed = NULL;
         if (unit->has_job || STREQ_ANY(unit->active, "activating", "active") ||
             guard_is_bound(systemd_of_op(op)->link_directory, unit->name))
                 systemd_op_ask(op, "GetUnit", on_unit);

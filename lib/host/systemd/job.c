@@ -195,21 +195,21 @@ static void on_job_asked(SystemdOp *op, sd_bus_message *reply) {
                                         what, error);
 }
 
-int systemd_job_compose(SystemdOp *op, const char *method, sd_bus_message **ret_call) {
-        /* A reload must not take the place of a stop that waits in the queue. */
-        const char *mode = op->base.verb == HOST_VERB_RELOAD ? "fail" : "replace";
-
-        return systemd_manager_call(systemd_of_op(op), ret_call, method, "ss",
-                                    host_op_name(&op->base), mode);
+int systemd_job_compose_stop(SystemdOp *op, sd_bus_message **ret_call) {
+        return systemd_manager_call(systemd_of_op(op), ret_call, "StopUnit", "ss",
+                                    host_op_name(&op->base), "replace");
 }
 
 static int compose_job(SystemdOp *op, sd_bus_message **ret_call) {
+        const HostVerb verb = op->stops_by_restart ? HOST_VERB_RESTART : op->base.verb;
+
         if (op->base.verb != HOST_VERB_STOP)
                 systemd_outcome_begin(systemd_of_op(op), host_op_name(&op->base));
         op->is_job_asked = true;
-        return systemd_job_compose(
-                op, jobs[op->stops_by_restart ? HOST_VERB_RESTART : op->base.verb].method,
-                ret_call);
+        /* A reload must not take the place of a stop that waits in the queue. */
+        return systemd_manager_call(systemd_of_op(op), ret_call, jobs[verb].method, "ss",
+                                    host_op_name(&op->base),
+                                    verb == HOST_VERB_RELOAD ? "fail" : "replace");
 }
 
 static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {

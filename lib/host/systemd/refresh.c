@@ -89,7 +89,7 @@ static void on_reply(HostSystemd *host, sd_bus_message *reply) {
                 if (unit->is_refresh_alone)
                         refresh_add(host, unit);
                 else if (op && op->on_refreshed)
-                        op->on_refreshed(op, error);
+                        TAKE(op->on_refreshed)(op, error);
         }
 
         if (list_is_empty(&host->refresh_wanted))

@@ -46,8 +46,8 @@ void systemd_slices_adopt(HostSystemd *host);
  * refuses, the operation ends. */
 void systemd_job_ask(SystemdOp *op, SystemdOnJob then);
 
-/* Create the call of a method such as StopUnit for the unit. Returns as SystemdCompose. */
-int systemd_job_compose(SystemdOp *op, const char *method, sd_bus_message **ret_call);
+/* The SystemdCompose of StopUnit, for an operation whose own job is another one. */
+int systemd_job_compose_stop(SystemdOp *op, sd_bus_message **ret_call);
 
 /* Wait for the job that systemd's reply names, then call SystemdOp.on_job. */
 void systemd_job_await(SystemdOp *op, sd_bus_message *reply);

@@ -97,7 +97,6 @@ static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
         SystemdUnit *unit = systemd_op_unit(op);
         const char *load = unit ? unit->base.unit.load : "";
 
-        op->on_refreshed = NULL;
         if (error)
                 systemd_op_end_by_error(op, HOST_E_LOAD, "systemd cannot load the unit", error);
         else if (STREQ_ANY(load, "loaded", "merged") && unit->changed_at > 0)

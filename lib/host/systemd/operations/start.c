@@ -101,17 +101,13 @@ static void on_timer_stopping(SystemdOp *op, sd_bus_message *reply) {
         systemd_renew(op, start_job, on_reloaded);
 }
 
-static int compose_stop(SystemdOp *op, sd_bus_message **ret_call) {
-        return systemd_job_compose(op, "StopUnit", ret_call);
-}
-
 /* Makes sure that the timer fires as its file says. */
 static void start_timer(SystemdOp *op, HostUnit *unit) {
         bool was_kept = systemd_timer_release(systemd_of_op(op), unit->name) || unit->has_old_times;
 
         unit->has_old_times = false;
         if (was_kept && streq(unit->active, "active"))
-                systemd_op_call(op, compose_stop, on_timer_stopping);
+                systemd_op_call(op, systemd_job_compose_stop, on_timer_stopping);
         else
                 systemd_renew(op, start_job, on_reloaded);
 }
