@@ -16,8 +16,7 @@ static HostHealth check(Host *host, uint64_t limit_us) {
         if (host_silence_us(host) >= limit_us ||
             (host->unready_us > 0 && now_us - host->unready_us >= limit_us))
                 return HOST_SILENT;
-        if (host->unready_us == 0 && host->pinged_us == 0 && host->vtable->ping)
-                host->vtable->ping(host);
+        host_ping(host);
 
         switch (host->vtable->check_writable ? host->vtable->check_writable(host) : 0) {
         case 0:

@@ -90,7 +90,8 @@ void memory_use_of_machine(const char *root, Usage *usage) {
 
 /* Makes each group right below the current one current, and visits it. */
 static void walk_below(Walk *walk, void (*visit)(Walk *walk)) {
-        DIR *folder = walk->depth < WALK_DEPTH_MAX ? opendir(walk->path) : NULL;
+        _cleanup_(directory_closep) DIR *folder = walk->depth < WALK_DEPTH_MAX ? opendir(walk->path)
+                                                                               : NULL;
         const size_t end = strlen(walk->path), room = sizeof(walk->path) - end;
         const struct dirent *entry;
 
@@ -106,7 +107,6 @@ static void walk_below(Walk *walk, void (*visit)(Walk *walk)) {
         }
         walk->path[end] = '\0';
         walk->depth--;
-        (void)closedir(folder);
 }
 
 static void add_processes(Walk *walk) {

@@ -27,6 +27,8 @@ static int folder_open(const char *directory, const char *unit, bool creates) {
         char path[PATH_MAX];
         int fd;
 
+        if (!directory)
+                return -ENOTDIR;
         if (path_format(path, "%s/%s", directory, unit) < 0)
                 return -ENAMETOOLONG;
         if (creates && mkdir(directory, 0700) < 0 && errno != EEXIST)
@@ -203,8 +205,7 @@ static int name_all(int folder, const UnitFile *file) {
 }
 
 int attached_files_set(const char *directory, const char *unit, const UnitFile *file) {
-        _cleanup_(fd_closep) const int folder = directory ? folder_open(directory, unit, false)
-                                                          : -ENOTDIR;
+        _cleanup_(fd_closep) const int folder = folder_open(directory, unit, false);
         int r = 0;
 
         if (!directory || folder == -ENOENT)
@@ -226,8 +227,7 @@ int attached_files_set(const char *directory, const char *unit, const UnitFile *
 }
 
 void attached_files_tidy(const char *directory, const char *unit) {
-        _cleanup_(fd_closep) const int folder = directory ? folder_open(directory, unit, false)
-                                                          : -ENOTDIR;
+        _cleanup_(fd_closep) const int folder = folder_open(directory, unit, false);
 
         if (folder >= 0)
                 clean(folder, "", NULL, true);

@@ -11,7 +11,7 @@
 #include "lib/unit/unit-file.h"
 
 /* Put a content into the unit's folder, `<directory>/<unit>/`. Creates the folders. Returns 0 or a
- * negative errno. */
+ * negative errno; -ENOTDIR if `directory` is NULL. */
 int attached_files_put(const char *directory, const char *unit, const char *hash, const void *data,
                        size_t n_bytes);
 

@@ -37,8 +37,8 @@ bool unit_directory_is_unit(const char *name);
 int unit_directory_scan(const UnitDirectory *directory, int (*fn)(const char *name, void *userdata),
                         void *userdata);
 
-/* Read a file. The text is NUL-terminated, and the caller frees it. Returns 0, -ENOENT, -EFBIG
- * (over UNIT_FILE_MAX_BYTES), or another negative errno. */
+/* Read a file, as file_read() does. Returns 0, -ENOENT, -EFBIG (over UNIT_FILE_MAX_BYTES), or another
+ * negative errno. */
 int unit_directory_read(const UnitDirectory *directory, const char *name, char **ret_text,
                         size_t *ret_n_bytes);
 

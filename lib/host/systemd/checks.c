@@ -195,10 +195,9 @@ const char *systemd_checks_reason(const Host *base, const char *name) {
 }
 
 uint32_t systemd_checks_count_restarts(HostSystemd *host, const char *name) {
-        const CheckedUnit *checked;
+        const CheckedUnit *checked = checked_find(host, name);
 
         systemd_checks_read(host, name);
-        checked = checked_find(host, name);
         return checked ? checked->n_restarts : 0;
 }
 
@@ -223,32 +222,27 @@ void systemd_checks_reset(HostSystemd *host, const char *name, bool has_result) 
         systemd_checks_read(host, name);
 }
 
-/* A failing result is written as it is, which makes fleet-health read the check again. */
-static void checked_renew(HostSystemd *host, CheckedUnit *checked, bool resets_failure) {
+/* A failing result is written as it is, which makes fleet-health read the check again. Returns false if
+ * the unit has no check. */
+static bool renew_result(HostSystemd *host, const char *name, bool resets_failure) {
+        CheckedUnit *checked = checked_find(host, name);
         CheckResult result;
 
-        if (check_result_read(host->checks_directory, checked->node.key, &result) < 0)
-                return;
+        if (!checked || check_result_read(host->checks_directory, name, &result) < 0)
+                return checked;
         if (result.verdict == CHECK_PASSING || resets_failure)
                 result = (CheckResult){ CHECK_STARTING, result.n_restarts };
-        (void)check_result_write(host->checks_directory, checked->node.key, &result);
+        (void)check_result_write(host->checks_directory, name, &result);
         checked_read(host, checked);
+        return true;
 }
 
 void systemd_checks_renew(Host *base, const char *name) {
-        HostSystemd *host = systemd_of(base);
-        CheckedUnit *checked = checked_find(host, name);
-
-        if (checked)
-                checked_renew(host, checked, false);
+        (void)renew_result(systemd_of(base), name, false);
 }
 
 bool systemd_checks_forget(HostSystemd *host, const char *name) {
-        CheckedUnit *checked = checked_find(host, name);
-
-        if (checked)
-                checked_renew(host, checked, true);
-        return checked;
+        return renew_result(host, name, true);
 }
 
 static void on_time_limit(SystemdOp *op, sd_bus_message *reply) {
@@ -394,7 +388,7 @@ static bool renew_drop_in(HostSystemd *host, const char *name) {
         char path[PATH_MAX];
 
         (void)drop_in_locate(host->link_directory, name, check_drop_in_name, path);
-        return unit_directory_read(&host->directory, name, &text, &(size_t){ 0 }) == 0 &&
+        return unit_directory_read(&host->directory, name, &text, NULL) == 0 &&
                strstr(text, "PermissionsStartOnly") &&
                check_print_drop_in(name, text, &drop_in, NULL) == 0 && drop_in.data &&
                !file_has_text(path, drop_in.data) && systemd_checks_bind(host, name, text) == 0;

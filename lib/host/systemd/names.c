@@ -261,10 +261,9 @@ static void set_for_host(HostSystemd *host) {
 
 static void adopt_unit(const HostSystemd *host, HostEntry *entry) {
         _cleanup_(freep) char *generated = NULL;
-        size_t n_bytes;
 
         if (host_origin_of(&host->base, entry->unit.name))
-                (void)unit_directory_read(&host->directory, entry->unit.name, &generated, &n_bytes);
+                (void)unit_directory_read(&host->directory, entry->unit.name, &generated, NULL);
         note_need(host, entry, generated);
 }
 

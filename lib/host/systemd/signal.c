@@ -63,7 +63,7 @@ static bool unit_name_from_path(const char *path, char ret_name[UNIT_NAME_MAX_BY
 /* A unit that goes down by itself has no job meanwhile. */
 static void note_job(const HostSystemd *host, HostUnit *unit, const char *active,
                      sd_bus_message *signal) {
-        if (!active || !STREQ_ANY(active, "deactivating", "inactive", "failed"))
+        if (!STREQ_ANY(active, "deactivating", "inactive", "failed"))
                 return;
         unit->has_job = systemd_read_job(signal) != 0;
         unit->was_stopped |= unit->has_job && (active_state_is_up(unit->active) ||
@@ -112,7 +112,7 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
                 systemd_proof_note(host, name, own);
         if (streq_optional(active, "inactive") && systemd_timer_release(host, name))
                 entry->unit.has_old_times = true;
-        if (active && STREQ_ANY(active, "inactive", "failed"))
+        if (STREQ_ANY(active, "inactive", "failed"))
                 systemd_stop_on_down(host, name);
 }
 

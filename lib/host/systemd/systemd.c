@@ -461,11 +461,7 @@ static void host_systemd_free(Host *base) {
 
 static int host_systemd_attach(Host *base, const char *name, const char *hash, const void *data,
                                size_t n_bytes) {
-        const HostSystemd *host = systemd_of(base);
-
-        if (!host->files_directory)
-                return -ENOTDIR;
-        return attached_files_put(host->files_directory, name, hash, data, n_bytes);
+        return attached_files_put(systemd_of(base)->files_directory, name, hash, data, n_bytes);
 }
 
 static const char *host_systemd_files_directory(const Host *base) {

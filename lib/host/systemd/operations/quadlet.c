@@ -29,12 +29,11 @@ static int adopt(HostSystemd *host, const char *name) {
         HostOrigin *origin = host_origin_get(&host->base, name);
         _cleanup_(freep) char *text = NULL;
         QuadletName room;
-        size_t n_bytes;
         int r;
 
         if (!origin)
                 return -ENOMEM;
-        r = unit_directory_read(&host->directory, quadlet_service(name, &room), &text, &n_bytes);
+        r = unit_directory_read(&host->directory, quadlet_service(name, &room), &text, NULL);
         origin->has_service = r == 0 && generated_is_of(text, name);
         return r == -ENOMEM ? r : 0;
 }
