@@ -218,9 +218,6 @@ void host_note_cancelled_job(Host *host, const char *name);
 void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const char *active,
                            const char *sub);
 
-/* Free the lists, and set them to NULL. */
-void host_relations_done(HostRelations *relations);
-
 /* Give the unit these lists, and report it if they differ. `relations` is empty afterwards. */
 void host_entry_set_relations(Host *host, HostEntry *entry, HostRelations *relations);
 

@@ -37,9 +37,7 @@ const char *host_op_name(const HostOp *op) {
 }
 
 static HostOp *queue_first(const HostQueue *queue) {
-        ListNode *node = list_first(&queue->ops);
-
-        return node ? container_of(node, HostOp, node) : NULL;
+        return foreach_item(list_first(&queue->ops), offsetof(HostOp, node));
 }
 
 static HostQueue *queue_find(const Host *host, const char *name) {
@@ -56,9 +54,7 @@ HostOp *host_op_find(const Host *host, const char *name) {
 /* Changes */
 
 HostEntry *host_entry_find(const Host *host, const char *name) {
-        HashNode *node = hash_map_get(&host->units, name);
-
-        return node ? container_of(node, HostEntry, unit.node) : NULL;
+        return foreach_item(hash_map_get(&host->units, name), offsetof(HostEntry, unit.node));
 }
 
 int host_entry_add(Host *host, const char *name, HostEntry **ret_entry) {
@@ -141,7 +137,7 @@ void host_note_cancelled_job(Host *host, const char *name) {
                 entry->unit.was_interrupted = entry->unit.was_stopped = true;
 }
 
-void host_relations_done(HostRelations *relations) {
+static void host_relations_done(HostRelations *relations) {
         for (HostRelation i = 0; i < _HOST_RELATION_MAX; i++)
                 free(TAKE(relations->names[i]));
 }

@@ -223,10 +223,10 @@ static bool stage_must_wait(const SystemdStage *stage) {
         if (stage_id(stage) != SYSTEMD_STAGE_LINK || stage->host->n_probing == 0)
                 return false;
 
-        for (ListNode *node = list_first(&stage->pending); node && n < SYSTEMD_BATCH_MAX;
-             node = list_next(&stage->pending, node))
-                n++;
-        return n < SYSTEMD_BATCH_MAX;
+        FOREACH_IN_LIST (const SystemdOp, op, &stage->pending, node)
+                if (++n == SYSTEMD_BATCH_MAX)
+                        return false;
+        return true;
 }
 
 void systemd_stages_flush(HostSystemd *host) {

@@ -154,18 +154,14 @@ static void on_refreshed(HostSystemd *host) {
                 connection_ready(host);
 }
 
-/* Any unit may have other content loaded than its file: make the next load of each reload. */
-static void connection_mark_stale(HostSystemd *host) {
-        host->n_changes++;
-        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
-                unit->changed_at = host->n_changes;
-}
-
 static void on_reloaded(HostSystemd *host, sd_bus_message *reply) {
         systemd_timers_clear(host);
-        if (sd_bus_message_is_method_error(reply, NULL))
-                connection_mark_stale(host);
-        else
+        if (sd_bus_message_is_method_error(reply, NULL)) {
+                /* Any unit may have other content loaded than its file: its next load reloads. */
+                host->n_changes++;
+                FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                        unit->changed_at = host->n_changes;
+        } else
                 (void)unit_directory_set_stale(&host->directory, false);
         connection_sync(host, SYSTEMD_CONNECTION_SYNCING);
 }

@@ -127,11 +127,10 @@ static void describe_exit(const SystemdFailure *failure, char *text, size_t n_by
 }
 
 static void describe(const SystemdFailure *failure, char *text, size_t n_bytes) {
-        const char *result = failure->result ? failure->result : "success", *phrase;
+        const char *result = failure->result ?: "success";
+        const char *phrase = phrase_find(job_phrases, ELEMENTSOF(job_phrases), failure->job_result)
+                                     ?: phrase_find(unit_phrases, ELEMENTSOF(unit_phrases), result);
 
-        phrase = phrase_find(job_phrases, ELEMENTSOF(job_phrases), failure->job_result);
-        if (!phrase)
-                phrase = phrase_find(unit_phrases, ELEMENTSOF(unit_phrases), result);
         if (phrase)
                 (void)snprintf(text, n_bytes, "%s", phrase);
         else if (STREQ_ANY(result, "exit-code", "signal", "core-dump"))

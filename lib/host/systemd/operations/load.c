@@ -159,10 +159,9 @@ static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
 static int load_mark_change(HostSystemd *host, SystemdUnit *unit) {
         int r = unit_directory_set_stale(&host->directory, true);
 
-        if (r < 0)
-                return r;
-        unit->changed_at = ++host->n_changes;
-        return 0;
+        if (r >= 0)
+                unit->changed_at = ++host->n_changes;
+        return r;
 }
 
 /* Removes what the new file's [Install] has linked, and links what that of the present file says. */
