@@ -106,7 +106,7 @@ static bool was_started(const AgentUnit *unit) {
 }
 
 static int recall(const Agent *agent, RecordKind kind, const char *key, Record *ret_record) {
-        const CopyEntry *entry = copy_find(&boot_of(agent)->copy, copy_word(kind), key);
+        const CopyEntry *entry = copy_find(&boot_of(agent)->copy, record_format(kind)->word, key);
 
         if (!entry || (kind == RECORD_SECRET && strlen(entry->value) == entry->n_bytes) ||
             (kind == RECORD_UNIT && entry->n_bytes >= UNIT_HASH_BYTES))

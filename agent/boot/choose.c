@@ -22,22 +22,18 @@ typedef struct Facts {
 } Facts;
 
 const char *boot_verdict_to_string(BootVerdict verdict) {
-        switch (verdict) {
-        case BOOT_INCOMPLETE:
-                return "waits for the store: the schedule on disk lacks one of its files";
-        case BOOT_EXCLUSIVE:
-                return "waits for the store: it is Exclusive";
-        case BOOT_JOB:
-                return "waits for the store: it is a job";
-        case BOOT_PERSISTENT_TIMER:
-                return "waits for the store: it is a persistent timer";
-        case BOOT_NEVER_STARTED:
-                return "waits for the store: this version has not passed its WaitFor= here yet";
-        case BOOT_NEEDS_OTHER:
-                return "waits for the store: it needs a unit that does";
-        default:
-                return NULL;
-        }
+        static const char *const texts[] = {
+                [BOOT_INCOMPLETE] =
+                        "waits for the store: the schedule on disk lacks one of its files",
+                [BOOT_EXCLUSIVE] = "waits for the store: it is Exclusive",
+                [BOOT_JOB] = "waits for the store: it is a job",
+                [BOOT_PERSISTENT_TIMER] = "waits for the store: it is a persistent timer",
+                [BOOT_NEVER_STARTED] =
+                        "waits for the store: this version has not passed its WaitFor= here yet",
+                [BOOT_NEEDS_OTHER] = "waits for the store: it needs a unit that does",
+        };
+
+        return texts[verdict];
 }
 
 void boot_choice_done(BootChoice *choice) {

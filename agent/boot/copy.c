@@ -125,13 +125,6 @@ const char *copy_entry_name(const CopyEntry *entry, const char *word) {
         return begins_with(entry->key, word) ? entry->key + strlen(word) : NULL;
 }
 
-const char *copy_word(RecordKind kind) {
-        const bool is_kept = kind == RECORD_FILE || kind == RECORD_BLOB || kind == RECORD_SECRET ||
-                             kind == RECORD_UNIT;
-
-        return is_kept ? record_format(kind)->word : NULL;
-}
-
 /* Malformed options are skipped: they fail the unit's load, with or without a store. */
 int copy_list_contents(const UnitFile *file, StrList *ret_keys) {
         int r = 0;

@@ -72,9 +72,6 @@ CopyEntry *copy_find(const Copy *copy, const char *word, const char *name);
 /* The rest of the entry's key if that begins with `word`, else NULL. */
 const char *copy_entry_name(const CopyEntry *entry, const char *word);
 
-/* The word before the names of this kind of record: FILE, BLOB, SECRET or UNIT. NULL for others. */
-const char *copy_word(RecordKind kind);
-
 /* Append the keys of the attached files and secrets of a unit file. Returns 0 or -ENOMEM. */
 int copy_list_contents(const UnitFile *file, StrList *ret_keys);
 

@@ -23,30 +23,18 @@ enum { TEXT_BYTES = 1024 /* a lease ID, a machine ID, and a prefix of at most 25
 /* fleetd 2.0.0 takes it for a missing file. */
 static const char set_back_note[] = "set back\n";
 
-static ssize_t read_text(const char *path, char *text, size_t n_bytes) {
-        int fd = open(path, O_RDONLY | O_CLOEXEC);
-        ssize_t n;
-
-        if (fd < 0)
-                return -errno;
-
-        n = read(fd, text, n_bytes - 1);
-        (void)close(fd);
-        text[n > 0 ? n : 0] = '\0';
-        return n;
-}
-
 /* Removes the first line from the text and returns it. */
 static const char *next_line(char **text) {
         return strsep(text, "\n") ?: "";
 }
 
 EarlierRun lease_file_read(const char *path, const char *machine, const char *prefix) {
-        char text[TEXT_BYTES], *rest = text;
+        _cleanup_(fd_closep) const int fd = open(path, O_RDONLY | O_CLOEXEC);
+        char text[TEXT_BYTES] = "", *rest = text;
         EarlierRun run = { 0 };
         const char *line;
 
-        if (read_text(path, text, sizeof(text)) <= 0)
+        if (fd < 0 || read(fd, text, sizeof(text) - 1) <= 0)
                 return run;
         if (streq(text, set_back_note))
                 return (EarlierRun){ .was_set_back = true };
