@@ -404,14 +404,13 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
         case AGENT_STEP_REPAIR:
                 return agent_content_fetch(op, RECORD_FILE, unit->assignment.file);
         case AGENT_STEP_START:
-                unit->reached = op->desired;
-                /* A restart takes along the units that need this one, even if this one is down. */
-                if (unit->is_restarted_here && op->restart > unit->restarted)
-                        return host_unit_restart(host, &op->request, unit->name, agent_op_on_host);
-                return host_unit_start(host, &op->request, unit->name, agent_op_on_host);
         case AGENT_STEP_RESTART:
                 unit->reached = op->desired;
-                return host_unit_restart(host, &op->request, unit->name, agent_op_on_host);
+                /* A restart takes along the units that need this one, even if this one is down. */
+                if (op->step == AGENT_STEP_RESTART ||
+                    (unit->is_restarted_here && op->restart > unit->restarted))
+                        return host_unit_restart(host, &op->request, unit->name, agent_op_on_host);
+                return host_unit_start(host, &op->request, unit->name, agent_op_on_host);
         case AGENT_STEP_STOP:
                 /* The start that its assignment keeps is undone, and must be carried out again. */
                 if (unit->is_kept) {

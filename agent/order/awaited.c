@@ -366,7 +366,6 @@ static int take_unit(Found *found, const Record *record) {
                 return 0;
         free(TAKE(found->name));
         unit_record_done(&found->record);
-        found->record = (UnitRecord){ 0 };
         if (!is_there)
                 return 0;
         found->name = strdup(record->key.unit);
@@ -559,11 +558,10 @@ static Target *target_new(AwaitedSet *set, const char *name) {
                 return NULL;
         *target = (Target){ .set = set,
                             .name = strdup(name),
-                            .copies = calloc(1, sizeof(Copy)),
                             .timer.fn = on_target_timer,
                             .sweep = { set->agent, RECORD_MACHINE, .n_max = MACHINES_MAX,
                                        .judge = judge_machines, .changed = on_machines } };
-        if (target->name && target->copies && target_follow(target) == 0)
+        if (target->name && target_follow(target) == 0)
                 return target;
         target_free(target);
         return NULL;

@@ -56,12 +56,6 @@ typedef struct FoundList {
         bool is_outdated;
 } FoundList;
 
-static const char why_lacking[] =
-        "it keeps running, although the restored store lacks it or has it as inactive";
-
-static const char why_declined[] =
-        "it keeps running, although the restored store does not have it on this machine";
-
 DEFINE_UNIT_OBJECT(found, Found, found_feature)
 DEFINE_AGENT_STATE(list_of, FoundList, found_feature)
 
@@ -73,10 +67,17 @@ void agent_found_outdated(Agent *agent) {
         list_of(agent)->is_outdated = true;
 }
 
-bool agent_is_found_differing(const AgentUnit *unit) {
-        const Found *found = found_of(unit);
+/* NULL if a unit in this state does not differ. */
+static const char *why_differs(FoundState state) {
+        if (state == FOUND_LACKING)
+                return "it keeps running, although the restored store lacks it or has it as inactive";
+        if (state == FOUND_DECLINED)
+                return "it keeps running, although the restored store does not have it on this machine";
+        return NULL;
+}
 
-        return found && (found->state == FOUND_LACKING || found->state == FOUND_DECLINED);
+bool agent_is_found_differing(const AgentUnit *unit) {
+        return found_of(unit) && why_differs(found_of(unit)->state);
 }
 
 /* ---- watching the unit's record */
@@ -84,10 +85,8 @@ bool agent_is_found_differing(const AgentUnit *unit) {
 static void found_set(Found *found, FoundState state) {
         AgentUnit *unit = found->unit;
 
-        if (state == FOUND_LACKING && found->state != state)
-                log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, why_lacking);
-        if (state == FOUND_DECLINED && found->state != state)
-                log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, why_declined);
+        if (why_differs(state) && found->state != state)
+                log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, why_differs(state));
         if (state == FOUND_CLAIMED && found->state != state)
                 timer_set_in(unit->agent->loop, &found->timer, CLAIM_US);
         found->state = state;
@@ -228,12 +227,8 @@ static void found_report(const AgentUnit *unit, StateRecord *state) {
         if (!found_of(unit))
                 return;
         state->is_differing = agent_is_found_differing(unit);
-        if (found_of(unit)->state == FOUND_LACKING)
-                state->waits = why_lacking;
-        else if (found_of(unit)->state == FOUND_DECLINED)
-                state->waits = why_declined;
-        else
-                state->waits = "runs on: whether it stays here is not decided yet";
+        state->waits = why_differs(found_of(unit)->state)
+                               ?: "runs on: whether it stays here is not decided yet";
 }
 
 /* ---- the list for the machine's record */

@@ -149,34 +149,27 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         runs->changed(runs);
 }
 
-static int watch_start(JobWatch *watch) {
+/* Begins to read the record, and with `is_lasting` to watch it. */
+static int watch_begin(JobRuns *runs, bool is_lasting) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
                                                .on_synced = on_synced };
-        const AgentUnit *unit = watch->runs->unit;
+        const AgentUnit *unit = runs->unit;
+        const char *machine = is_lasting ? runs->record.machine : NULL;
         const RegistryFollowKey keys[] = {
-                { .key = { .kind = RECORD_JOB, .unit = unit->name },
-                  .is_list_only = !watch->is_lasting },
-                { .key = { RECORD_STATE, watch->machine, unit->name } },
+                { .key = { .kind = RECORD_JOB, .unit = unit->name }, .is_list_only = !is_lasting },
+                { .key = { RECORD_STATE, machine, unit->name } },
         };
-
-        return registry_follow_start(unit->agent->registry, &watch->follow, keys,
-                                     watch->machine ? 2 : 1, &fns);
-}
-
-/* Begins to read the record, and with `is_lasting` to watch it. */
-static int watch_begin(JobRuns *runs, bool is_lasting) {
         JobWatch *watch = calloc(1, sizeof(*watch));
 
         job_runs_leave(runs);
-        if (!watch)
-                return -ENOMEM;
         runs->watch = watch;
+        if (!watch || text_copy(machine, &watch->machine) < 0)
+                return -ENOMEM;
         watch->runs = runs;
         watch->is_lasting = is_lasting;
-        if (is_lasting && text_copy(runs->record.machine, &watch->machine) < 0)
-                return -ENOMEM;
-        return watch_start(watch);
+        return registry_follow_start(unit->agent->registry, &watch->follow, keys, machine ? 2 : 1,
+                                     &fns);
 }
 
 static void runs_ask(JobRuns *runs, bool is_lasting) {

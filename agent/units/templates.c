@@ -213,11 +213,10 @@ static AgentStep next_step(const AgentUnit *unit) {
                 return AGENT_STEP_NONE;
         if (!template || template->is_taken || unit->assignment.file[0] == '\0')
                 return host_unit ? AGENT_STEP_UNLOAD : AGENT_STEP_NONE;
-        if (!agent_unit_is_done(unit) || unit->failure == AGENT_FAILURE_LACK)
+        if (!agent_unit_is_done(unit) || unit->failure == AGENT_FAILURE_LACK ||
+            !streq(host_unit ? host_unit->hash : "", template->installed))
                 return AGENT_STEP_INSTALL;
-        if (streq(host_unit ? host_unit->hash : "", template->installed))
-                return AGENT_STEP_NONE;
-        return AGENT_STEP_INSTALL;
+        return AGENT_STEP_NONE;
 }
 
 /* A template has no assignment, so its steps are decided here and not by agent_plan(). */
