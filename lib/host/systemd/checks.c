@@ -370,14 +370,10 @@ int systemd_checks_bind(HostSystemd *host, const char *name, const char *text) {
         return r;
 }
 
-bool systemd_checks_refuse(SystemdOp *op) {
+int systemd_checks_admit(const char *name, const char *text, Diag *why) {
         _cleanup_(buf_done) Buf drop_in = buf_make(UNIT_FILE_MAX_BYTES);
-        Diag diag = { 0 };
 
-        if (check_print_drop_in(host_op_name(&op->base), op->base.text, &drop_in, &diag) != -EINVAL)
-                return false;
-        host_op_end(&op->base, HOST_E_LOAD, "%s", diag.message);
-        return true;
+        return check_print_drop_in(name, text, &drop_in, why) == -EINVAL ? HOST_E_LOAD : 0;
 }
 
 /* Up to fleet 2.2, a unit with PermissionsStartOnly= got fleet-await, which then ran as root. Returns

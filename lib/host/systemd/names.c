@@ -51,17 +51,12 @@ static bool has_own_root(const UnitFile *file) {
                unit_file_get_last(file, "Service", "RootImage");
 }
 
-bool systemd_names_refuse(SystemdOp *op) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        if (!systemd_of_op(op)->use_user_manager ||
-            unit_file_parse(op->base.text, op->base.n_bytes, &file, NULL) < 0 ||
-            names_wish(file) != NAMES_REQUIRED)
-                return false;
-        host_op_end(
-                &op->base, HOST_E_LOAD,
+int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why) {
+        if (!host->use_user_manager || !file || names_wish(file) != NAMES_REQUIRED)
+                return 0;
+        return diag_set(
+                why, HOST_E_LOAD,
                 "Names=true needs the system's service manager, and this machine has systemd_user=true");
-        return true;
 }
 
 /* `generated` is the text of a generated service, which wants the resolver itself

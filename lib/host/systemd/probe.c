@@ -98,75 +98,60 @@ static bool name_is_alias(SystemdOp *op) {
 
 /* A unit and an alias of the same name would share one link. Whichever came second would replace it,
  * and systemd could no longer stop the first. So the first keeps the name. */
-static bool refuse_alias_conflict(SystemdOp *op) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+static int admit_aliases(SystemdOp *op, const UnitFile *file, Diag *why) {
         const char *name = host_op_name(&op->base);
-        int r = 0;
+        int r;
 
-        if (name_is_alias(op)) {
-                host_op_end(
-                        &op->base, HOST_E_TAKEN,
+        if (name_is_alias(op))
+                return diag_set(
+                        why, HOST_E_TAKEN,
                         "another unit has the name %s on this machine, by Alias= or ServiceName=: rename one of them",
                         name);
-                return true;
-        }
-        if (op->has_install)
-                r = unit_file_parse(op->base.text, op->base.n_bytes, &file, NULL);
-        if (file)
-                r = links_list_aliases(file, name, &op->aliases);
-        if (r < 0) {
-                host_op_end(&op->base, r, "out of memory");
-                return true;
-        }
+        r = op->has_install ? links_list_aliases(file, name, &op->aliases) : 0;
+        if (r < 0)
+                return diag_set(why, r, "out of memory");
 
         for (size_t i = 0; i < op->aliases.n_items; i++)
-                if (alias_is_taken(op, op->aliases.items[i])) {
-                        host_op_end(
-                                &op->base, HOST_E_TAKEN,
+                if (alias_is_taken(op, op->aliases.items[i]))
+                        return diag_set(
+                                why, HOST_E_TAKEN,
                                 "another unit has the name %s on this machine: choose a different Alias= or ServiceName=",
                                 op->aliases.items[i]);
-                        return true;
-                }
         if (op->aliases.n_items > 0)
                 list_append(&systemd_of_op(op)->alias_loads, &op->alias_node);
-        return false;
+        return 0;
 }
 
-bool systemd_probe_refuses(SystemdOp *op) {
+int systemd_probe_admit(SystemdOp *op, const UnitFile *file, Diag *why) {
         const HostSystemd *host = systemd_of_op(op);
         const char *name = host_op_name(&op->base);
         const char *folder = find_own_file(host, name);
         char path[PATH_MAX], target[sizeof("/dev/null")];
         ssize_t n_target;
+        int r;
 
-        if (folder) {
-                host_op_end(&op->base, HOST_E_TAKEN,
-                            "%s/%s of this machine takes precedence: remove it, or rename the unit",
-                            folder, name);
-                return true;
-        }
-        if (refuse_alias_conflict(op))
-                return true;
-        if (!host->link_directory)
-                return false;
+        if (folder)
+                return diag_set(
+                        why, HOST_E_TAKEN,
+                        "%s/%s of this machine takes precedence: remove it, or rename the unit",
+                        folder, name);
+        r = admit_aliases(op, file, why);
+        if (r != 0 || !host->link_directory)
+                return r;
 
         (void)snprintf(path, sizeof(path), "%s/%s", host->link_directory, name);
         n_target = readlink(path, target, sizeof(target));
-        if (n_target < 0 && errno == EINVAL && !host_entry_unit(&host->base, name)) {
-                host_op_end(
-                        &op->base, HOST_E_TAKEN,
+        if (n_target < 0 && errno == EINVAL && !host_entry_unit(&host->base, name))
+                return diag_set(
+                        why, HOST_E_TAKEN,
                         "this machine has a unit of its own of this name, %s: remove it, or rename the unit",
                         path);
-                return true;
-        }
-        if (n_target == sizeof(target) - 1 && memcmp(target, "/dev/null", (size_t)n_target) == 0) {
-                host_op_end(
-                        &op->base, HOST_E_LOAD,
+        if (n_target == sizeof(target) - 1 && memcmp(target, "/dev/null", (size_t)n_target) == 0)
+                return diag_set(
+                        why, HOST_E_LOAD,
                         "it is masked on this machine; systemctl unmask --runtime %s undoes that",
                         name);
-                return true;
-        }
-        return false;
+        return 0;
 }
 
 /* Did systemd load the unit from a link of fleet? That may be gone after an unload, or lead to an

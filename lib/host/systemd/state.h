@@ -116,8 +116,8 @@ enum { CHECK_POLL_US = 50 * US_PER_MS };
 /* Find the units that an earlier daemon has given a check. Returns 0 or -ENOMEM. */
 int systemd_checks_adopt(HostSystemd *host);
 
-/* Is the check of the file to load invalid? Then the operation has ended with the reason. */
-bool systemd_checks_refuse(SystemdOp *op);
+/* Returns 0, or HOST_E_LOAD with a message if the check in this text is invalid. */
+int systemd_checks_admit(const char *name, const char *text, Diag *why);
 
 /* Write or remove the drop-in that this content requires; NULL means that the unit is gone. Returns
  * 0 or a negative errno. */
@@ -173,9 +173,9 @@ void systemd_checks_clear(HostSystemd *host);
 /* The unit of the resolver. */
 static const char systemd_resolver[] = "fleet-dns.service";
 
-/* End the load if the unit requires the names and this machine cannot give them. Returns whether it
- * did. */
-bool systemd_names_refuse(SystemdOp *op);
+/* Returns 0, or HOST_E_LOAD with a message if the file, which may be NULL, requires the names and this
+ * machine cannot give them. */
+int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
 
 /* Add or remove the unit's drop-in. `text` is that of `file`; NULL = the unit is gone. Returns 0 or a
  * negative errno. */

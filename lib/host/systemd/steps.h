@@ -19,8 +19,9 @@ void systemd_stages_clear(HostSystemd *host);
 
 /* probe.c */
 
-/* Does something on the machine prevent a load? Then the operation has ended with the reason. */
-bool systemd_probe_refuses(SystemdOp *op);
+/* Does something on the machine prevent a load? `file` is the text to load; NULL if it does not parse.
+ * Returns 0, or with a message the status that ends the operation. */
+int systemd_probe_admit(SystemdOp *op, const UnitFile *file, Diag *why);
 
 /* Find out whether systemd has the unit loaded, and whose it is. Ends the operation if the machine
  * uses a unit of its own of this name; else sets `was_known` and `needs_reload`, and continues. */

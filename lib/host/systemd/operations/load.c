@@ -41,12 +41,8 @@ static void load_fail(SystemdOp *op, const char *what, int error) {
 }
 
 /* Enabling or disabling a template would concern its instances, which are units of their own. */
-static bool text_has_install(SystemdOp *op, const char *text, size_t n_bytes) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        return !unit_name_is_template(host_op_name(&op->base)) &&
-               unit_file_parse(text, n_bytes, &file, NULL) >= 0 &&
-               unit_file_has_section(file, "Install");
+static bool has_install(const char *name, const UnitFile *file) {
+        return file && !unit_name_is_template(name) && unit_file_has_section(file, "Install");
 }
 
 /* Checking the result */
@@ -371,18 +367,25 @@ static void load_probed(SystemdOp *op) {
 }
 
 void systemd_load_begin(SystemdOp *op) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL, *old_file = NULL;
         const char *name = host_op_name(&op->base);
         SystemdUnit *unit = systemd_op_unit(op);
         char hash[UNIT_HASH_BYTES];
+        Diag why = { 0 };
+        int r;
 
         /* systemd never looks at files whose names start with a dot. */
         if (unit_name_check(name, NULL) < 0 || name[0] == '.') {
                 host_op_end(&op->base, HOST_E_LOAD, "systemd cannot have a unit of this name");
                 return;
         }
-        op->has_install = text_has_install(op, op->base.text, op->base.n_bytes);
-        if (systemd_probe_refuses(op) || systemd_checks_refuse(op) || systemd_names_refuse(op))
+        (void)unit_file_parse(op->base.text, op->base.n_bytes, &file, NULL);
+        op->has_install = has_install(name, file);
+        r = systemd_probe_admit(op, file, &why) ?: systemd_checks_admit(name, op->base.text, &why) ?: systemd_names_admit(systemd_of_op(op), file, &why);
+        if (r != 0) {
+                host_op_end(&op->base, r, "%s", why.message);
                 return;
+        }
 
         unit_text_hash(op->base.text, op->base.n_bytes, hash);
         op->is_changing = !unit || !streq(unit->base.unit.hash, hash) ||
@@ -398,7 +401,9 @@ void systemd_load_begin(SystemdOp *op) {
                 host_op_end(&op->base, -ENOMEM, "out of memory");
                 return;
         }
-        op->had_install = op->old_text && text_has_install(op, op->old_text, op->n_old_bytes);
+        if (op->old_text)
+                (void)unit_file_parse(op->old_text, op->n_old_bytes, &old_file, NULL);
+        op->had_install = has_install(name, old_file);
         systemd_probe_begin(op, load_probed);
 }
 
