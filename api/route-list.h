@@ -28,6 +28,8 @@ ROUTE("/discovery", "", HTTP_GET, ROLE_VIEW, api_discovery, API_CLASS_DISCOVERY,
       "Describe the routes of fleet 1.0", "200", .reply = DOCUMENT)
 ROUTE("/doctor", "", HTTP_GET, ROLE_VIEW, api_doctor, API_CLASS_DOCTOR, ROUTE_LOCAL, "runDoctor",
       "Check the cluster", "200", "quick progress", .reply = { &doctor_outcome_schema })
+ROUTE("/domains", "", HTTP_GET, ROLE_VIEW, api_domains, API_CLASS_ENDPOINTS, 0, "listDomains",
+      "List the domains of all units, and the secrets of the entry", "200 204", "after", .reply = { &domains_record_schema })
 ROUTE("/drains", "", HTTP_GET, ROLE_VIEW, api_drains_list, API_CLASS_OPERATIONS, 0, "listDrains",
       "List the drained machines", "200", .reply = { &page_schema })
 ROUTE("/drains/", "{machine}", HTTP_GET, ROLE_VIEW, api_drain, API_CLASS_OPERATIONS, 0, "getDrain",
@@ -105,6 +107,8 @@ ROUTE("/revocations", "", HTTP_POST, ROLE_ADMIN, api_revoke, API_CLASS_ACCESS, 0
       .reply = { &key_list_schema })
 ROUTE("/secrets", "", HTTP_GET, ROLE_VIEW, api_secrets_list, API_CLASS_SECRETS, 0, "listSecrets",
       "List secrets, without their values", "200", .reply = { &secret_list_schema })
+ROUTE("/secrets/", "{name}", HTTP_GET, ROLE_ADMIN, api_secret_get, API_CLASS_SECRETS, 0, "getSecret",
+      "Fetch the ciphertext of a version", "200", "version!", .reply = { &secret_record_schema })
 ROUTE("/secrets/", "{name}", HTTP_POST, ROLE_ADMIN, api_secret_reencrypt, API_CLASS_SECRETS, 0, "reencryptSecret",
       "Encrypt all versions with the first key", "204")
 ROUTE("/secrets/", "{name}", HTTP_PUT, ROLE_ADMIN, api_secret_put, API_CLASS_SECRETS, 0, "setSecret",

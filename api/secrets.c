@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The requests that list, set, revert, encrypt again and remove secrets (docs/api.md). */
+/* The requests that list, fetch, set, revert, encrypt again and remove secrets (docs/api.md). */
 
 #include "api/list.h"
 #include "lib/base/collections/array.h"
@@ -146,6 +146,30 @@ static int list_start(ApiCall *call) {
 
 const ApiHandler api_secrets_list = { list_start, sizeof(SecretsCall), .done = secrets_done,
                                       .is_consistent = true };
+
+/* GET secrets/NAME: the ciphertext of one version, which a backup has, too. */
+
+static int get_on_version(ApiCall *call, const Record *record) {
+        if (!record || record->is_bad)
+                return api_call_error(call, 404,
+                                      "the store does not have that version of the secret %s",
+                                      call->name);
+        return api_call_reply_value(call, &secret_record_schema, &record->secret);
+}
+
+static int get_start(ApiCall *call) {
+        _cleanup_(freep) char *version = list_parameter(call->exchange, "version");
+
+        if (!version || !secret_record_version_is_valid(version) ||
+            !secret_name_is_valid(call->name))
+                return api_call_error(
+                        call, 400,
+                        "expected the name of a secret, and one of its versions in \"version\"");
+        return api_call_get(call, (RecordKey){ RECORD_SECRET, call->name, version },
+                            get_on_version);
+}
+
+const ApiHandler api_secret_get = { get_start };
 
 /* PUT secrets/NAME gives a secret a value; PATCH makes another stored version the current one.
  *

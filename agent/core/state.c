@@ -106,6 +106,14 @@ static bool unit_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint) {
         return false;
 }
 
+/* Is it a successor that has yet to pass its healthy period, and gets no clients until then? One that
+ * has been taken back has no assignment any more. */
+static bool is_on_trial(const AgentUnit *unit, const StateRecord *state) {
+        if (unit->is_announced || (agent_assignment(unit) && !unit->assignment.is_on_trial))
+                return false;
+        return state->is_provisional || state->generation < unit->assignment.generation;
+}
+
 /* A failing health check, and a missing resolver that the unit needs, are reported as a failed
  * request, because every version of fleet understands that as a failure. */
 static const char *unit_why(const AgentUnit *unit) {
@@ -149,8 +157,6 @@ static StateRecord unit_state(const AgentUnit *unit) {
                 .is_stuck = unit->is_stuck,
         };
 
-        if (unit_endpoint(unit, &endpoint))
-                state.endpoint = endpoint_record_digest(&endpoint.record);
         if (agent_unit_is_present(unit)) {
                 state.load = *host_unit->load ? host_unit->load : "loaded";
                 state.active = *host_unit->active ? host_unit->active : state.active;
@@ -178,6 +184,8 @@ static StateRecord unit_state(const AgentUnit *unit) {
                 (*feature)->report(unit, &state);
         if (!state.waits)
                 state.waits = unit_waits(unit);
+        if (!is_on_trial(unit, &state) && unit_endpoint(unit, &endpoint))
+                state.endpoint = endpoint_record_digest(&endpoint.record);
         return state;
 }
 
@@ -267,12 +275,12 @@ void agent_repair_states(Agent *agent) {
         timer_set_in(agent->loop, &agent->repair, AGENT_REPAIR_US);
 }
 
-static void endpoint_add(AgentUnit *unit, bool has_state) {
+static void endpoint_add(AgentUnit *unit, bool has_endpoint) {
         Agent *agent = unit->agent;
         const RecordKey key = { RECORD_ENDPOINT, agent->machine, unit->name };
         AgentEndpoint endpoint;
 
-        unit->sent_announced = has_state && unit_endpoint(unit, &endpoint);
+        unit->sent_announced = has_endpoint && unit_endpoint(unit, &endpoint);
         if (unit->sent_announced)
                 registry_write_put(&agent->write, &(Record){ key, .lease = agent->lease,
                                                              .endpoint = endpoint.record });
@@ -314,7 +322,7 @@ static bool state_add(Agent *agent, AgentUnit *unit) {
                 registry_write_if_present(
                         &agent->write, (RecordKey){ RECORD_SCHEDULE, agent->machine, unit->name });
         registry_write_put(&agent->write, &(Record){ key, .lease = agent->lease, .state = state });
-        endpoint_add(unit, true);
+        endpoint_add(unit, state.endpoint != 0);
         return true;
 }
 

@@ -127,6 +127,10 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
         if (report->resolver_fault)
                 findings_add(findings, id, check_remedy_resolver, "on %s: %s", label.text,
                              report->resolver_fault);
+        for (const char *line = report->entry_faults, *end; line && (end = strchr(line, '\n'));
+             line = end + 1)
+                findings_add(findings, id, NULL, "the entry on %s: %.*s", label.text,
+                             (int)(end - line), line);
         if (report->disk_percent >= DOCTOR_FULL_PERCENT)
                 findings_add(
                         findings, id, NULL,

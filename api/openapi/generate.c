@@ -88,7 +88,8 @@ static const NamedSchema openapi_schemas[] = {
 };
 
 static const OpenApiParameter openapi_parameters[] = {
-        { "after", "string", "Begin after this revision, or this cursor of the journal" },
+        { "after", "string",
+          "Begin after this revision, cursor of the journal, or digest of the domains" },
         { "author", "string", "Only requests of this person" },
         { "back", "integer", "Begin this many revisions ago" },
         { "by", "string", "Who makes the change" },
@@ -138,6 +139,7 @@ static const OpenApiParameter openapi_parameters[] = {
         { "unitPrefix", "string", "Only units whose names have this prefix" },
         { "units", "string", "Names, separated by commas" },
         { "untilMs", "integer", "Nothing after this time, in milliseconds since the epoch" },
+        { "version", "integer", "This version of the secret" },
         { 0 },
 };
 

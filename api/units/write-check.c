@@ -53,6 +53,8 @@ static int check_options(UnitWrite *change, const UnitFile *file, Diag *diag) {
         if (r == 0)
                 r = endpoint_check(file, change->asked.name, diag);
         if (r == 0)
+                r = domain_check(file, change->asked.name, diag);
+        if (r == 0)
                 r = health_check_validate(file, change->asked.name, diag);
         return r;
 }
@@ -217,6 +219,7 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
                 return;
         record->healthy_ms = asked->healthy_ms;
         record->starts_once = asked->starts_once && record->desired == JOB_STATE_LOADED;
+        record->starts_first = asked->starts_first;
         record->follows_job = asked->follows_job;
         record->has_run = asked->has_run;
         record->update = asked->update;

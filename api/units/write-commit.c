@@ -213,6 +213,7 @@ static int write_units(WriteCall *write) {
                 registry_write_if_modified_at(txn, write_conflict_key(write, i), 0);
         versions_write_index(txn, write->changes, write->n_changes, write->call.api->has_set_index);
         compare_versions(&write->versions, txn, write->call.revision);
+        write_put_domains(write, txn);
         /* As far as there is room: the pinned secrets are still there. */
         for (size_t i = 0; i < write->versions.n_secrets && txn->n_compares < STORE_TXN_OPS_MAX;
              i++)
@@ -285,9 +286,11 @@ static int write_begin(WriteCall *write) {
                 const bool is_indexed = write->changes[i].changes_set &&
                                         write->call.api->has_set_index;
 
-                n_ops += 1 + write->changes[i].puts_versions + (is_indexed ? 2 : 0);
+                n_ops += 1 + write->changes[i].puts_versions + write->has_claims +
+                         (is_indexed ? 2 : 0);
                 n_bytes += PUT_OVERHEAD_BYTES + ACCESS_USER_BYTES +
-                           (is_indexed ? PUT_OVERHEAD_BYTES : 0);
+                           (is_indexed ? PUT_OVERHEAD_BYTES : 0) +
+                           write->changes[i].domains.n_items * PUT_OVERHEAD_BYTES;
         }
         for (size_t i = 0; i < write_n_texts(write); i++) {
                 const WriteText text = write_text(write, i);

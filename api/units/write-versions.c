@@ -256,7 +256,7 @@ static int on_versions(ApiCall *call) {
                     decide_versions(change, api_call_wall_s(call)) < 0)
                         return -ENOMEM;
         }
-        return write_commit(write);
+        return write_check_domains(write);
 }
 
 int write_read_versions(ApiCall *call) {

@@ -3,10 +3,10 @@
 /* PUT units/NAME and POST units: create units, replace their content, set their desired state.
  *
  * A PUT is a batch of one. The records of all units are read at one revision, and each change is
- * decided (write-check.c). The further steps are in circles.c, write-versions.c and write-commit.c.
- * After a conflict, or if an answer never arrives, the call starts again by reading. The records
- * then show whether the earlier transaction was carried out after all, because each attempt writes
- * its own generations.
+ * decided (write-check.c). The further steps are in circles.c, write-versions.c, domains.c and
+ * write-commit.c. After a conflict, or if an answer never arrives, the call starts again by reading.
+ * The records then show whether the earlier transaction was carried out after all, because each attempt
+ * writes its own generations.
  */
 
 #include "api/units/write.h"
@@ -25,6 +25,7 @@ static void unit_write_done(UnitWrite *change) {
         unit_record_done(&change->record);
         unit_record_done(&change->sent);
         versions_record_done(&change->versions);
+        domain_claims_done(&change->domains);
         buf_done(&change->text);
         free_text(change->fault);
         free(change->template);
@@ -36,6 +37,7 @@ static void write_done(ApiCall *call) {
 
         free(write->conflicts.items);
         circles_done(&write->circles);
+        domain_claims_done(&write->contested);
         versions_read_done(&write->versions);
         for (size_t i = 0; i < write->n_changes; i++)
                 unit_write_done(&write->changes[i]);
@@ -112,6 +114,8 @@ static LevelNeed write_level_need(const WriteCall *write) {
                                           ? feature_of_content(change->asked.options)
                                           : FEATURE_NONE;
 
+                if (change->asked.starts_first)
+                        feature = FEATURE_DOMAINS;
                 if (change->asked.has_run || change->asked.home)
                         feature = FEATURE_UPDATES;
                 /* An older agent would refuse to load it, or run the job. */
@@ -144,6 +148,10 @@ static int on_checked(ApiCall *call) {
 
 static int compare_name(const void *name, const void *change) {
         return strcmp(name, ((const UnitWrite *)change)->asked.name);
+}
+
+const UnitWrite *write_find_change(const WriteCall *write, const char *name) {
+        return bsearch(name, write->changes, write->n_changes, sizeof(UnitWrite), compare_name);
 }
 
 static void write_refuse_name(WriteCall *write, size_t i) {
@@ -184,8 +192,7 @@ static int check_names(ApiCall *call) {
                                 conflicts->items[conflicts->n_items++] = (NameConflict){ i, k };
 
         for (size_t i = 0; i < write->conflicts.n_items; i++)
-                if (bsearch(write_conflict_key(write, i).unit, write->changes, write->n_changes,
-                            sizeof(UnitWrite), compare_name))
+                if (write_find_change(write, write_conflict_key(write, i).unit))
                         write_refuse_name(write, i);
 
         return api_call_fetch(call, write->reads_names ? write->conflicts.n_items : 0, name_range,

@@ -32,6 +32,7 @@ typedef struct UnitWrite {
         bool is_no_request;         /* at most the set changes: the record stays as it is */
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty = none is */
         VersionsRecord versions;      /* owned: the unit's versions   */
+        DomainClaims domains;         /* owned: of its new content */
         bool puts_versions;
         bool changes_set;          /* the request puts it into another set, or into none */
         const char *former_set;    /* owned: the set that it then leaves, or NULL */
@@ -130,7 +131,10 @@ typedef struct WriteCall {
         VersionsRead versions;
         NameConflicts conflicts;
         Circles circles;
-        bool reads_names; /* comparing them is not enough (see NameConflict) */
+        DomainClaims contested; /* owned: claims of other services to the domains of the changes */
+        const DomainClaim *taken; /* one of these that is in the way, or NULL */
+        bool has_claims;          /* a change has domains */
+        bool reads_names;         /* comparing them is not enough (see NameConflict) */
         bool is_batch;
         bool is_admin;
         char author[ACCESS_USER_BYTES];
@@ -154,6 +158,9 @@ typedef struct WriteCall {
 static inline WriteCall *write_of(ApiCall *call) {
         return container_of(call, WriteCall, call);
 }
+
+/* The change of this unit, or NULL. */
+const UnitWrite *write_find_change(const WriteCall *write, const char *name);
 
 /* write-check.c and access.c */
 
@@ -208,7 +215,7 @@ void circles_compare(const Circles *circles, RegistryWrite *txn, int64_t revisio
 
 /* write-versions.c */
 
-/* A step: read and decide the versions of the units, then continue with write_commit(). */
+/* A step: read and decide the versions of the units, then continue with write_check_domains(). */
 int write_read_versions(ApiCall *call);
 
 /* Free everything; it is empty afterwards. */
@@ -218,6 +225,14 @@ void versions_read_done(VersionsRead *read);
 static inline RecordKey needed_secret_key(const NeededSecret *needed) {
         return (RecordKey){ RECORD_SECRET, .machine = needed->pin.name, .unit = needed->version };
 }
+
+/* domains.c */
+
+/* A step: refuse a domain that another service has, or continue with write_commit(). */
+int write_check_domains(WriteCall *write);
+
+/* Add the records domains/ to the transaction, and note in each change's record whether it has one. */
+void write_put_domains(WriteCall *write, RegistryWrite *txn);
 
 /* write-commit.c */
 

@@ -269,10 +269,10 @@ static WaitOutcome judge_departure(const WaitUnit *unit, WaitTarget target, cons
  * A silent machine does not prove that a unit is healthy. If the unit's machine also times the
  * period, it marks the state as provisional, and the wait lasts until the machine reports again. */
 
-/* How long the unit's machine keeps the state provisional; 0 if that is not known. A move has a period
- * of its own, which the leader times. */
+/* How long the unit's machine keeps the state provisional; 0 if that is not known. The move of an
+ * operation has a period of its own, which the leader times. */
 static uint32_t machine_period_ms(const WaitUnit *unit) {
-        return unit->placement.from ? 0 : unit->record.healthy_ms;
+        return unit->placement.from && !unit->placement.former ? 0 : unit->record.healthy_ms;
 }
 
 /* Has the unit been up this long? If not, it is evaluated again when it has. */
@@ -336,5 +336,11 @@ WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
         *ret_why = NULL;
         outcome = wait_is_for_arrival(unit->wait) ? judge_arrival(unit, target, ret_why)
                                                   : judge_departure(unit, target, ret_why);
-        return time_health(unit, outcome, ret_why);
+        outcome = time_health(unit, outcome, ret_why);
+        /* The next instance may need the machine that the old copy leaves. */
+        if (outcome == WAIT_REACHED && target == WAIT_LAUNCHED && unit->placement.former) {
+                *ret_why = "runs, and waits for its old copy to stop";
+                return WAIT_HELD_UP;
+        }
+        return outcome;
 }

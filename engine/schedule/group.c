@@ -155,8 +155,9 @@ int group_move(const Group *group, Cluster *cluster, ClusterMachine *to) {
         assert(!group->why_broken);
 
         for (size_t i = 0; r == 0 && i < group->n_units; i++)
-                r = cluster_begin_move(
-                        cluster, cluster_find_assignment(group->units[i], group->machine), to);
+                r = cluster_begin_move(cluster,
+                                       cluster_find_assignment(group->units[i], group->machine), to,
+                                       NULL);
         return r;
 }
 

@@ -36,6 +36,7 @@
 
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/fit.h"
+#include "engine/schedule/start-first.h"
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"
 
@@ -256,13 +257,18 @@ static int keep_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machi
 
 /* Leaves the unit where it is if it fits there, else drops its assignments. A unit on a lost or
  * unhealthy machine keeps its assignment until it has another machine. */
-static int settle_single(Cluster *cluster, ClusterUnit *unit) {
+static int settle_single(Round *round, ClusterUnit *unit) {
+        Cluster *cluster = round->cluster;
         ClusterAssignment *current = current_assignment(unit);
         ClusterMachine *found = found_machine(cluster, unit);
+        int r;
 
         unit->is_pending = false;
         if (found)
                 return keep_found(cluster, unit, found);
+        r = current ? start_first_plan(&round->candidates, current) : 0;
+        if (r != 0)
+                return r < 0 ? r : place_on(cluster, unit, current_assignment(unit)->machine);
         if (current && !current->machine->is_present &&
             (current->machine->is_retained || cluster_awaits_update(current)))
                 return keep_retained(cluster, unit, current);
@@ -282,7 +288,9 @@ static int settle_single(Cluster *cluster, ClusterUnit *unit) {
 }
 
 /* Takes the first step for one unit. Sets is_pending if it needs a machine. */
-static int settle(Cluster *cluster, ClusterUnit *unit) {
+static int settle(Round *round, ClusterUnit *unit) {
+        Cluster *cluster = round->cluster;
+
         if (unit->is_bad)
                 return 0;
 
@@ -303,7 +311,7 @@ static int settle(Cluster *cluster, ClusterUnit *unit) {
         }
 
         if (!unit->requirements->global)
-                return settle_single(cluster, unit);
+                return settle_single(round, unit);
         unit->is_pending = true;
         return settle_global(cluster, unit);
 }
@@ -630,7 +638,7 @@ static int plan_pass(Round *round) {
         round_step(round);
         for (size_t i = 0; r == 0 && i < n; i++)
                 if (!round_defers(round, units[i]))
-                        r = settle(round->cluster, unit_at(units, i, n));
+                        r = settle(round, unit_at(units, i, n));
         for (size_t i = 0; r == 0 && i < n; i++)
                 if (units[i]->is_pending && units[i]->extra->activated)
                         r = pair_update(round->cluster, units[i]);

@@ -261,6 +261,7 @@ static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecor
                                          .healthy_ms = record->healthy_ms,
                                          .desired = record->desired,
                                          .starts_once = record->starts_once,
+                                         .starts_first = record->starts_first,
                                          .follows_job = record->follows_job,
                                          .has_run = record->has_run };
         if (!rollout && !unit->extra->rollout && !record->home && !unit->extra->home &&

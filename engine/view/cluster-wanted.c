@@ -174,10 +174,14 @@ static void clear_left(ClusterUnit *unit) {
                 strlist_done(&unit->extra->left);
 }
 
-/* A successor must be healthy for as long as its file says, before the old copy ends. */
-static void assignment_watch_successor(ClusterAssignment *assignment) {
+/* A successor must be healthy for as long as its file says, before the old copy ends. An update that
+ * has a period of its own keeps that, since its client times it. */
+static void assignment_watch_successor(ClusterAssignment *assignment, bool is_update) {
         const ClusterFile *file = assignment->unit->file;
 
+        assignment->wanted.is_on_trial = is_update;
+        if (is_update && assignment->wanted.healthy_ms > 0)
+                return;
         if (assignment->wanted.desired == JOB_STATE_LAUNCHED && !file->runs_once &&
             file->healthy_ms > assignment->wanted.healthy_ms)
                 assignment->wanted.healthy_ms = file->healthy_ms;
@@ -213,6 +217,7 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
                 wanted->starts_once = assignment->stored->starts_once;
                 wanted->follows_job = assignment->stored->follows_job;
                 wanted->has_run = assignment->stored->has_run;
+                wanted->is_on_trial = assignment->stored->is_on_trial;
                 return;
         }
         if (generation_before == wanted->generation)
@@ -227,8 +232,9 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         wanted->has_run = record->has_run &&
                           (generation_before > 0 || !cluster_unit_is_global(assignment->unit));
         wanted->keeps = assignment_keeps(assignment, generation_before);
+        wanted->is_on_trial = false;
         if (known->from && !known->is_return && !streq(known->from, assignment->machine->id))
-                assignment_watch_successor(assignment);
+                assignment_watch_successor(assignment, known->former);
 }
 
 /* The agent needs these flags before it stops the old copy, and reads the content only afterwards. */
@@ -571,6 +577,7 @@ static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next
                                                               : unit->stored.moved_s;
         if (known->from && !streq(known->from, next->machine)) {
                 next->from = known->from;
+                next->former = known->former;
                 next->is_return = known->is_return;
         }
         return 0;
@@ -655,10 +662,11 @@ static int successor_skip_origin(Cluster *cluster, ClusterAssignment *successor,
         return 0;
 }
 
-int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterMachine *to) {
+int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterMachine *to,
+                       const char *former) {
         ClusterUnit *unit = assignment->unit;
         const char *from = assignment->machine->id;
-        bool is_return = streq_optional(unit->wanted->from, to->id);
+        const bool is_return = !former && streq_optional(cluster_placement(unit)->from, to->id);
         ClusterAssignment *successor;
         PlacementRecord record;
         int r;
@@ -671,7 +679,7 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
         if (successor_skip_origin(cluster, successor, from) < 0)
                 return -ENOMEM;
         if (!is_return)
-                assignment_watch_successor(successor);
+                assignment_watch_successor(successor, former);
         cluster_unwant_assignment(cluster, assignment);
         if (cluster_want_placement(cluster, unit, to->id, NULL) < 0)
                 return -ENOMEM;
@@ -679,6 +687,7 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
         /* On a machine it has no `left`, so there is nothing to allocate or to free. */
         (void)cluster_placement_to_record(unit->wanted, &record);
         record.from = from;
+        record.former = former;
         record.is_return = is_return;
         r = want_placement(cluster, unit, &record);
         note_placement(cluster, unit);
@@ -692,6 +701,7 @@ void cluster_end_move(Cluster *cluster, ClusterUnit *unit) {
                 return;
 
         shared_text_unref(TAKE(own->from));
+        shared_text_unref(TAKE(own->former));
         own->is_return = false;
         note_placement(cluster, unit);
 }

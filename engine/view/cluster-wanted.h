@@ -50,8 +50,10 @@ int cluster_want_found(Cluster *cluster, ClusterUnit *unit, const ClusterMachine
 bool cluster_stays_where_found(const ClusterUnit *unit);
 
 /* Move the unit of this wanted assignment to another machine, where it starts before it stops here
- * (PlacementRecord.from). May free the assignment. Returns 0 or -ENOMEM. */
-int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterMachine *to);
+ * (PlacementRecord.from). `former` is as in PlacementRecord. May free the assignment. Returns 0 or
+ * -ENOMEM. */
+int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterMachine *to,
+                       const char *former);
 
 /* Note that the unit's move is over. */
 void cluster_end_move(Cluster *cluster, ClusterUnit *unit);

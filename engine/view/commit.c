@@ -186,6 +186,8 @@ static const char *cause_of(const Cluster *cluster, const ClusterUnit *unit) {
                 return "its machine left the cluster; ";
         if (!before || !before->is_present)
                 return "its machine was lost; ";
+        if (unit->wanted->former)
+                return "its update starts the new copy first; ";
         if (before->is_drained)
                 return "its machine was drained; ";
         if (streq_optional(unit->wanted->from, before->id))

@@ -85,6 +85,7 @@ int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                 .has_secrets = record->has_secrets,
                 .has_wait_for = record->has_wait_for,
                 .is_leaving = record->is_leaving,
+                .is_on_trial = record->is_on_trial,
                 .is_outgoing = record->is_outgoing,
                 .is_short = record->is_short,
                 .is_unconfirmed = record->is_unconfirmed,
@@ -108,6 +109,7 @@ int cluster_schedule_to_record(const ClusterSchedule *schedule, ScheduleRecord *
                 .has_secrets = schedule->has_secrets,
                 .has_wait_for = schedule->has_wait_for,
                 .is_leaving = schedule->is_leaving,
+                .is_on_trial = schedule->is_on_trial,
                 .is_outgoing = schedule->is_outgoing,
                 .is_short = schedule->is_short,
                 .is_unconfirmed = schedule->is_unconfirmed,
@@ -134,7 +136,7 @@ bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b)
                a->is_leaving == b->is_leaving && a->is_outgoing == b->is_outgoing &&
                a->is_short == b->is_short && a->is_unconfirmed == b->is_unconfirmed &&
                a->starts_once == b->starts_once && a->follows_job == b->follows_job &&
-               a->has_run == b->has_run;
+               a->has_run == b->has_run && a->is_on_trial == b->is_on_trial;
 }
 
 void cluster_schedule_done(ClusterSchedule *schedule) {
@@ -152,7 +154,8 @@ int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
         if (shared_text_get(texts, record->machine, &ret_placement->machine) < 0 ||
             shared_text_get(texts, record->why, &ret_placement->why) < 0 ||
             shared_text_get(texts, record->home, &ret_placement->home) < 0 ||
-            shared_text_get(texts, record->from, &ret_placement->from) < 0)
+            shared_text_get(texts, record->from, &ret_placement->from) < 0 ||
+            shared_text_get(texts, record->former, &ret_placement->former) < 0)
                 return -ENOMEM;
         return shared_text_join(texts, &record->left, &ret_placement->left);
 }
@@ -163,6 +166,7 @@ int cluster_placement_to_record(const ClusterPlacement *placement, PlacementReco
                                          .home = placement->home,
                                          .found = placement->found,
                                          .from = placement->from,
+                                         .former = placement->former,
                                          .generation = placement->generation,
                                          .moved_s = placement->moved_s,
                                          .is_return = placement->is_return };
@@ -174,6 +178,7 @@ ClusterPlacement cluster_placement_copy(const ClusterPlacement *placement) {
         shared_text_ref(placement->why);
         shared_text_ref(placement->home);
         shared_text_ref(placement->from);
+        shared_text_ref(placement->former);
         shared_text_ref(placement->left);
         return *placement;
 }
@@ -182,7 +187,7 @@ bool cluster_placement_equals(const ClusterPlacement *a, const ClusterPlacement 
         return a->machine == b->machine && a->why == b->why && a->home == b->home &&
                a->found == b->found && a->from == b->from && a->left == b->left &&
                a->generation == b->generation && a->moved_s == b->moved_s &&
-               a->is_return == b->is_return;
+               a->is_return == b->is_return && a->former == b->former;
 }
 
 void cluster_placement_done(ClusterPlacement *placement) {
@@ -190,6 +195,7 @@ void cluster_placement_done(ClusterPlacement *placement) {
         shared_text_unref(placement->why);
         shared_text_unref(placement->home);
         shared_text_unref(placement->from);
+        shared_text_unref(placement->former);
         shared_text_unref(placement->left);
         *placement = (ClusterPlacement){ 0 };
 }

@@ -39,9 +39,10 @@ typedef struct ClusterRequest {
         uint64_t restart;
         uint32_t healthy_ms;
         JobState desired : 8;
-        bool starts_once;
-        bool follows_job;
-        bool has_run;
+        bool starts_once : 1;
+        bool starts_first : 1;
+        bool follows_job : 1;
+        bool has_run : 1;
 } ClusterRequest;
 
 /* Of a ScheduleRecord. */
@@ -58,6 +59,7 @@ typedef struct ClusterSchedule {
         bool has_secrets : 1;
         bool has_wait_for : 1;
         bool is_leaving : 1;
+        bool is_on_trial : 1;
         bool is_outgoing : 1;
         bool is_short : 1;
         bool is_unconfirmed : 1;
@@ -72,6 +74,7 @@ typedef struct ClusterPlacement {
         const char *why;
         const char *home;
         const char *from;
+        const char *former;
         const char *left; /* shared_text_join() */
         uint64_t generation;
         uint64_t moved_s : 35; /* until the year 3058 */

@@ -231,6 +231,8 @@ static void check_content(const Comparison *comparison, const FolderUnit *wanted
         if (r == 0)
                 r = endpoint_check(file, wanted->name, &diag);
         if (r == 0)
+                r = domain_check(file, wanted->name, &diag);
+        if (r == 0)
                 r = health_check_validate(file, wanted->name, &diag);
         if (r == 0)
                 r = update_options_read(file, &(UpdateOptions){ 0 }, &diag);

@@ -6,7 +6,7 @@
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/rollout/change.h"
 #include "lib/base/buf.h"
-#include "lib/base/collections/strlist.h"
+#include "lib/unit/options/domain.h"
 
 enum {
         _CHANGES_E_OK,
@@ -86,6 +86,13 @@ void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const C
 /* Set `why_waits` of the changes that start a unit which would wait in vain. Append "PATH: warning" for
  * the units that stay as they are, and would do so at their next start. */
 void wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings);
+
+/* --- domains.c. Pure. */
+
+/* Append "PATH: fault" for each Domain= of the folder that another service has, in the folder or among
+ * the claims of `cluster` that `changes` leave alone; both may be empty. Sorts the faults. */
+void domains_find_rivals(const Folder *folder, const DomainClaims *cluster, const Changes *changes,
+                         StrList *ret_faults);
 
 /* --- show.c: describes changes as text or JSON. Pure. */
 

@@ -188,6 +188,10 @@ static int predict_known(const Sample *sample, bool has_outside) {
         return predict_placement(&known, &known, &known, sample->items, sample->n_items);
 }
 
+static bool lacks_room(const Prediction *item) {
+        return item->why || item->why_in_place;
+}
+
 /* Returns 1 if the items have their predictions, 0 if the sample is too small, or a negative errno. */
 static int judge(const Sample *sample, bool may_explain) {
         _cleanup_(freep) bool *misfits = xcalloc(sample->n_items, sizeof(bool));
@@ -199,7 +203,7 @@ static int judge(const Sample *sample, bool may_explain) {
         for (size_t i = 0; i < sample->n_items; i++) {
                 if (sample->items[i].predecessors.n_items > 0)
                         return 0;
-                misfits[i] = sample->items[i].why;
+                misfits[i] = lacks_room(&sample->items[i]);
                 has_misfits |= misfits[i];
         }
         if (!has_misfits || !may_explain)
@@ -210,7 +214,7 @@ static int judge(const Sample *sample, bool may_explain) {
                 return r;
         for (size_t i = 0; i < sample->n_items; i++)
                 if (sample->items[i].predecessors.n_items > 0 ||
-                    misfits[i] != (sample->items[i].why != NULL))
+                    misfits[i] != lacks_room(&sample->items[i]))
                         return 0;
         return 1;
 }
@@ -302,7 +306,7 @@ static int sample_fits_all(Client *client, const Snapshot *part, Prediction *ite
 static bool needs_machine(const Change *change) {
         if (change->kind <= CHANGE_SET || change->desired == JOB_STATE_INACTIVE)
                 return false;
-        return change->may_move || !change->has_state ||
+        return change->may_move || change->starts_first || !change->has_state ||
                change->desired > unit_desired(change->current);
 }
 
@@ -352,7 +356,7 @@ static int predict(Client *client, Changes *changes, const Snapshot *cluster, bo
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (change->kind > CHANGE_SET && change->kind != CHANGE_RESTART)
                         items[n_items++] = (Prediction){ change->name, change->file,
-                                                         change->desired };
+                                                         change->desired, change->starts_first };
 
         if (cluster->is_part && !needs_podman)
                 r = sample_fits_all(client, cluster, items, n_items, diag);
@@ -370,6 +374,7 @@ static int predict(Client *client, Changes *changes, const Snapshot *cluster, bo
 
                 change->why_unplaced = items[i].why;
                 change->predecessors = items[i].predecessors;
+                change->why_in_place = change->why_in_place ?: items[i].why_in_place;
         }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
                 warn_of_podman(&machines, &changes->items[i], cluster);

@@ -121,6 +121,19 @@ static Prune prune_of(const char *value) {
         return *value ? PRUNE_ALL : PRUNE_SET;
 }
 
+/* If the cluster's domains cannot be read, it refuses a duplicate when that is sent. */
+static void check_domains(Client *client, const Intent *intent, StrList *ret_faults) {
+        _cleanup_(domains_record_done) DomainsRecord cluster = { 0 };
+        bool is_used = false;
+
+        for (size_t i = 0; i < intent->folder.n_units; i++)
+                is_used |= domain_is_used(intent->folder.units[i].file);
+        if (!is_used)
+                return;
+        (void)client_domains(client, &cluster, &(Diag){ 0 });
+        domains_find_rivals(&intent->folder, &cluster.claims, &intent->changes, ret_faults);
+}
+
 static int compare(const Cli *cli, Intent *intent) {
         _cleanup_(strlist_done) StrList faults = { 0 };
         const ChangesOptions options = {
@@ -133,6 +146,8 @@ static int compare(const Cli *cli, Intent *intent) {
         };
 
         (void)changes_find(&intent->folder, &intent->cluster, &options, &intent->changes, &faults);
+        if (faults.n_items == 0)
+                check_domains(cli->client, intent, &faults);
         if (faults.n_items > 0)
                 return report_faults(&faults);
         warn(&intent->changes);

@@ -55,6 +55,7 @@ static bool is_alike(const Row *row, const Change *change, const Difference *dif
                 other->workload == change->workload &&
                 streq_optional(other->why_unplaced, change->why_unplaced) &&
                 streq_optional(other->why_waits, change->why_waits) &&
+                other->why_in_place == change->why_in_place &&
                 other->repeated_job == change->repeated_job &&
                 other->is_stopped == change->is_stopped &&
                 other->predecessors.n_items + change->predecessors.n_items == 0 &&
@@ -137,6 +138,8 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
                 return "changed, started";
         if (change->current->former)
                 return "changed on some machines: continues machine by machine";
+        if (change->starts_first && !change->why_in_place)
+                return "changed, started on another machine before the old copy stops";
         if (change->difference == UNIT_CHANGE_RESTART && change->is_global)
                 return "changed, restarted machine by machine";
         if (change->difference == UNIT_CHANGE_RESTART)
@@ -247,6 +250,14 @@ static void print_obstacles(const Change *change, const char *indent, Buf *out) 
                             change->unfinished_job);
         if (change->why_waits)
                 xbuf_printf(out, "%s%s\n", indent, change->why_waits);
+        if (change->interrupts_domain)
+                xbuf_printf(
+                        out,
+                        "%sits domain has no other endpoint meanwhile; with UpdateOrder=start-first, the new copy starts first\n",
+                        indent);
+        if (change->why_in_place)
+                xbuf_printf(out, "%sreplaced in place, despite UpdateOrder=start-first: %s\n",
+                            indent, change->why_in_place);
         for (size_t i = 0; i < predecessors->n_items; i++)
                 xbuf_printf(
                         out,

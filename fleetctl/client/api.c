@@ -517,6 +517,13 @@ int client_announced(Client *client, EndpointList *ret_list, Diag *diag) {
         return client_call(client, &call, diag);
 }
 
+int client_domains(Client *client, DomainsRecord *ret_list, Diag *diag) {
+        ClientCall call = { "GET", "domains", .feature = FEATURE_DOMAINS,
+                            .reads = { &domains_record_schema, ret_list } };
+
+        return client_call(client, &call, diag);
+}
+
 static int get_backup_page(const char *query, Buf *page, void *client, Diag *diag) {
         ClientCall call = { "GET",           "backup",
                             .query = query,  .feature = FEATURE_BACKUPS,

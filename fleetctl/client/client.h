@@ -213,6 +213,9 @@ int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
  * endpoint_list_done(). Also returns -EOPNOTSUPP if the server is too old. */
 int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
 
+/* The same for the domains of all units (GET /fleet/v1/domains), with domains_record_done(). */
+int client_domains(Client *client, DomainsRecord *ret_list, Diag *diag);
+
 /* Write the cluster's records to a file (docs/backups.md), as backup_commit() does. */
 int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
                   Diag *diag);

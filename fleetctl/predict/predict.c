@@ -16,6 +16,7 @@
 #include "fleetctl/predict/predict.h"
 
 #include "engine/schedule/fit.h"
+#include "engine/schedule/start-first.h"
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/predict/simulation.h"
 #include "lib/base/collections/foreach.h"
@@ -68,6 +69,7 @@ typedef struct Predictor {
 } Predictor;
 
 void prediction_done(Prediction *prediction) {
+        prediction->why_in_place = NULL;
         free(TAKE(prediction->why));
         strlist_done(&prediction->predecessors);
 }
@@ -434,6 +436,18 @@ static void plan_swaps(Predictor *p) {
 
 /* The fourth step: reasons */
 
+/* The requests were planned in place. A unit that has had to move anyway has found its other machine. */
+static const char *why_in_place(Predictor *p, const Entry *entry) {
+        const ClusterAssignment *current = cluster_present_assignment(unit_of(p, entry));
+        _cleanup_(candidates_done) Candidates candidates = { 0 };
+        StartFirstTarget target = { 0 };
+
+        candidates_init(&candidates, &p->simulation.cluster);
+        if (current && current->is_stored)
+                must(start_first_find(&candidates, current, &target));
+        return target.why;
+}
+
 static void explain(Predictor *p) {
         FOREACH_IN_ARRAY (const Entry, entry, p->entries, p->n_entries)
                 if (!entry->item->file)
@@ -454,6 +468,8 @@ static void explain(Predictor *p) {
                         item->why = xstrdup_optional(simulation_why(&p->simulation, item->name));
                 if (item->why)
                         strlist_done(&item->predecessors);
+                if (item->starts_first)
+                        item->why_in_place = why_in_place(p, entry);
         }
 }
 

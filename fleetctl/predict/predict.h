@@ -9,9 +9,11 @@
 
 /* A unit that is created, changed, started or pruned, or that has no machine yet. */
 typedef struct Prediction {
-        const char *name;     /* in, borrowed */
-        const UnitFile *file; /* in, borrowed: its content afterwards; NULL = it is pruned */
-        JobState desired;     /* in */
+        const char *name;         /* in, borrowed */
+        const UnitFile *file;     /* in, borrowed: its content afterwards; NULL = it is pruned */
+        JobState desired;         /* in */
+        bool starts_first;        /* in: as in Change */
+        const char *why_in_place; /* out, static: why it cannot start first; or NULL */
         /* out, owned: why it would fit on no machine, even after pruning, in the engine's words;
          * NULL = it fits, needs no machine, or that depends on facts that the server does not list */
         char *why;

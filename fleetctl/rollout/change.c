@@ -3,10 +3,13 @@
 #include "fleetctl/rollout/change.h"
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/rollout/graph.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
+#include "lib/unit/options/domain.h"
+#include "lib/unit/options/endpoint.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
 
@@ -216,6 +219,54 @@ static void examine_content(Change *change) {
                                 change->desired == unit_desired(change->current);
 }
 
+/* Does a unit on the same machine need this one? systemd would stop it together with the old copy. */
+static bool has_local_user(const Change *change, const Page *states) {
+        _cleanup_(graph_done) Graph graph = { 0 };
+        _cleanup_(strlist_done) StrList needed = { 0 };
+
+        graph_make(states, &graph);
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->relations.needs &&
+                    streq_optional(state->machine_id, change->current->machine_id))
+                        graph_list_earlier(&graph, state->machine_id, state->name, GRAPH_NEEDS,
+                                           &needed);
+        return strlist_has(&needed, change->name);
+}
+
+/* Does another unit with the same name in DNS run? */
+static bool has_replica(const Change *change, const Page *states) {
+        EndpointLabels own, other;
+
+        (void)endpoint_labels(change->name, &own);
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states)
+                if (state->name && !streq(state->name, change->name) &&
+                    endpoint_labels(state->name, &other) && streq(own.name, other.name) &&
+                    health_is_up(unit_state_health(state, EXPECT_START).health))
+                        return true;
+        return false;
+}
+
+static void examine_order(Change *change, const Page *states) {
+        const bool is_replaced = change->kind == CHANGE_RESTART ||
+                                 (change->kind == CHANGE_CONTENT &&
+                                  change->difference == UNIT_CHANGE_RESTART);
+
+        if (!is_replaced || !health_is_up(change->health))
+                return;
+        if (!change->options.starts_first) {
+                change->interrupts_domain = domain_is_used(change->current->options) &&
+                                            !change->is_global && !has_replica(change, states);
+                return;
+        }
+        if (change->is_global || found_is_global(change->current))
+                change->why_in_place = "it is global";
+        else if (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED)
+                change->why_in_place = "it is not a launched service";
+        else if (has_local_user(change, states))
+                change->why_in_place = "another unit on its machine depends on it";
+        change->starts_first = !change->why_in_place;
+}
+
 Health change_pod_health(const Change *change, Health own, const Page *states) {
         Health health = own;
 
@@ -264,8 +315,10 @@ void changes_examine(Changes *changes, const Snapshot *snapshot) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 examine_workload(change, &activations);
                 examine_health(change, snapshot);
-                if (change->current)
+                if (change->current) {
                         examine_content(change);
+                        examine_order(change, &snapshot->states);
+                }
                 has_pods |= change->current && quadlet_kind(change->name) == QUADLET_POD;
         }
         for (size_t i = 0; has_pods && i < snapshot->units.n_units; i++)

@@ -50,19 +50,22 @@ typedef struct Change {
         /* Found by changes_examine(). */
         Workload workload, former_workload;
         Health health; /* of its best copy; HEALTH_WAITING if it should run and has no state */
-        UnitChange difference; /* between the two contents */
-        bool may_move;         /* the new content may not fit its machine */
-        bool has_state;        /* a machine reports it */
-        bool has_failed;       /* on any machine */
-        bool is_stopped;       /* on any machine, as in StateRecord */
-        bool is_marked;        /* the last update to its present content has failed... */
-        bool is_unconfirmed;   /* ...or was interrupted before its result was recorded */
-        bool differs;          /* a copy runs neither the restored store's content nor `file` */
-        bool is_stale;         /* systemd does not answer on the machine of a copy */
-        bool runs;             /* it is running; for a job, it has not failed */
-        bool is_by_machine;    /* it runs as a global unit, and is replaced machine by machine */
-        const Unit *activator; /* the socket or path of the cluster that starts it, or NULL */
-        StrList containers;    /* owned; for a pod, the containers that must be up */
+        UnitChange difference;  /* between the two contents */
+        bool may_move;          /* the new content may not fit its machine */
+        bool has_state;         /* a machine reports it */
+        bool has_failed;        /* on any machine */
+        bool is_stopped;        /* on any machine, as in StateRecord */
+        bool is_marked;         /* the last update to its present content has failed... */
+        bool is_unconfirmed;    /* ...or was interrupted before its result was recorded */
+        bool differs;           /* a copy runs neither the restored store's content nor `file` */
+        bool is_stale;          /* systemd does not answer on the machine of a copy */
+        bool runs;              /* it is running; for a job, it has not failed */
+        bool is_by_machine;     /* it runs as a global unit, and is replaced machine by machine */
+        bool starts_first;      /* a running copy is replaced, and UpdateOrder= says so */
+        bool interrupts_domain; /* it is replaced without that, and is the only copy of a domain */
+        const char *why_in_place; /* static; why it cannot start first after all, or NULL */
+        const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
+        StrList containers;       /* owned; for a pod, the containers that must be up */
 
         /* Found by apply. */
         const char *unfinished_job; /* a job that it is After=, and that is not among the changes */

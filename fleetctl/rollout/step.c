@@ -104,6 +104,7 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
                 .by = has_content ? policy->by : NULL,
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, health),
+                .starts_first = change->starts_first && health_is_up(health),
                 .seen_generation = change->seen_generation,
                 .has_run = change->has_run,
                 .home = change->home,
@@ -392,6 +393,8 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 .by = step->former ? policy->by : NULL,
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, step->health) && !step->is_overruled,
+                /* A copy that has passed serves clients by now. */
+                .starts_first = change->starts_first && step->failure == WAIT_END_NONE,
         };
 
         if (!step->former && (!is_swap(step) || step->is_overruled)) {

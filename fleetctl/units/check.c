@@ -19,6 +19,7 @@
 #include "lib/base/macro.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/attached.h"
+#include "lib/unit/options/domain.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/names.h"
 #include "lib/unit/options/ports.h"
@@ -480,6 +481,8 @@ void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
         if (unit_name_check(name, &finding) < 0 || quadlet_check(file, name, &finding) == -EINVAL ||
             (endpoint_check(file, NULL, NULL) == 0 &&
              endpoint_check(file, name, &finding) == -EINVAL) ||
+            (domain_check(file, NULL, NULL) == 0 &&
+             domain_check(file, name, &finding) == -EINVAL) ||
             (health_check_validate(file, NULL, NULL) == 0 &&
              endpoint_check(file, name, NULL) == 0 &&
              health_check_validate(file, name, &finding) == -EINVAL))

@@ -320,6 +320,14 @@ static void add_content(Story *story) {
         lines_add(lines, "Content", "%s", text.data ?: "");
 }
 
+static void add_domains(Story *story) {
+        _cleanup_(domain_claims_done) DomainClaims claims = { 0 };
+
+        check_oom(domain_claims_read(story->evidence->unit.options, story->name, &claims, NULL));
+        for (size_t i = 0; i < claims.n_items; i++)
+                lines_add(&story->lines, "Domain", "https://%s", claims.items[i].domain);
+}
+
 static void add_update(Story *story) {
         const Evidence *evidence = story->evidence;
         const ServiceName service = service_name(story->name);
@@ -534,6 +542,7 @@ void why_describe_unit(const Evidence *evidence, Why *ret_why) {
         }
         add_requests(&story);
         add_content(&story);
+        add_domains(&story);
         add_update(&story);
         add_placement(&story);
         story.failure = lines_add_failures(&story.lines);

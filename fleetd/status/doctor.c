@@ -8,6 +8,9 @@
 #include "agent/queries.h"
 #include "api/doctor/checks.h"
 #include "fleetd/daemon-private.h"
+#include "lib/base/system/file.h"
+
+enum { ENTRY_FAULTS_MAX_BYTES = 8192 /* of one file */ };
 
 /* What to do if the store refuses a certificate that was installed by hand; or NULL. */
 static const char *certificate_remedy(Daemon *daemon) {
@@ -147,6 +150,22 @@ static const char *etcdctl(const Daemon *daemon) {
         return text;
 }
 
+/* What the units of the entry (units/entry) have found on this machine; a static buffer, as above. */
+static const char *entry_faults(void) {
+        static const char paths[][48] = { "/run/fleet-entry/faults",
+                                          "/run/fleet-entry-certificates/faults" };
+        static char text[ELEMENTSOF(paths) * ENTRY_FAULTS_MAX_BYTES + 1];
+        char *end = text;
+
+        for (size_t i = 0; i < ELEMENTSOF(paths); i++) {
+                _cleanup_(freep) char *lines = NULL;
+
+                if (file_read(paths[i], ENTRY_FAULTS_MAX_BYTES, &lines, NULL) == 0)
+                        end = stpcpy(end, lines);
+        }
+        return end > text ? text : NULL;
+}
+
 void daemon_report(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
         const StateDisk disk = daemon_store_disk(daemon);
@@ -162,6 +181,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .state_fault = judged.why,
                 .state_remedy = judged.remedy,
                 .resolver_fault = host_resolver_fault(daemon->host),
+                .entry_faults = entry_faults(),
                 .etcdctl = etcdctl(daemon),
                 .lacks_address = address_is_reachable(daemon->config->public_ip) &&
                                  !address_is_here(daemon->config->public_ip),

@@ -56,27 +56,27 @@ static void call_end(CipherCall *call, const CipherResult *result) {
         call_free(call);
 }
 
-static void run_engine(const CipherEngine *engine, CipherCall *call) {
-        char path[PATH_MAX];
+void cipher_run(const CipherJob *job, const char *module, const char *keyring,
+                CipherResult *result) {
+        const ModuleHead *head;
 
-        (void)keyring_path(call->cipher->directory, path);
-        call->result->status = engine->run(&call->job, path, call->result);
+        /* A core dump would put the keys on the disk. */
+        (void)prctl(PR_SET_DUMPABLE, 0);
+        result->status = module_load(&head, module ?: FLEET_CIPHER_MODULE, CIPHER_ENGINE_SYMBOL,
+                                     "secrets", &result->why);
+        if (result->status == 0)
+                result->status = ((const CipherEngine *)head)->run(job, keyring, result);
 }
 
 /* Runs in the child. */
 static void run(int fd, void *userdata) {
         CipherCall *call = userdata;
         CipherResult *result = call->result;
-        const ModuleHead *head;
+        char path[PATH_MAX];
 
-        /* A core dump would put the keys on the disk. */
-        (void)prctl(PR_SET_DUMPABLE, 0);
         (void)alarm(CIPHER_TIMEOUT_S);
-        result->status = module_load(&head, call->cipher->module ?: FLEET_CIPHER_MODULE,
-                                     CIPHER_ENGINE_SYMBOL, "secrets", &result->why);
-        if (result->status == 0)
-                run_engine((const CipherEngine *)head, call);
-
+        cipher_run(&call->job, call->cipher->module, keyring_path(call->cipher->directory, path),
+                   result);
         (void)file_write_all(fd, result, offsetof(CipherResult, data) + strlen(result->data));
 }
 
@@ -105,7 +105,10 @@ static void on_begin(LoopDeferred *deferred) {
                 return;
         }
         if (cipher->engine) {
-                run_engine(cipher->engine, call);
+                char path[PATH_MAX];
+
+                call->result->status = cipher->engine->run(
+                        &call->job, keyring_path(cipher->directory, path), call->result);
                 call_end(call, call->result);
                 return;
         }

@@ -65,6 +65,11 @@ typedef struct CipherEngine {
 /* The name of that object. */
 #define CIPHER_ENGINE_SYMBOL "fleet_cipher_engine"
 
+/* Load the module at `module`, or with NULL the installed one, and have it do a job in this process,
+ * which blocks. The other arguments are as for CipherEngine.run. */
+void cipher_run(const CipherJob *job, const char *module, const char *keyring,
+                CipherResult *result);
+
 /* A queue of jobs. Embed it, set the first members, and zero the rest; idle, it holds nothing. */
 typedef struct Cipher {
         Loop *loop;

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "lib/unit/options/attached.h"
+#include "lib/unit/options/domain.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
 
@@ -32,6 +33,7 @@ static const struct {
         [FEATURE_SERVICE_LIST] = { LEVEL_2_2, "list-services" },
         [FEATURE_DEPLOY] = { LEVEL_2_3, "deployments and registry logins" },
         [FEATURE_UPDATES] = { LEVEL_2_3, "stored updates" },
+        [FEATURE_DOMAINS] = { LEVEL_2_3, "Domain= or UpdateOrder=" },
 };
 
 FeatureLevel feature_level(Feature feature) {
@@ -69,6 +71,8 @@ static bool has_service_options(const UnitFile *file) {
 }
 
 Feature feature_of_content(const UnitFile *file) {
+        if (domain_is_used(file) || unit_file_get_last(file, "X-Fleet", "UpdateOrder"))
+                return FEATURE_DOMAINS;
         if (secret_is_used(file))
                 return secret_has_login(file) ? FEATURE_DEPLOY : FEATURE_SECRETS;
         if (has_service_options(file))

@@ -72,6 +72,7 @@ typedef enum Feature {
         FEATURE_SERVICE_LIST,
         FEATURE_DEPLOY,
         FEATURE_UPDATES,
+        FEATURE_DOMAINS,
 } Feature;
 
 /* The lowest level that has the feature. */

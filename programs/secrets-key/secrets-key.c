@@ -8,7 +8,8 @@
 #include <unistd.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/system/keyring.h"
+#include "lib/base/system/file.h"
+#include "lib/loop/cipher.h"
 
 static const char help[] =
         "Usage: fleetd secrets-key SUBCOMMAND\n"
@@ -19,8 +20,9 @@ static const char help[] =
         "  export   print its keys, if it has any, for import on another machine\n"
         "  import   read keys from standard input; other keys of this machine stay\n"
         "  prune    remove all keys but the first: what they encrypted can no longer be read\n"
+        "  decrypt  read NAME VERSION KEY CIPHERTEXT from standard input, and print the value\n"
         "\n"
-        "fleetctl secrets-key does this on all machines, over SSH.\n";
+        "fleetctl secrets-key changes the keys on all machines, over SSH.\n";
 
 static int run_create(const char *path, Keyring *keyring, Diag *diag) {
         (void)keyring;
@@ -76,13 +78,42 @@ static int run_prune(const char *path, Keyring *keyring, Diag *diag) {
         return r < 0 ? r : keyring_write(path, keyring, diag);
 }
 
+static int print_value(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
+        const int r = file_write_all(STDOUT_FILENO, value, n_bytes);
+
+        (void)userdata;
+        return r < 0 ? diag_set(diag, r, "cannot print the value: %s", strerror(-r)) : 0;
+}
+
+static int run_decrypt(const char *path, Keyring *keyring, Diag *diag) {
+        _cleanup_(buf_done) Buf text = buf_make((size_t)2 * CIPHER_DATA_MAX_BYTES);
+        _cleanup_(freep)
+                CipherResult *result = calloc(1, sizeof(*result) + CIPHER_DATA_MAX_BYTES + 1);
+        char *rest = buf_append_fd(&text, STDIN_FILENO) == 0 ? text.data : NULL;
+        const char *name = strsep(&rest, " "), *version = strsep(&rest, " "),
+                   *key = strsep(&rest, " ");
+
+        (void)keyring;
+        if (!result)
+                return diag_set(diag, -ENOMEM, "out of memory");
+        if (!rest)
+                return diag_set(diag, -EINVAL,
+                                "expected NAME VERSION KEY CIPHERTEXT on standard input");
+        cipher_run(&(CipherJob){ CIPHER_DECRYPT, name, strtoull(version, NULL, 10), key, rest,
+                                 strcspn(rest, "\n"), print_value },
+                   NULL, path, result);
+        *diag = result->why;
+        return result->status;
+}
+
 int secrets_key_main(int argc, char **argv) {
         const struct {
                 const char *name;
                 int (*run)(const char *path, Keyring *keyring, Diag *diag);
         } subcommands[] = {
-                { "create", run_create }, { "add", run_add },       { "list", run_list },
-                { "export", run_export }, { "import", run_import }, { "prune", run_prune },
+                { "create", run_create },   { "add", run_add },       { "list", run_list },
+                { "export", run_export },   { "import", run_import }, { "prune", run_prune },
+                { "decrypt", run_decrypt },
         };
         _cleanup_(keyring_done) Keyring keyring = { 0 };
         const char *last = argv[argc - 1];

@@ -8,8 +8,11 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/unit-name.h"
+
+#define DEFAULT_FIELDS "name,unit,address,ports"
 
 static void append_name(Cell *cell, const void *row) {
         cell_printf(cell, "%s." ENDPOINT_DOMAIN, ((const EndpointEntry *)row)->name);
@@ -32,8 +35,16 @@ static void append_ports(Cell *cell, const void *row) {
         }
 }
 
+static void append_domains(Cell *cell, const void *row) {
+        const StrList *domains = &((const EndpointEntry *)row)->domains;
+
+        for (size_t i = 0; i < domains->n_items; i++)
+                cell_printf(cell, "%s%s", i > 0 ? "," : "", domains->items[i]);
+}
+
 static const Column columns[] = {
         { "address", COLUMN_TEXT(EndpointEntry, record.address) },
+        { "domains", append_domains },
         { "hostname", COLUMN_TEXT(EndpointEntry, record.hostname) },
         { "machine", append_machine },
         { "name", append_name },
@@ -79,6 +90,20 @@ static void print(const Cli *cli, const Filter *filter, const EndpointList *list
         table_print(table, !cli->options.no_legend, stdout);
 }
 
+/* Gives each entry the domains of its unit. Returns how many the cluster has, or a negative errno. */
+static int add_domains(Client *client, EndpointList *list, Diag *diag) {
+        _cleanup_(domains_record_done) DomainsRecord all = { 0 };
+        const int r = client_domains(client, &all, diag);
+
+        if (r < 0)
+                return r == -EOPNOTSUPP ? 0 : r;
+        FOREACH_IN_ARRAY (const DomainClaim, claim, all.claims.items, all.claims.n_items)
+                FOREACH_IN_ARRAY (EndpointEntry, entry, list->items, list->n_items)
+                        if (streq(entry->unit, claim->unit))
+                                xstrlist_add_once(&entry->domains, claim->domain);
+        return (int)all.claims.n_items;
+}
+
 static int run(Cli *cli) {
         _cleanup_(endpoint_list_done) EndpointList list = { 0 };
         _cleanup_(filter_done) Filter filter = { 0 };
@@ -100,8 +125,15 @@ static int run(Cli *cli) {
                 return cli_fail_usage(cli, r, &diag);
         if (r == 0)
                 r = client_announced(cli->client, &list, &diag);
+        if (r == 0)
+                r = add_domains(cli->client, &list, &diag);
         if (r < 0)
                 return cli_fail_because("Cannot list the endpoints", r, &diag);
+        if (r > 0 && streq(cli->options.fields, DEFAULT_FIELDS)) {
+                table_done(&table);
+                must(table_init(&table, columns, ELEMENTSOF(columns), DEFAULT_FIELDS ",domains",
+                                &diag));
+        }
         if (list.n_items > 0)
                 qsort(list.items, list.n_items, sizeof(*list.items), compare_entries);
         print(cli, &filter, &list, &table);
@@ -109,8 +141,8 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG("name,unit,address,ports",
-                            "address, hostname, machine, name, ports, unit"),
+        LISTING_FIELDS_FLAG(DEFAULT_FIELDS,
+                            "address, domains, hostname, machine, name, ports, unit"),
         LISTING_FULL_FLAG("Do not shorten machine IDs"),
         LISTING_NO_LEGEND_FLAG,
         LISTING_MACHINE_FLAG,
@@ -124,7 +156,8 @@ const Command cmd_list_endpoints = {
         .description = "Shows a row for each copy of a unit with Port= that is announced:\n"
                        "it is active, its health check is not failing, and it is not about\n"
                        "to be stopped. Arguments restrict the list to names like web, to\n"
-                       "units, or to patterns like 'web@*'.\n",
+                       "units, or to patterns like 'web@*'. If any unit has Domain=, a column\n"
+                       "shows the domains.\n",
         .examples = { { "List the addresses at which web answers", "web" } },
         .flags = FLAG_TABLE(rows),
         TAKES_ANY(COMMAND_ARGS_UNITS),

@@ -8,6 +8,7 @@
 static const Field entry_fields[] = {
         { "address", MEMBER(EndpointEntry, record.address), FIELD_REQUIRED },
         { "container", MEMBER(EndpointEntry, record.is_container) },
+        { "domains", MEMBER(EndpointEntry, domains) },
         { "hostname", MEMBER(EndpointEntry, record.hostname) },
         { "machineID", MEMBER(EndpointEntry, machine_id), FIELD_REQUIRED },
         { "name", MEMBER(EndpointEntry, name), FIELD_REQUIRED },

@@ -11,6 +11,7 @@ typedef struct EndpointEntry {
         const char *unit;
         const char *machine_id;
         EndpointRecord record;
+        StrList domains; /* of the unit; only fleetctl adds them */
 } EndpointEntry;
 
 /* Sorted by name, machine and unit. */

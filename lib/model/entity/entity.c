@@ -91,6 +91,7 @@ static const Field unit_fields[] = {
         { "seenGeneration", MEMBER(Unit, seen_generation) },
         { "set", MEMBER(Unit, set), FIELD_NULLABLE },
         { "followsJob", MEMBER(Unit, follows_job) },
+        { "startFirst", MEMBER(Unit, starts_first) },
         { "startOnce", MEMBER(Unit, starts_once) },
         { "update", MEMBER(Unit, update) },
         { "upto", MEMBER(Unit, upto) },

@@ -49,9 +49,10 @@ typedef struct Unit {
         uint32_t healthy_ms;
         bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
         bool follows_job; /* "followsJob", in requests: its start repeats no job that has just run */
-        bool starts_once;    /* "startOnce", in requests: start it, although it stays loaded */
-        bool has_failed;     /* "failed", in replies: the last update to this content has failed */
-        bool must_run;       /* "mustRun", in waits: it has failed if it ends */
+        bool starts_first; /* "startFirst", in requests: replace its copy by moving it, if it can */
+        bool starts_once;  /* "startOnce", in requests: start it, although it stays loaded */
+        bool has_failed;   /* "failed", in replies: the last update to this content has failed */
+        bool must_run;     /* "mustRun", in waits: it has failed if it ends */
         uint64_t generation; /* in replies, on request: of the last request; 0 = not known */
         /* "replacesGeneration", in requests: the same, or 0 for any. */
         uint64_t replaces_generation;

@@ -80,6 +80,7 @@ static const Field schedule_fields[] = {
         { "sharesHostname", MEMBER(ScheduleRecord, shares_hostname) },
         { "short", MEMBER(ScheduleRecord, is_short) },
         { "startOnce", MEMBER(ScheduleRecord, starts_once) },
+        { "trial", MEMBER(ScheduleRecord, is_on_trial) },
         { "unconfirmed", MEMBER(ScheduleRecord, is_unconfirmed) },
         { "waitFor", MEMBER(ScheduleRecord, has_wait_for) },
 };
@@ -95,10 +96,13 @@ static int placement_finish(void *value, Diag *diag) {
             check_machine("machine", record->machine, diag) < 0 ||
             check_machine("from", record->from, diag) < 0)
                 return -EBADMSG;
+        if (record->former && !record->from)
+                return diag_set(diag, -EBADMSG, "\"former\" needs \"from\"");
         return check_machines("left", &record->left, diag);
 }
 
 static const Field placement_fields[] = {
+        { "former", MEMBER(PlacementRecord, former) },
         { "found", MEMBER(PlacementRecord, found) },
         { "from", MEMBER(PlacementRecord, from) },
         { "generation", MEMBER(PlacementRecord, generation), FIELD_ALWAYS },
@@ -427,6 +431,7 @@ static const Field report_fields[] = {
         { "backupShared", MEMBER(ReportRecord, shares_backups) },
         { "certificate", MEMBER(ReportRecord, certificate) },
         { "diskPercent", MEMBER(ReportRecord, disk_percent) },
+        { "entryFaults", MEMBER(ReportRecord, entry_faults) },
         { "expires", MEMBER(ReportRecord, expires_s) },
         { "hostLost", MEMBER(ReportRecord, is_host_lost) },
         { "hostname", MEMBER(ReportRecord, hostname) },
@@ -495,6 +500,8 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_CLOSED] = { "closed", RECORD_IS_LOCAL, NULL, &closed_record_schema },
         [RECORD_CLUSTER] = { "cluster", 0, NULL, &cluster_record_schema },
         [RECORD_CURRENT] = { "current/", 0, secret_name_is_valid, &current_record_schema },
+        [RECORD_DOMAINS] = { "domains/", RECORD_ENDS_WITH_UNIT, unit_name_is_valid,
+                             &domains_record_schema },
         [RECORD_ENDPOINT] = { "endpoint/", RECORD_HAS_DNS_NAME | RECORD_HAS_MACHINE,
                               unit_name_is_valid, &endpoint_record_schema },
         [RECORD_PAUSE] = { "engine/brake", 0, NULL, &pause_record_schema },

@@ -14,6 +14,7 @@
 #include "lib/model/metadata.h"
 #include "lib/model/record/access.h"
 #include "lib/model/record/cluster.h"
+#include "lib/model/record/domains.h"
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
 #include "lib/model/record/operation.h"
@@ -61,6 +62,7 @@ typedef struct ScheduleRecord {
         /* The assignment is from a backup, and the unit has local data. The machine has yet to
          * confirm that it had the unit at the restore (agent/restore/local-data.c). */
         bool is_unconfirmed;
+        bool is_on_trial;    /* the old copy still serves: announce this one after `healthy_ms` */
         uint32_t healthy_ms; /* the state is provisional until the unit has been up this long */
         uint64_t keeps;      /* as in UnitRecord */
         uint64_t memory_mib; /* reserved for it there */
@@ -80,7 +82,8 @@ typedef struct PlacementRecord {
                          most SCHEDULE_AFTER_MAX; empty if `machine` is set */
         /* ID of the machine that has its data (engine/view/data-affinity.h), or NULL. */
         const char *home;
-        const char *from; /* while an operation moves it: its old machine; else NULL */
+        const char *from;   /* while an operation or update moves it: its old machine; else NULL */
+        const char *former; /* if an update moves it: hash of the content on `from`; else NULL */
         /* If the unit stays where it was found after a restore, although the backup's content does
          * not fit there: the first seven digits of that content's hash. Otherwise 0. */
         uint32_t found;
@@ -242,6 +245,7 @@ typedef struct ReportRecord {
         const char *state_fault;    /* what is wrong with its state on disk... */
         const char *state_remedy;   /* ...and what to do there */
         const char *resolver_fault; /* see host_resolver_fault() */
+        const char *entry_faults;   /* what the entry has found there, one on each line */
         const char *etcdctl; /* the command that reaches the store from there; never stored */
         bool lacks_address;  /* no interface has its public_ip */
         bool is_host_lost;   /* its systemd does not answer */
@@ -352,6 +356,7 @@ typedef enum RecordKind {
         RECORD_CLOSED,    /* closed */
         RECORD_CLUSTER,   /* cluster */
         RECORD_CURRENT,   /* current/<name of a secret> */
+        RECORD_DOMAINS,   /* domains/<unit> */
         RECORD_ENDPOINT,  /* endpoint/<name>/<machine>/<unit> */
         RECORD_PAUSE,     /* engine/brake */
         RECORD_LEADER,    /* engine/leader */
@@ -452,6 +457,7 @@ typedef struct Record {
                 PlacementRecord placement;
                 StateRecord state;
                 EndpointRecord endpoint;
+                DomainsRecord domains;
                 LeaderRecord leader;
                 DoctorRecord doctor;
                 ReportRecord report;

@@ -80,8 +80,10 @@ typedef struct UnitRecord {
         UnitEdit edit : 4;
         bool is_claimed : 1; /* `by` is only what the client has said */
         bool follows_job;    /* the command that made the last request has run a job before it */
+        bool has_domains;    /* it has a record under domains/ */
         bool has_run;        /* it is a job, and the last request counts as run without a start */
         bool starts_once;    /* it is loaded, but the last request starts it; until the verdict */
+        bool starts_first;   /* the last request starts the new copy before the old one stops */
         bool is_judged;      /* the record was last written by that verdict, not by a request */
         JobState desired;    /* what the user asked for */
         uint32_t healthy_ms; /* how long the last request is watched; 0 = not, or no longer */

@@ -26,6 +26,7 @@
 #include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/data.h"
+#include "lib/unit/options/domain.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/health-check.h"
 #include "lib/unit/options/memory.h"
@@ -158,6 +159,10 @@ static int check_ports(const UnitFile *file, Diag *diag) {
         return endpoint_check(file, NULL, diag);
 }
 
+static int check_domains(const UnitFile *file, Diag *diag) {
+        return domain_check(file, NULL, diag);
+}
+
 static int check_health(const UnitFile *file, Diag *diag) {
         return health_check_validate(file, NULL, diag);
 }
@@ -187,6 +192,7 @@ static const Key keys[] = {
         { "SecretVersion", .flags = KEY_STAYS },
         { "ReloadOn", KEY_STAYS, .check = reload_on_check },
         { "Port", 0, .check = check_ports },
+        { "Domain", KEY_STAYS, .check = check_domains },
         { "WaitFor", KEY_STAYS, .check = wait_for_check },
         { "Names", KEY_SINGLE | KEY_STAYS, .check = names_check },
         { "Data", KEY_SINGLE, .check = unit_data_check },
@@ -198,6 +204,7 @@ static const Key keys[] = {
         { "HealthCheckAction", .flags = KEY_SINGLE | KEY_STAYS },
         /* Read by lib/unit/options/update.c. */
         { "HealthyFor", .flags = KEY_SINGLE | KEY_STAYS },
+        { "UpdateOrder", .flags = KEY_SINGLE | KEY_STAYS },
         { "UpdateTimeout", .flags = KEY_SINGLE | KEY_STAYS },
         { "UpdateParallel", .flags = KEY_SINGLE | KEY_STAYS },
 };

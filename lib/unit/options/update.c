@@ -78,14 +78,25 @@ static int read_parallel(const UnitFile *file, UpdateOptions *options, Diag *dia
         return 0;
 }
 
+static int read_order(const UnitFile *file, UpdateOptions *options, Diag *diag) {
+        const char *value = unit_file_get_last(file, "X-Fleet", "UpdateOrder") ?: "stop-first";
+
+        options->starts_first = streq(value, "start-first");
+        if (!options->starts_first && !streq(value, "stop-first"))
+                return diag_set(diag, -EINVAL, "UpdateOrder= must be start-first or stop-first");
+        return 0;
+}
+
 int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *diag) {
-        int healthy, timeout, parallel;
+        int (*const readers[])(const UnitFile *, UpdateOptions *,
+                               Diag *) = { read_healthy, read_timeout, read_parallel, read_order };
+        int r = 0;
 
         *ret_options = (UpdateOptions){ .healthy_ms = UPDATE_HEALTHY_DEFAULT_MS,
                                         .n_parallel = 1,
                                         .timeout_ms = default_timeout_ms(file) };
-        healthy = read_healthy(file, ret_options, diag);
-        timeout = read_timeout(file, ret_options, healthy < 0 ? NULL : diag);
-        parallel = read_parallel(file, ret_options, healthy < 0 || timeout < 0 ? NULL : diag);
-        return healthy < 0 || timeout < 0 || parallel < 0 ? -EINVAL : 0;
+        for (size_t i = 0; i < ELEMENTSOF(readers); i++)
+                if (readers[i](file, ret_options, r < 0 ? NULL : diag) < 0)
+                        r = -EINVAL;
+        return r;
 }

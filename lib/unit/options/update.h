@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* How a unit file wants to be updated: HealthyFor=, UpdateTimeout= and UpdateParallel= in [X-Fleet]
- * (fleet.unit(5)). */
+/* How a unit file wants to be updated: HealthyFor=, UpdateOrder=, UpdateTimeout= and UpdateParallel= in
+ * [X-Fleet] (fleet.unit(5)). */
 
 #include <stdint.h>
 
@@ -19,6 +19,7 @@ enum {
 typedef struct UpdateOptions {
         uint32_t healthy_ms; /* at most UPDATE_HEALTHY_MAX_MS */
         bool has_healthy;    /* the file sets it */
+        bool starts_first;   /* UpdateOrder=start-first */
         uint32_t n_parallel; /* at least 1 */
         uint64_t timeout_ms; /* for one copy to come up; 0 = no limit */
 } UpdateOptions;

@@ -165,7 +165,7 @@ START_TEST(test_a_successor_has_the_period_of_its_file) {
 
         set_up(&cluster, "HealthyFor=9s");
         ck_assert_int_eq(cluster_begin_move(&cluster, row_on(&cluster, "m1"),
-                                            cluster_find_machine(&cluster, "m2")),
+                                            cluster_find_machine(&cluster, "m2"), NULL),
                          0);
         EXPECT(&cluster, "a=m2");
         ck_assert_str_eq(manner(&cluster, "m2"), "9000 0 0");
@@ -176,7 +176,7 @@ START_TEST(test_a_successor_has_the_period_of_its_file) {
         ck_assert_str_eq(manner(&cluster, "m3"), "9000 0 0");
 
         ck_assert_int_eq(cluster_begin_move(&cluster, row_on(&cluster, "m3"),
-                                            cluster_find_machine(&cluster, "m1")),
+                                            cluster_find_machine(&cluster, "m1"), NULL),
                          0);
         ck_assert_str_eq(manner(&cluster, "m1"), "0 0 0");
         cluster_done(&cluster);

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET domains (docs/api.md): what the entry is to serve. If the answer would have the digest in `after`,
+ * the call waits, and lists the records again whenever one changes. */
+
+#include <inttypes.h>
+
+#include "api/list.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/registry/follow.h"
+
+enum {
+        LIST_TIMEOUT_US = 20 * US_PER_S,
+        HOLD_US = 60 * US_PER_S, /* the longest wait for a change */
+};
+
+typedef struct DomainsCall {
+        ApiCall call;
+        RegistryFollow follow;
+        LoopTimer deadline;
+        DomainsRecord list;
+        char *after; /* owned, or NULL */
+        int error;   /* of the present list */
+} DomainsCall;
+
+static void domains_done(ApiCall *call) {
+        DomainsCall *domains = container_of(call, DomainsCall, call);
+
+        registry_follow_stop(&domains->follow);
+        timer_clear(&domains->deadline);
+        domains_record_done(&domains->list);
+        free(domains->after);
+}
+
+static void on_reset(RegistryFollow *follow) {
+        domains_record_done(&container_of(follow, DomainsCall, follow)->list);
+}
+
+static void on_record(RegistryFollow *follow, const Record *record) {
+        DomainsCall *domains = container_of(follow, DomainsCall, follow);
+        const DomainClaims *claims = &record->domains.claims;
+        const bool is_secret = record->key.kind == RECORD_CURRENT;
+
+        if (is_secret && !begins_with(record->key.unit, DOMAINS_SECRET_PREFIX))
+                return;
+        if (follow->is_synced)
+                registry_follow_restart(follow);
+        else if (is_secret && !record->is_bad)
+                domains->error = domains->error
+                                         ?: strlist_addf(&domains->list.secrets, "%s %" PRIu64,
+                                                         record->key.unit, record->current.version);
+        else
+                FOREACH_IN_ARRAY (const DomainClaim, claim, claims->items, claims->n_items)
+                        domains->error = domains->error
+                                                 ?: domain_claims_add(&domains->list.claims, claim);
+}
+
+static void on_synced(RegistryFollow *follow, int64_t revision) {
+        DomainsCall *domains = container_of(follow, DomainsCall, follow);
+        _cleanup_(buf_done) Buf json = buf_make(API_REPLY_MAX_BYTES);
+        int r = domains->error ?: schema_append(&domains_record_schema, &domains->list, &json);
+
+        (void)revision;
+        if (r < 0) {
+                api_call_proceed(&domains->call, r);
+                return;
+        }
+        unit_text_hash(json.data, json.n_bytes, domains->list.digest);
+        if (streq_optional(domains->after, domains->list.digest))
+                domains_record_done(&domains->list);
+        else
+                api_call_reply_value(&domains->call, &domains_record_schema, &domains->list);
+}
+
+static void on_deadline(LoopTimer *timer) {
+        DomainsCall *domains = container_of(timer, DomainsCall, deadline);
+
+        if (domains->follow.is_synced)
+                api_call_reply(&domains->call, 204, NULL);
+        else
+                api_call_error(&domains->call, 503, API_UNAVAILABLE);
+}
+
+static int domains_start(ApiCall *call) {
+        static const RegistryFollowFns fns = { .on_reset = on_reset,
+                                               .on_record = on_record,
+                                               .on_synced = on_synced };
+        DomainsCall *domains = container_of(call, DomainsCall, call);
+        RegistryFollowKey keys[] = { { .key.kind = RECORD_DOMAINS },
+                                     { .key.kind = RECORD_CURRENT } };
+
+        domains->after = list_parameter(call->exchange, "after");
+        keys[0].is_list_only = keys[1].is_list_only = !domains->after;
+        domains->deadline.fn = on_deadline;
+        timer_set_in(api_call_loop(call), &domains->deadline,
+                     domains->after ? HOLD_US : LIST_TIMEOUT_US);
+        return registry_follow_start(call->api->registry, &domains->follow, keys, ELEMENTSOF(keys),
+                                     &fns);
+}
+
+const ApiHandler api_domains = { domains_start, sizeof(DomainsCall), .done = domains_done };

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Keeps the records domains/ in step with the units, and refuses a domain that another service has.
+ *
+ * Units of one set may share a domain, because an apply that moves it from one service to another
+ * changes them one after the other. fleetctl has checked that only one has it in the end. */
+
+#include "api/units/write.h"
+#include "lib/base/collections/foreach.h"
+
+static bool has_new_content(const UnitWrite *change) {
+        return change->status == 201;
+}
+
+/* The first change with a claim that competes with this one, of a unit in the set `set`; or NULL. */
+static const UnitWrite *find_rival(const WriteCall *write, const DomainClaim *claim,
+                                   const char *set) {
+        FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
+                if (domain_find_rival(&change->domains, claim) &&
+                    !(set && streq_optional(set, change->versions.set)))
+                        return change;
+        return NULL;
+}
+
+static int refuse(WriteCall *write, const UnitWrite *change, const DomainClaim *claim) {
+        Diag diag = { 0 };
+
+        diag_set(&diag, 0,
+                 "%s already has Domain=%s: remove it there first, or choose another name or path",
+                 claim->unit, claim->domain);
+        return write_refuse(write, 409, change->asked.name, diag.message);
+}
+
+static void set_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_VERSIONS,
+                                  .unit = write_of(call)->contested.items[i].unit };
+}
+
+static int set_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        WriteCall *write = write_of(call);
+        const DomainClaim *claim = &write->contested.items[i];
+        const Record *record = api_page_record(page);
+
+        if (find_rival(write, claim, record ? record->versions.set : NULL))
+                write->taken = claim;
+        return 0;
+}
+
+static int on_sets(ApiCall *call) {
+        WriteCall *write = write_of(call);
+
+        if (write->taken)
+                return refuse(write, find_rival(write, write->taken, NULL), write->taken);
+        return write_commit(write);
+}
+
+static int read_sets(ApiCall *call) {
+        return api_call_fetch(call, write_of(call)->contested.n_items, set_range, set_take,
+                              on_sets);
+}
+
+static int take_claims(ApiCall *call, const Record *record) {
+        WriteCall *write = write_of(call);
+        const DomainClaims *claims = &record->domains.claims;
+        const UnitWrite *own = write_find_change(write, record->key.unit);
+
+        if (own && has_new_content(own))
+                return 0;
+        FOREACH_IN_ARRAY (const DomainClaim, claim, claims->items, claims->n_items)
+                if (find_rival(write, claim, NULL) &&
+                    domain_claims_add(&write->contested, claim) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int write_check_domains(WriteCall *write) {
+        const RegistryRange range = { .key.kind = RECORD_DOMAINS, .limit = STORE_PAGE_KEYS };
+
+        domain_claims_done(&write->contested);
+        write->taken = NULL;
+        write->has_claims = false;
+        FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
+                domain_claims_done(&change->domains);
+                if (has_new_content(change) &&
+                    domain_claims_read(change->asked.options, change->asked.name, &change->domains,
+                                       NULL) == -ENOMEM)
+                        return -ENOMEM;
+                write->has_claims |= change->domains.n_items > 0;
+        }
+        if (!write->has_claims)
+                return write_commit(write);
+
+        FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
+                FOREACH_IN_ARRAY (const DomainClaim, claim, change->domains.items,
+                                  change->domains.n_items) {
+                        const UnitWrite *rival = find_rival(write, claim, change->versions.set);
+
+                        if (rival)
+                                return refuse(write, rival, claim);
+                }
+        return api_call_scan(&write->call, (ApiScan){ range, take_claims, read_sets });
+}
+
+void write_put_domains(WriteCall *write, RegistryWrite *txn) {
+        if (write->has_claims)
+                registry_write_if_unchanged_since(txn, (RecordKey){ RECORD_DOMAINS }, "", "\xff",
+                                                  write->call.revision);
+        FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
+                const RecordKey key = { RECORD_DOMAINS, .unit = change->asked.name };
+
+                if (!has_new_content(change))
+                        continue;
+                if (change->domains.n_items > 0)
+                        registry_write_put(txn,
+                                           &(Record){ key, .domains.claims = change->domains });
+                else if (change->record.has_domains)
+                        registry_write_delete(txn, key);
+                change->record.has_domains = change->domains.n_items > 0;
+        }
+}

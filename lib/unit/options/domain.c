@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A domain ends up in the configuration of a proxy, and in the arguments of an ACME client. So it may
+ * have only characters that mean nothing to either. */
+
+#include "lib/unit/options/domain.h"
+
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/text.h"
+#include "lib/unit/options/endpoint.h"
+#include "lib/unit/unit-name.h"
+
+enum { HOST_MAX_BYTES = 253, PATH_MAX_BYTES = 200, DOMAINS_MAX = 100 /* of a unit */ };
+
+void domain_claims_done(DomainClaims *claims) {
+        FOREACH_IN_ARRAY (DomainClaim, claim, claims->items, claims->n_items) {
+                free_text(claim->domain);
+                free_text(claim->target);
+                free_text(claim->unit);
+        }
+        free(claims->items);
+        *claims = (DomainClaims){ 0 };
+}
+
+bool domain_is_used(const UnitFile *file) {
+        return file && unit_file_get_last(file, "X-Fleet", "Domain");
+}
+
+/* Checks the labels, and puts them into lower case. A last label of digits would be an IP address. */
+static bool normalize_host(char *host, size_t n_bytes) {
+        char label[ENDPOINT_LABEL_BYTES] = "";
+
+        for (size_t at = 0, n; at <= n_bytes; at += n + 1) {
+                n = strcspn(host + at, "./");
+                if (!endpoint_label(host + at, n, label) || strncasecmp(label, host + at, n) != 0)
+                        return false;
+                memcpy(host + at, label, n);
+        }
+        return n_bytes <= HOST_MAX_BYTES && label[strspn(label, "0123456789")] != '\0';
+}
+
+/* Checks the path, and removes a final slash. */
+static bool normalize_path(char *path) {
+        static const char allowed[] =
+                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~/";
+        const size_t n_bytes = strspn(path, allowed);
+
+        if (path[n_bytes] || n_bytes > PATH_MAX_BYTES || strstr(path, "//"))
+                return false;
+        if (n_bytes > 0 && path[n_bytes - 1] == '/')
+                path[n_bytes - 1] = '\0';
+        return true;
+}
+
+/* The port with the name http, else the first one for TCP; or NULL. */
+static const EndpointPort *choose_port(const EndpointPorts *ports) {
+        const EndpointPort *chosen = NULL;
+
+        FOREACH_IN_ARRAY (const EndpointPort, port, ports->items, ports->n_items)
+                if (!port->is_udp && (!chosen || streq(port->name, "http")))
+                        chosen = port;
+        return chosen;
+}
+
+/* A name that is made from the instance leads to that instance alone. In DNS, "_http" also stands for a
+ * port without a name. */
+static int add_claim(DomainClaims *claims, const char *domain, bool is_of_instance,
+                     const char *name, const EndpointPort *port) {
+        DomainClaim *claim = ARRAY_APPEND(claims->items, claims->n_items);
+        EndpointLabels labels;
+
+        if (!claim)
+                return -ENOMEM;
+        (void)endpoint_labels(name, &labels);
+        *claim = (DomainClaim){
+                strdup(domain),
+                text_format("_%s._tcp.%s%s%s", port && *port->name ? port->name : "http",
+                            is_of_instance ? labels.instance : "", is_of_instance ? "." : "",
+                            labels.name),
+                strdup(name),
+        };
+        return claim->domain && claim->target && claim->unit ? 0 : -ENOMEM;
+}
+
+static int add_word(DomainClaims *claims, const char *word, const char *name,
+                    const EndpointPort *port, Diag *diag) {
+        const bool has_instance = strstr(word, "%i") || strstr(word, "%n") || strstr(word, "%N");
+        _cleanup_(freep) char *domain = NULL;
+        size_t n_host_bytes;
+
+        if (name ? has_instance && unit_name_is_template(name) : strchr(word, '%') != NULL)
+                return 0;
+        if (specifier_expand(word, name, &domain) < 0)
+                return -ENOMEM;
+
+        n_host_bytes = strcspn(domain, "/");
+        if (!normalize_host(domain, n_host_bytes))
+                return diag_set(
+                        diag, -EINVAL,
+                        "Domain=%.80s: expected a host name such as shop.example.com, without https://, a port or a wildcard; write other alphabets in Punycode (xn--)",
+                        word);
+        if (!normalize_path(domain + n_host_bytes))
+                return diag_set(
+                        diag, -EINVAL,
+                        "Domain=%.80s: a path has at most %d letters, digits, single slashes and \"-._~\"",
+                        word, PATH_MAX_BYTES);
+        return name ? add_claim(claims, domain, has_instance && unit_name_is_instance(name), name,
+                                port)
+                    : 0;
+}
+
+int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag) {
+        const EndpointPort *port;
+        EndpointPorts ports;
+        size_t n_words = 0;
+        int r;
+
+        if (!domain_is_used(file))
+                return 0;
+        r = endpoint_ports_read(file, name, &ports, diag);
+        if (r < 0)
+                return r;
+        /* A Port= with specifiers is not among the ports of a template. */
+        port = choose_port(&ports);
+        if (!port && (!endpoint_has_ports(file) || (name && !unit_name_is_template(name))))
+                return diag_set(
+                        diag, -EINVAL,
+                        "Domain= needs the TCP port on which the unit serves HTTP: add a line such as Port=http:8080");
+
+        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "Domain") {
+                _cleanup_(freep) char *value = strdup(option->value);
+
+                r = value ? 0 : -ENOMEM;
+                for (char *rest = value, *word; r == 0 && (word = strsep(&rest, " \t\""));) {
+                        if (*word && ++n_words > DOMAINS_MAX)
+                                r = diag_set(diag, -EINVAL,
+                                             "Domain= has more than the maximum of %d names",
+                                             DOMAINS_MAX);
+                        else if (*word)
+                                r = add_word(claims, word, name, port, diag);
+                }
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+int domain_check(const UnitFile *file, const char *name, Diag *diag) {
+        _cleanup_(domain_claims_done) DomainClaims claims = { 0 };
+
+        return domain_claims_read(file, name, &claims, diag);
+}
+
+/* Units with one name in DNS share their endpoints, and so their domains. */
+const DomainClaim *domain_find_rival(const DomainClaims *claims, const DomainClaim *claim) {
+        EndpointLabels own, other;
+
+        (void)endpoint_labels(claim->unit, &own);
+        FOREACH_IN_ARRAY (const DomainClaim, rival, claims->items, claims->n_items)
+                if (streq(rival->domain, claim->domain) &&
+                    !(endpoint_labels(rival->unit, &other) && streq(other.name, own.name)))
+                        return rival;
+        return NULL;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Domain= in [X-Fleet]: the public names under which the entry (units/entry) serves a unit. */
+
+#include "lib/base/collections/strlist.h"
+#include "lib/unit/unit-file.h"
+
+/* One name of a unit. Strings are owned. */
+typedef struct DomainClaim {
+        const char
+                *domain; /* "shop.example.com" or "shop.example.com/api"; the host in lower case */
+        const char *target; /* the SRV name of its endpoints, before ".fleet.internal" */
+        const char *unit;
+} DomainClaim;
+
+/* A zeroed one is empty. */
+typedef struct DomainClaims {
+        DomainClaim *items; /* owned array */
+        size_t n_items;
+} DomainClaims;
+
+/* Free everything; it is empty afterwards. */
+void domain_claims_done(DomainClaims *claims);
+
+/* Does the file have Domain=, valid or not? */
+bool domain_is_used(const UnitFile *file);
+
+/* Check Domain= of the unit `name`, and append its claims. Values with specifiers are left out for a
+ * template. Returns 0, -ENOMEM, or -EINVAL with the reason in `diag`, which may be NULL. */
+int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag);
+
+/* Only check it. If `name` is NULL, values with specifiers are not checked. */
+int domain_check(const UnitFile *file, const char *name, Diag *diag);
+
+/* The first of `claims` that has the domain of `claim` for another service; or NULL. */
+const DomainClaim *domain_find_rival(const DomainClaims *claims, const DomainClaim *claim);
