@@ -235,24 +235,17 @@ static void check_podman(Findings *findings, const DoctorUnit *unit, const Docto
                              machine->name.text, podman_need_format(&file->podman, version, text));
 }
 
-static int compare_assignments(const void *a, const void *b) {
-        const DoctorAssignment *x = a, *y = b;
-
-        return strcmp(x->machine->id, y->machine->id) ?: strcmp(x->unit->name, y->unit->name);
-}
-
 /* The leader gives a reason for a global unit only if it fits on no machine at all. */
-static void check_left_out(Findings *findings, const DoctorView *view, DoctorUnit *unit) {
+static void check_left_out(Findings *findings, const DoctorView *view, const DoctorUnit *unit) {
         const DoctorFile *file = doctor_file(view, unit->record.file);
 
         if (unit->n_assignments == 0 || !file || !file->requirements || !file->requirements->global)
                 return;
         for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
-                const DoctorAssignment assignment = { machine, unit };
+                const RecordKey key = { RECORD_SCHEDULE, machine->id, unit->name };
 
                 if (!metadata_unmet_key(&machine->record.metadata, file->requirements) &&
-                    !bsearch(&assignment, view->assignments, view->n_assignments,
-                             sizeof(assignment), compare_assignments))
+                    !doctor_assignment(view, &key))
                         check_podman(findings, unit, file, machine, "does not run on");
         }
 }

@@ -134,7 +134,6 @@ typedef struct DoctorView {
         HashMap locks;
         DoctorAssignment *assignments; /* owned; by machine, then unit */
         size_t n_assignments;
-        size_t i_assignment;  /* the assignment at which the search for the next state begins */
         DoctorStray *strays;  /* owned */
         size_t n_strays;      /* stored ones, at most DOCTOR_FINDINGS_MAX */
         size_t n_more_strays; /* further ones, only counted */
@@ -181,6 +180,9 @@ static inline DoctorUnit *doctor_unit(const DoctorView *view, const char *name) 
 static inline DoctorFile *doctor_file(const DoctorView *view, const char *hash) {
         return (DoctorFile *)hash_map_get(&view->files, hash);
 }
+
+/* The assignment of the key's unit on its machine, or NULL. */
+DoctorAssignment *doctor_assignment(const DoctorView *view, const RecordKey *key);
 
 /* Does this machine have a record? */
 static inline bool doctor_is_present(const DoctorView *view, const char *id) {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Stores what a doctor run reads. States come in the same order as the assignments, so they are joined
- * as they arrive. */
+/* Stores what a doctor run reads. */
 
 #include <assert.h>
 
@@ -28,22 +27,11 @@ void doctor_view_init(DoctorView *view, const char *machine, uint64_t seed) {
 
 /* Each entry of the view's maps is one allocation that begins with its node and ends with its key.
  * Returns the entry with this key, zeroed if it is new; NULL if out of memory. */
-static void *entry_get(HashMap *map, const char *key, size_t n_entry_bytes, size_t key_offset) {
-        HashNode *node = hash_map_get(map, key);
-        size_t n_key_bytes = strlen(key) + 1;
-
-        if (node)
-                return node;
-
-        node = calloc(1, n_entry_bytes + n_key_bytes);
-        if (node &&
-            hash_map_put(map, node, memcpy((char *)node + key_offset, key, n_key_bytes)) < 0)
-                free(TAKE(node));
-        return node;
+static void *entry_get(HashMap *map, const char *key, size_t key_offset) {
+        return hash_map_get(map, key) ?: hash_map_put_new(map, key, key_offset);
 }
 
-#define ENTRY_GET(Type, member, map, key) \
-        ((Type *)entry_get(map, key, sizeof(Type), offsetof(Type, member)))
+#define ENTRY_GET(Type, member, map, key) ((Type *)entry_get(map, key, offsetof(Type, member)))
 
 static void entries_free(HashMap *map) {
         for (HashNode *node = hash_map_first(map), *next; node; node = next) {
@@ -331,19 +319,26 @@ static int compare_assignment(const DoctorAssignment *assignment, const RecordKe
                        ?: strcmp(assignment->unit->name, key->unit);
 }
 
+static bool assignment_is_before(const void *assignment, const void *key) {
+        return compare_assignment(assignment, key) < 0;
+}
+
+DoctorAssignment *doctor_assignment(const DoctorView *view, const RecordKey *key) {
+        const size_t i = sorted_position(key, view->assignments, view->n_assignments,
+                                         sizeof(DoctorAssignment), assignment_is_before);
+
+        if (i == view->n_assignments || compare_assignment(&view->assignments[i], key) != 0)
+                return NULL;
+        return &view->assignments[i];
+}
+
 static int apply_state(DoctorView *view, const Record *record) {
-        DoctorAssignment *assignment;
+        DoctorAssignment *assignment = doctor_assignment(view, &record->key);
 
         if (secret_list_find_outdated(&view->secrets, &record->state.secrets,
                                       &view->outdated_secrets) < 0)
                 return -ENOMEM;
-        while (view->i_assignment < view->n_assignments &&
-               compare_assignment(&view->assignments[view->i_assignment], &record->key) < 0)
-                view->i_assignment++;
-        assignment = view->i_assignment < view->n_assignments
-                             ? &view->assignments[view->i_assignment]
-                             : NULL;
-        if (!assignment || compare_assignment(assignment, &record->key) != 0) {
+        if (!assignment) {
                 bool is_there = doctor_is_present(view, record->key.machine);
 
                 if (is_there && record->state.is_differing)
@@ -358,19 +353,13 @@ static int apply_state(DoctorView *view, const Record *record) {
         return state_record_copy(&record->state, &assignment->state);
 }
 
-static bool assignment_is_before(const void *assignment, const void *key) {
-        return compare_assignment(assignment, key) < 0;
-}
-
 /* The state of a copy without an assignment is not kept, and has been reported. */
 static int apply_endpoint(DoctorView *view, const Record *record) {
-        const size_t i = sorted_position(&record->key, view->assignments, view->n_assignments,
-                                         sizeof(DoctorAssignment), assignment_is_before);
-        DoctorAssignment *assignment = i < view->n_assignments ? &view->assignments[i] : NULL;
+        DoctorAssignment *assignment = doctor_assignment(view, &record->key);
 
         if (record->lease == 0)
                 return view_stray(view, record, "it is on no machine's lease", false);
-        if (!assignment || compare_assignment(assignment, &record->key) != 0)
+        if (!assignment)
                 return 0;
         assignment->has_endpoint = true;
         if (assignment->state.endpoint != endpoint_record_digest(&record->endpoint))
@@ -389,8 +378,7 @@ static int apply_lock(DoctorView *view, const Record *record) {
 }
 
 static int apply_own_lock(DoctorView *view, const Record *record) {
-        HashNode *node = hash_map_get(&view->locks, record->key.unit);
-        DoctorLock *lock = node ? container_of(node, DoctorLock, node) : NULL;
+        DoctorLock *lock = (DoctorLock *)hash_map_get(&view->locks, record->key.unit);
 
         if (!lock || !lock->machine || !streq(lock->machine, record->key.machine))
                 return view_stray(
