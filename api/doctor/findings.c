@@ -16,21 +16,10 @@ void findings_begin(Findings *findings, const char *check) {
         findings->n_problems = 0;
 }
 
-static void add_finding(Findings *findings, const Finding *finding) {
-        DoctorOutcome *outcome = findings->outcome;
-        Finding *added = ARRAY_APPEND(outcome->findings, outcome->n_findings);
-
-        if (!added) {
-                findings->error = -ENOMEM;
-                return;
-        }
-        added->is_note = finding->is_note;
-        if (text_copy(findings->check, &added->check) < 0 ||
-            text_copy(finding->what, &added->what) < 0 ||
-            text_copy(finding->subject, &added->subject) < 0 ||
-            text_copy(finding->name, &added->name) < 0 ||
-            text_copy(finding->remedy, &added->remedy) < 0)
-                findings->error = -ENOMEM;
+/* After a failure, nothing more is added. */
+static void add_finding(Findings *findings, Finding finding) {
+        finding.check = findings->check;
+        findings->error = findings->error ?: doctor_outcome_add(findings->outcome, &finding);
 }
 
 /* NULL unless the subject is a machine with a known host name: then its whole ID says more. */
@@ -62,12 +51,11 @@ void findings_add(Findings *findings, const char *subject, const char *remedy, c
         va_end(arguments);
         if (!what)
                 findings->error = -ENOMEM;
-        if (findings->error == 0)
-                add_finding(findings, &(Finding){ .subject = subject,
-                                                  .name = subject_name(findings, subject),
-                                                  .what = what,
-                                                  .remedy = remedy,
-                                                  .is_note = !remedy });
+        add_finding(findings, (Finding){ .subject = subject,
+                                         .name = subject_name(findings, subject),
+                                         .what = what,
+                                         .remedy = remedy,
+                                         .is_note = !remedy });
 }
 
 void findings_end(Findings *findings, const char *format, ...) {
@@ -75,12 +63,12 @@ void findings_end(Findings *findings, const char *format, ...) {
         CheckResult *added;
         va_list arguments;
 
-        if (findings->n_more > 0 && findings->error == 0) {
+        if (findings->n_more > 0) {
                 char more[64];
 
                 (void)snprintf(more, sizeof(more), "%zu more finding%s of this kind",
                                PLURAL(findings->n_more));
-                add_finding(findings, &(Finding){ .what = more, .is_note = true });
+                add_finding(findings, (Finding){ .what = more, .is_note = true });
         }
         added = findings->error == 0 ? ARRAY_APPEND(outcome->checks, outcome->n_checks) : NULL;
         if (!added) {

@@ -214,6 +214,10 @@ const Schema doctor_outcome_schema = { SCHEMA(DoctorOutcome, outcome_fields),
                                        LINKS({ "checks", .element = &check_schema },
                                              { "findings", .element = &finding_schema }) };
 
+int doctor_outcome_add(DoctorOutcome *outcome, const Finding *finding) {
+        return schema_add_copy(&finding_schema, finding, &outcome->findings, &outcome->n_findings);
+}
+
 /* GET and PUT versions */
 
 static const Field version_fields[] = {

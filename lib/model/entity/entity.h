@@ -234,6 +234,9 @@ typedef struct DoctorOutcome {
 } DoctorOutcome;
 DECLARE_ENTITY(DoctorOutcome, doctor_outcome)
 
+/* Append a copy of the finding. Returns 0 or -ENOMEM. */
+int doctor_outcome_add(DoctorOutcome *outcome, const Finding *finding);
+
 /* The answer to GET removals/MACHINE (docs/api.md): what the cluster would lose with a machine. */
 
 enum { REMOVAL_UNITS_MAX = 16 /* that are named */ };

@@ -85,21 +85,18 @@ static Refusal *find(const Refusals *refusals, const char *unit) {
 }
 
 int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, const char *why) {
-        Refusal refusal = { .unit = strdup(unit), .why = strdup(why), .generation = generation };
-        Refusal *place = find(refusals, unit);
-        int r = refusal.unit && refusal.why ? 0 : -ENOMEM;
+        const Refusal refusal = { unit, why, generation };
+        Refusal *former = find(refusals, unit), copy;
 
-        if (r == 0 && !place && refusals->n_entries >= REFUSALS_MAX)
-                r = -ENOSPC;
-        if (r == 0 && !place && !(place = ARRAY_APPEND(refusals->entries, refusals->n_entries)))
-                r = -ENOMEM;
-        if (r < 0) {
-                schema_done(&refusal_schema, &refusal);
-                return r;
-        }
-
-        schema_done(&refusal_schema, place);
-        *place = refusal;
+        if (!former && refusals->n_entries >= REFUSALS_MAX)
+                return -ENOSPC;
+        if (!former)
+                return schema_add_copy(&refusal_schema, &refusal, &refusals->entries,
+                                       &refusals->n_entries);
+        if (schema_copy(&refusal_schema, &refusal, &copy) < 0)
+                return -ENOMEM;
+        schema_done(&refusal_schema, former);
+        *former = copy;
         return 0;
 }
 

@@ -173,14 +173,11 @@ const char *releases_home(const ReleasesRecord *record, const char *unit) {
 
 int releases_note_home(ReleasesRecord *record, const char *unit, const char *machine) {
         const char *old = find_home_entry(record, unit);
-        _cleanup_(freep) const char *copy = NULL;
 
         if (!old && record->homes.n_items >= RELEASES_HOMES_MAX)
                 old = record->homes.items[0];
-        if (text_copy(old, &copy) < 0)
-                return -ENOMEM;
-        if (copy)
-                strlist_remove(&record->homes, copy);
+        if (old)
+                strlist_remove(&record->homes, old);
         return strlist_addf(&record->homes, "%s %s", unit, machine);
 }
 
