@@ -159,11 +159,18 @@ static bool rule_matches(const AccessRule *rule, const HttpPeer *peer) {
         return rule->kind == HTTP_PEER_ANONYMOUS || streq(rule->name, peer->name);
 }
 
-/* `role` is what the client has without any rule. */
-static Role apply_rules(const Access *access, const HttpPeer *peer, Role role) {
+Role access_role_with_keys(const Access *access, const KeyTable *keys, const HttpPeer *peer) {
+        Role role = ROLE_NONE;
+
         if (peer->kind == HTTP_PEER_UNKNOWN)
                 return ROLE_NONE;
-        if (peer->kind == HTTP_PEER_OWNER || (access->is_open && peer->kind != HTTP_PEER_CERT))
+        if (peer->kind == HTTP_PEER_CERT) {
+                const KnownKey *key = key_table_find(keys, peer->fingerprint);
+
+                if (access->is_broken || key_table_refusal(keys, peer->fingerprint))
+                        return ROLE_NONE;
+                role = key ? key->role : ROLE_NONE;
+        } else if (peer->kind == HTTP_PEER_OWNER || access->is_open)
                 return ROLE_ADMIN;
 
         FOREACH_IN_ARRAY (const AccessRule, rule, access->rules, access->n_rules) {
@@ -174,21 +181,6 @@ static Role apply_rules(const Access *access, const HttpPeer *peer, Role role) {
                 role = rule->role > role ? rule->role : role;
         }
         return role;
-}
-
-Role access_role(const Access *access, const HttpPeer *peer) {
-        return apply_rules(access, peer, ROLE_NONE);
-}
-
-Role access_role_with_keys(const Access *access, const KeyTable *keys, const HttpPeer *peer) {
-        const KnownKey *key;
-
-        if (peer->kind != HTTP_PEER_CERT)
-                return access_role(access, peer);
-        if (access->is_broken || key_table_refusal(keys, peer->fingerprint))
-                return ROLE_NONE;
-        key = key_table_find(keys, peer->fingerprint);
-        return apply_rules(access, peer, key ? key->role : ROLE_NONE);
 }
 
 const char *access_user(const HttpPeer *peer, char ret_text[static ACCESS_USER_BYTES]) {

@@ -35,11 +35,9 @@ void access_done(Access *access);
 /* Hash the rules, regardless of their order and of comments. Returns 0 or -ENOMEM. */
 int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]);
 
-/* The highest role of the rules that match the client; but none if one of them says so. */
-Role access_role(const Access *access, const HttpPeer *peer);
-
-/* Like access_role(), but the role that the cluster has recorded for the client's key counts as one
- * more rule. A client whose key the table refuses has no role. */
+/* The highest role of the rules that match the client; but none if one of them says so. The role that
+ * the cluster has recorded for the client's key counts as one more rule. A client whose key the table
+ * refuses has no role. */
 Role access_role_with_keys(const Access *access, const KeyTable *keys, const HttpPeer *peer);
 
 /* Write "cert:anna", "user:ben" or "anonymous", and return `ret_text`. */

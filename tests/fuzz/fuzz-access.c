@@ -35,11 +35,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         if (parse(&access, "", data, n_bytes, "") < 0)
                 return 0;
 
-        fuzz_require(access_role(&access, &(HttpPeer){ .kind = HTTP_PEER_OWNER }) == ROLE_ADMIN,
+        fuzz_require(access_role_with_keys(&access, &(KeyTable){ 0 },
+                                           &(HttpPeer){ .kind = HTTP_PEER_OWNER }) == ROLE_ADMIN,
                      "root is an admin");
-        fuzz_require(access_role(&access, &(HttpPeer){ .kind = HTTP_PEER_UID }) == ROLE_NONE,
+        fuzz_require(access_role_with_keys(&access, &(KeyTable){ 0 },
+                                           &(HttpPeer){ .kind = HTTP_PEER_UID }) == ROLE_NONE,
                      "a user who could not be looked up has no role");
-        fuzz_require(access_role(&access, &anna) == ROLE_NONE ||
+        fuzz_require(access_role_with_keys(&access, &(KeyTable){ 0 }, &anna) == ROLE_NONE ||
                              memmem(data, n_bytes, name, strlen(name)) ||
                              memmem(data, n_bytes, group, strlen(group)),
                      "only those who are named have a role");
@@ -47,7 +49,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         fuzz_require(parse(&first, "cert:anna none", data, n_bytes, "") == 0 &&
                              parse(&last, "", data, n_bytes, "cert:anna none") == 0,
                      "lines are independent");
-        fuzz_require(access_role(&last, &anna) == ROLE_NONE, "none beats every other line");
+        fuzz_require(access_role_with_keys(&last, &(KeyTable){ 0 }, &anna) == ROLE_NONE,
+                     "none beats every other line");
         fuzz_require(access_hash(&first, hashes[0]) == 0 && access_hash(&last, hashes[1]) == 0 &&
                              streq(hashes[0], hashes[1]),
                      "the order does not matter");

@@ -48,7 +48,9 @@ START_TEST(test_rules_give_roles) {
                 _cleanup_(access_done) Access access = { 0 };
 
                 ck_assert_int_eq(parse(&access, rows[i].text, NULL), 0);
-                ck_assert_msg(access_role(&access, &peer) == rows[i].role, "%s", rows[i].text);
+                ck_assert_msg(access_role_with_keys(&access, &(KeyTable){ 0 }, &peer) ==
+                                      rows[i].role,
+                              "%s", rows[i].text);
         }
 }
 END_TEST
