@@ -111,10 +111,11 @@ static int append_store(Buf *out, const Api *api) {
         return r;
 }
 
-static void reply_metrics(Api *api, HttpExchange *exchange) {
+void api_reply_metrics(Api *api, HttpExchange *exchange) {
         _cleanup_(buf_done) Buf body = buf_make(METRICS_MAX_BYTES);
         int r = append_requests(&body, api);
 
+        http_exchange_set_tag(exchange, API_CLASS_METRICS);
         if (r == 0)
                 r = append_store(&body, api);
         if (r == 0 && api->options.metrics)
@@ -127,12 +128,7 @@ static void reply_metrics(Api *api, HttpExchange *exchange) {
 }
 
 void api_metrics(Api *api, HttpExchange *exchange) {
-        reply_metrics(api, exchange);
+        api_reply_metrics(api, exchange);
         /* For the next scrape: this one must not wait for the store. */
         store_space_refresh(registry_store(api->registry), METRICS_SPACE_AGE_US);
-}
-
-void api_reply_metrics(Api *api, HttpExchange *exchange) {
-        http_exchange_set_tag(exchange, API_CLASS_METRICS);
-        reply_metrics(api, exchange);
 }

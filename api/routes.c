@@ -152,7 +152,6 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
         ApiCall *call = NULL;
 
         if (streq(path, "/metrics")) {
-                http_exchange_set_tag(exchange, API_CLASS_METRICS);
                 api_metrics(api, exchange);
                 return;
         }

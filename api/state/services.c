@@ -63,9 +63,7 @@ static void services_done(ApiCall *call) {
 }
 
 static Sum *sum_find(ApiCall *call, const char *unit) {
-        HashNode *node = hash_map_get(&services_of(call)->sums, service_name(unit).text);
-
-        return node ? container_of(node, Sum, node) : NULL;
+        return (Sum *)hash_map_get(&services_of(call)->sums, service_name(unit).text);
 }
 
 static Sum *sum_at(ApiCall *call, size_t i) {
@@ -114,12 +112,9 @@ static int count_version(ServiceEntry *entry, const char *hash, uint64_t n_copie
                 i++;
         if (i == SERVICE_VERSIONS_MAX)
                 return 0;
-        if (i == entry->n_versions) {
-                if (ARRAY_RESERVE(entry->versions, i + 1) < 0)
-                        return -ENOMEM;
-                entry->versions[entry->n_versions++] = (ServiceVersion){ 0 };
-                memcpy(entry->versions[i].hash, hash, UNIT_HASH_BYTES);
-        }
+        if (i == entry->n_versions && !ARRAY_APPEND(entry->versions, entry->n_versions))
+                return -ENOMEM;
+        memcpy(entry->versions[i].hash, hash, UNIT_HASH_BYTES);
         entry->versions[i].n_copies += n_copies;
         return 0;
 }
@@ -218,14 +213,8 @@ static Sum *sum_get(ApiCall *call, const char *unit) {
 
         if (sum)
                 return sum;
-        sum = calloc(1, sizeof(*sum));
-        if (sum && text_copy(service_name(unit).text, &sum->entry.name) == 0 &&
-            hash_map_put(&services_of(call)->sums, &sum->node, sum->entry.name) == 0)
-                return sum;
-        if (sum)
-                free_text(sum->entry.name);
-        free(sum);
-        return NULL;
+        sum = hash_map_put_new(&services_of(call)->sums, service_name(unit).text, sizeof(*sum));
+        return sum && text_copy(sum->node.key, &sum->entry.name) == 0 ? sum : NULL;
 }
 
 static int take_sample(Sum *sum, const Record *record) {
