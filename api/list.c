@@ -185,11 +185,6 @@ UnitState list_state_of(const Record *record) {
         };
 }
 
-bool operation_key_is_drain(const RecordKey *key) {
-        return key->kind == RECORD_OPERATION &&
-               operation_verb_from_string(key->unit) == OPERATION_DRAIN;
-}
-
 void list_bound_states(const char *after, char ret_until[static 3]) {
         *ret_until = '\0';
         for (const char *digit = "0123456789abcde"; after && *digit && !*ret_until; digit++) {

@@ -87,9 +87,6 @@ UnitState list_state_of(const Record *record);
  * if `after` is NULL. */
 void list_bound_states(const char *after, char ret_until[static 3]);
 
-/* Is it the key of a drain operation? */
-bool operation_key_is_drain(const RecordKey *key);
-
 /* The machine of a unit, or NULL. One that it is removed from counts until it has stopped there. */
 const char *list_machine_of(const PlacementRecord *placement);
 

@@ -448,7 +448,7 @@ static int cluster_apply_placement(Cluster *cluster, const Record *record) {
 static int cluster_apply_operation(Cluster *cluster, const Record *record) {
         ClusterMachine *machine;
 
-        if (operation_verb_from_string(record->key.unit) != OPERATION_DRAIN)
+        if (!operation_key_is_drain(&record->key))
                 return 0;
 
         machine = cluster_machine(cluster, record->key.machine);

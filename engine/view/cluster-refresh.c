@@ -109,8 +109,7 @@ int cluster_refresh(Cluster *cluster, const Record *record) {
         if (kind == RECORD_FILE)
                 return refresh_file(cluster, record);
         if (kind == RECORD_MACHINE || kind == RECORD_METADATA ||
-            (kind == RECORD_OPERATION &&
-             operation_verb_from_string(record->key.unit) == OPERATION_DRAIN))
+            operation_key_is_drain(&record->key))
                 return refresh_machine(cluster, record);
         return 0;
 }

@@ -82,8 +82,7 @@ Event event_of_record(const Record *record) {
         };
         Event event = { .kind = EVENT_UNKNOWN };
 
-        if (record->key.kind == RECORD_OPERATION &&
-            operation_verb_from_string(record->key.unit) == OPERATION_DRAIN)
+        if (operation_key_is_drain(&record->key))
                 return of_drain(record);
         if (record->is_deleted)
                 event.kind = deletions[record->key.kind];

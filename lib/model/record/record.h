@@ -434,6 +434,12 @@ typedef struct RecordKey {
         const char *dns_name;
 } RecordKey;
 
+/* Is it the key of a drain operation? */
+static inline bool operation_key_is_drain(const RecordKey *key) {
+        return key->kind == RECORD_OPERATION &&
+               operation_verb_from_string(key->unit) == OPERATION_DRAIN;
+}
+
 /* A record that was read, or is to be written. Everything is borrowed: in a callback, until that
  * returns. */
 typedef struct Record {
