@@ -256,11 +256,10 @@ static int apply_file(DoctorView *view, const Record *record) {
         file->podman = podman_need(parsed);
         if (file->podman.version && requirements_new(&file->requirements, parsed, NULL) < 0)
                 return -ENOMEM;
-        for (size_t i = 0; i < parsed->n_options; i++) {
+        FOREACH_OPTION (option, parsed, "X-Fleet", "File") {
                 AttachedFile attached;
 
-                if (!attached_is_option(&parsed->options[i]) ||
-                    attached_read(&parsed->options[i], &attached, NULL) < 0 ||
+                if (attached_read(option, &attached, NULL) < 0 ||
                     hash_map_get(&view->blobs, attached.hash))
                         continue;
                 file->lacks = strndup(attached.name, attached.n_name_bytes);

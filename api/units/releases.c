@@ -148,9 +148,8 @@ static int add_text(RegistryWrite *txn, ReleaseContent *first) {
                 if (streq(earlier->file, content->file))
                         return 1;
         strlist_done(&content->files);
-        for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                if (attached_is_option(&file->options[i]) &&
-                    attached_read(&file->options[i], &attached, NULL) == 0)
+        FOREACH_OPTION (option, file, "X-Fleet", "File")
+                if (r == 0 && attached_read(option, &attached, NULL) == 0)
                         r = strlist_add(&content->files, attached.hash);
         registry_write_put(txn, &(Record){ { RECORD_BLOB, .unit = content->file },
                                            .text = text.data,

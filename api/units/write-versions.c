@@ -188,17 +188,13 @@ static int change_set(UnitWrite *change) {
 /* Adds the new content to the versions. */
 static int add_content(UnitWrite *change, uint64_t now_s) {
         Version version = { .by = change->asked.by, .at_s = now_s };
-        const UnitFile *file = change->asked.options;
+        AttachedFile attached;
         int r = 0;
 
         memcpy(version.file, change->record.file, sizeof(version.file));
-        for (size_t i = 0; i < file->n_options && r == 0; i++) {
-                AttachedFile attached;
-
-                if (attached_is_option(&file->options[i]) &&
-                    attached_read(&file->options[i], &attached, NULL) == 0)
+        FOREACH_OPTION (option, change->asked.options, "X-Fleet", "File")
+                if (r == 0 && attached_read(option, &attached, NULL) == 0)
                         r = strlist_add(&version.files, attached.hash);
-        }
         if (r == 0)
                 r = versions_record_add(&change->versions, &version);
         strlist_done(&version.files);
