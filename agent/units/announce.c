@@ -22,6 +22,7 @@
 
 #include "agent/core/state.h"
 #include "agent/units/units.h"
+#include "lib/base/address.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/unit/active-state.h"
@@ -84,16 +85,10 @@ DEFINE_UNIT_OBJECT(announcement, Announcement, announce_feature)
 
 /* Announcing */
 
-static bool is_ip_address(const char *text) {
-        struct in6_addr address;
-
-        return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1;
-}
-
 void agent_set_address(Agent *agent, const char *address, const char *hostname) {
         Announcer *announcer = announcer_of(agent);
 
-        address = address && is_ip_address(address) ? address : "";
+        address = address && address_is_numeric(address) ? address : "";
         hostname = hostname ?: "";
         if (streq(announcer->address, address) && streq(announcer->hostname, hostname))
                 return;

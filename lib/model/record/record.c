@@ -5,9 +5,9 @@
 
 #include "lib/model/record/record.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 
+#include "lib/base/address.h"
 #include "lib/base/text.h"
 #include "lib/model/health.h"
 #include "lib/model/json/fields.h"
@@ -175,10 +175,8 @@ const char *state_record_reason(const StateRecord *record) {
 
 static int endpoint_finish(void *value, Diag *diag) {
         const EndpointRecord *record = value;
-        struct in6_addr address;
 
-        if (inet_pton(AF_INET, record->address, &address) != 1 &&
-            inet_pton(AF_INET6, record->address, &address) != 1)
+        if (!address_is_numeric(record->address))
                 return diag_set(diag, -EBADMSG, "\"address\" must be an IP address");
         for (size_t i = 0; i < record->n_ports; i++)
                 if (record->ports[i].number == 0 || record->ports[i].number > UINT16_MAX)
