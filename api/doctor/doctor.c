@@ -147,19 +147,17 @@ static int doctor_end(DoctorCall *doctor, int status) {
         return 0;
 }
 
-static int doctor_reply(ApiCall *call) {
+static int on_members(ApiCall *call) {
         DoctorCall *doctor = doctor_of(call);
 
-        if (doctor->is_replicated) {
-                doctor->view.quorum = api_call_quorum(call);
-                doctor->view.cluster = api_call_cluster(call);
-        }
+        doctor->view.quorum = api_call_quorum(call);
+        doctor->view.cluster = api_call_cluster(call);
         return doctor_end(doctor, 0);
 }
 
 static int doctor_finish(ApiCall *call) {
-        return doctor_of(call)->is_replicated ? api_call_read_members(call, doctor_reply)
-                                              : doctor_reply(call);
+        return doctor_of(call)->is_replicated ? api_call_read_members(call, on_members)
+                                              : doctor_end(doctor_of(call), 0);
 }
 
 /* If checkup/ask cannot be written, for instance because the store is full, that is a finding. */
