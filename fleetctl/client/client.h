@@ -284,12 +284,10 @@ int client_select(Client *client, Selection selection, Page *units, Page *states
 /* Each of the following calls makes one request. The caller calls page_done(), even after an error.
  * A page has `next_page_token` if more pages follow. States come with their facts. */
 
-/* The state of a unit on the machine with this ID, if there is one. */
+/* The state of a unit on the machine with this ID, if there is one. With NULL, the first states of the
+ * unit, or of the instances of a template. */
 int client_get_state_on(Client *client, const char *unit, const char *machine, Page *ret_page,
                         Diag *diag);
-
-/* The first states of a unit, or of the instances of a template. */
-int client_get_first_states(Client *client, const char *unit, Page *ret_page, Diag *diag);
 
 /* The first instances of a template. */
 int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);

@@ -123,10 +123,6 @@ int client_get_state_on(Client *client, const char *unit, const char *machine, P
         return read_part(client, "state", unit, machine, ret_page, diag);
 }
 
-int client_get_first_states(Client *client, const char *unit, Page *ret_page, Diag *diag) {
-        return read_part(client, "state", unit, NULL, ret_page, diag);
-}
-
 int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag) {
         return read_part(client, "units", template, NULL, ret_page, diag);
 }

@@ -12,6 +12,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/why/evidence.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/model/record/history.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -49,14 +50,6 @@ static void evidence_done(Evidence *evidence) {
 
 /* --- the history */
 
-static int compare_events(const void *left, const void *right) {
-        const Event *a = left, *b = right;
-
-        if (a->at_ms != b->at_ms)
-                return a->at_ms < b->at_ms ? -1 : 1;
-        return (a->revision > b->revision) - (a->revision < b->revision);
-}
-
 /* Adds to the events that were read before. A failure becomes a line of the answer. */
 static void read_history(Client *client, const HistoryQuery *query, Evidence *evidence) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
@@ -72,7 +65,7 @@ static void read_history(Client *client, const HistoryQuery *query, Evidence *ev
         for (size_t i = 0; i < page.n_events; i++)
                 *XARRAY_APPEND(all->events, all->n_events) = page.events[i];
         page.n_events = 0;
-        qsort(all->events, all->n_events, sizeof(Event), compare_events);
+        qsort(all->events, all->n_events, sizeof(Event), history_event_compare);
 }
 
 /* Several queries, lest the many states push out the last request. */
@@ -151,12 +144,8 @@ static void read_file(Client *client, const char *machine, Evidence *evidence) {
 
 static int read_states(Client *client, Evidence *evidence, Diag *diag) {
         const char *machine = evidence->only ?: evidence->unit.machine_id;
-        int r;
+        int r = client_get_state_on(client, evidence->name, machine, &evidence->states, diag);
 
-        if (machine)
-                r = client_get_state_on(client, evidence->name, machine, &evidence->states, diag);
-        else
-                r = client_get_first_states(client, evidence->name, &evidence->states, diag);
         if (r == 0 && unit_name_is_template(evidence->name))
                 r = client_get_first_instances(client, evidence->name, &evidence->instances, diag);
         evidence->has_more = evidence->states.next_page_token ||
