@@ -301,6 +301,7 @@ static void group_add(Overview *overview, const Picture *picture, OverviewUnit *
                 group_count(group, picture, &units[i]);
                 group->n_outdated += is_outdated(picture, &units[i], former);
         }
+        group->units = overview->members + (units - overview->units);
         group->name = xstrdup(service_name(units->name).text);
         group->label = xformat("%.*s%s%s %zu/%zu", (int)parts.prefix_bytes, parts.prefix,
                                shows_suffix ? "." : "", shows_suffix ? parts.suffix : "",
@@ -311,7 +312,8 @@ static void group_add(Overview *overview, const Picture *picture, OverviewUnit *
 static void groups_make(Overview *overview, const Picture *picture) {
         OverviewUnit *units = overview->units;
 
-        overview->groups = xcalloc(overview->n_units + 1, sizeof(OverviewGroup));
+        overview->groups = xcalloc(overview->n_units, sizeof(OverviewGroup));
+        overview->members = xcalloc(overview->n_units, sizeof(const OverviewUnit *));
         qsort(units, overview->n_units, sizeof(*units), compare_templates);
         for (size_t begin = 0, end = 0; begin < overview->n_units; begin = end) {
                 while (end < overview->n_units &&
@@ -340,16 +342,8 @@ static int compare_groups(const void *first, const void *second) {
  * rows, and sorts the rest. */
 static void groups_select(Overview *overview) {
         OverviewGroup *groups = overview->groups;
-        size_t n_kept = 0, n_given = 0;
+        size_t n_kept = 0;
 
-        overview->members = xcalloc(overview->n_units + 1, sizeof(const OverviewUnit *));
-        for (size_t i = 0; i < overview->n_units; i++)
-                groups[overview->units[i].group].n_units++;
-        for (size_t i = 0; i < overview->n_groups; i++) {
-                groups[i].units = overview->members + n_given;
-                n_given += groups[i].n_units;
-                groups[i].n_units = 0;
-        }
         for (size_t i = 0; i < overview->n_units; i++) {
                 OverviewGroup *group = &groups[overview->units[i].group];
 

@@ -61,20 +61,22 @@ void picture_done(Picture *picture) {
         }
 }
 
-/* Drops the entry of the event's object, and stores the event instead if the object still exists. */
-static void picture_set(Picture *picture, PicturePart part, Event *event, bool exists) {
+/* Drops the entry of the event's object, and stores the event instead if the object still exists.
+ * Returns the new entry, or NULL. */
+static Entry *picture_set(Picture *picture, PicturePart part, Event *event, bool exists) {
         Entry *entry = entry_find(picture, part, event->unit, event->machine);
         char key[KEY_BYTES];
 
         if (entry)
                 entry_free(&picture->parts[part], entry);
         if (!exists)
-                return;
+                return NULL;
 
         key_make(key, part, event->unit, event->machine);
         entry = must_have(hash_map_put_new(&picture->parts[part], key, sizeof(*entry)));
         entry->event = *event;
         *event = (Event){ 0 };
+        return entry;
 }
 
 const PictureUpdate *picture_update(const Event *request) {
@@ -84,14 +86,12 @@ const PictureUpdate *picture_update(const Event *request) {
 static void picture_set_request(Picture *picture, Event *event) {
         const Event *before = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
         PictureUpdate update = before ? *picture_update(before) : (PictureUpdate){ 0 };
-        const char *unit = event->unit; /* the picture takes the string */
 
         if (before && before->hash && !streq_optional(before->hash, event->hash)) {
                 update = (PictureUpdate){ event->revision, event->generation };
                 (void)snprintf(update.former, sizeof(update.former), "%s", before->hash);
         }
-        picture_set(picture, PICTURE_UNITS, event, true);
-        entry_find(picture, PICTURE_UNITS, unit, NULL)->update = update;
+        picture_set(picture, PICTURE_UNITS, event, true)->update = update;
 }
 
 /* A host name that two machines have had stays shared: earlier news may be about either. */
@@ -109,9 +109,8 @@ static void picture_note_hostname(Picture *picture, const char *hostname, const 
 static void picture_set_machine(Picture *picture, Event *event) {
         const char *machine = event->machine, *hostname = event->hostname;
 
-        picture_set(picture, PICTURE_MACHINES, event, true);
-        entry_find(picture, PICTURE_MACHINES, NULL, machine)->name = machine_name(machine, hostname,
-                                                                                  true);
+        picture_set(picture, PICTURE_MACHINES, event, true)->name = machine_name(machine, hostname,
+                                                                                 true);
         if (hostname)
                 picture_note_hostname(picture, hostname, machine);
 }

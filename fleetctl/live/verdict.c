@@ -44,8 +44,8 @@ Verdict verdict_of_health(HealthVerdict health, const char *word) {
         return (Verdict){ GROUP_UNSETTLED, word };
 }
 
-static Expectation expectation_of(const Picture *picture, const Event *request,
-                                  const Event *state) {
+static Expectation expectation_of(const Picture *picture, const Event *state) {
+        const Event *request = picture_find(picture, PICTURE_UNITS, state->unit, NULL);
         const Event *job = picture_find(picture, PICTURE_JOBS, state->unit, NULL);
 
         if (!request || !streq(request->desired, "launched"))
@@ -67,14 +67,13 @@ static Verdict verdict_of_up(const Event *state, HealthVerdict health) {
 }
 
 HealthVerdict verdict_health(const Picture *picture, const Event *state) {
-        const Event *request = picture_find(picture, PICTURE_UNITS, state->unit, NULL);
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
                                      .waits = state->waits,
                                      .why = state->why,
                                      .fell = state->fell };
 
-        return health_judge(&record, expectation_of(picture, request, state));
+        return health_judge(&record, expectation_of(picture, state));
 }
 
 Verdict verdict_of_state(const Picture *picture, const Event *state) {
