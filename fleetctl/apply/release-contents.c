@@ -128,32 +128,6 @@ int contents_find_scaled(Client *client, const char *set, const Snapshot *cluste
         return r == -EOPNOTSUPP ? 0 : r;
 }
 
-/* Only neighbours are compared: the units that share a content are the instances of a template. */
-void contents_group(const Folder *contents, ReleaseRecord *ret_record) {
-        ReleaseContent *group = NULL;
-
-        ret_record->contents = xcalloc(contents->n_units + 1, sizeof(ReleaseContent));
-        FOREACH_IN_ARRAY (const FolderUnit, unit, contents->units, contents->n_units) {
-                const char *desired = unit->is_state_given ? job_state_to_string(unit->desired)
-                                                           : NULL;
-
-                if (!group || !streq_optional(group->desired, desired) ||
-                    !unit_file_equals(group->options, unit->file))
-                        group = &ret_record->contents[ret_record->n_contents++];
-                group->options = unit->file;
-                group->desired = desired;
-                xstrlist_add(&group->units, unit->name);
-        }
-}
-
-void contents_ungroup(ReleaseRecord *record) {
-        FOREACH_IN_ARRAY (ReleaseContent, content, record->contents, record->n_contents) {
-                content->options = NULL;
-                content->desired = NULL;
-        }
-        release_record_done(record);
-}
-
 const UnitFile *contents_get(const Folder *release, const char *name) {
         const FolderUnit *unit = folder_find(release, name)
                                          ?: folder_find(release, service_name(name).text);

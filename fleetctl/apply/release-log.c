@@ -35,16 +35,37 @@ static void edit_done(Edit *edit) {
         folder_done(&edit->contents);
 }
 
+/* The result borrows all but its array and its lists of units. Only neighbours are compared: the units
+ * that share a content are the instances of a template. */
+static ReleaseRecord group_contents(const Folder *contents) {
+        ReleaseRecord record = { .contents = xcalloc(contents->n_units, sizeof(ReleaseContent)) };
+        ReleaseContent *group = NULL;
+
+        FOREACH_IN_ARRAY (const FolderUnit, unit, contents->units, contents->n_units) {
+                const char *desired = unit->is_state_given ? job_state_to_string(unit->desired)
+                                                           : NULL;
+
+                if (!group || !streq_optional(group->desired, desired) ||
+                    !unit_file_equals(group->options, unit->file))
+                        group = &record.contents[record.n_contents++];
+                group->options = unit->file;
+                group->desired = desired;
+                xstrlist_add(&group->units, unit->name);
+        }
+        return record;
+}
+
 static int put(Edit *edit) {
-        _cleanup_(contents_ungroup) ReleaseRecord grouped = { 0 };
         ReleasesRecord sent = edit->record; /* borrows */
         int r;
 
-        contents_group(&edit->contents, &grouped);
         sent.serial++;
-        sent.of_one = grouped;
+        sent.of_one = group_contents(&edit->contents);
         r = releases_put(edit->log->cli->client, edit->log->set, &sent, &edit->diag);
         edit->record.serial += r == 0;
+        for (size_t i = 0; i < sent.of_one.n_contents; i++)
+                strlist_done(&sent.of_one.contents[i].units);
+        free(sent.of_one.contents);
         return r;
 }
 

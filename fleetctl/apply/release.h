@@ -39,12 +39,6 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
 int contents_find_scaled(Client *client, const char *set, const Snapshot *cluster,
                          StrList *ret_names, Diag *diag);
 
-/* Group them for the API. The result borrows from `contents`; call contents_ungroup() in any case. */
-void contents_group(const Folder *contents, ReleaseRecord *ret_record);
-
-/* Free what contents_group() has made, and zero the struct. */
-void contents_ungroup(ReleaseRecord *record);
-
 /* The content that a release has for a unit: its own, or its template's. Borrowed; or NULL. */
 const UnitFile *contents_get(const Folder *release, const char *name);
 
