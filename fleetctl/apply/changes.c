@@ -185,7 +185,6 @@ static void split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
                 if (!state->is_differing && !health_is_failing(change_health(change, state)))
                         continue;
                 if (change->machine) {
-                        must(ARRAY_RESERVE(changes->items, changes->n_items + 2));
                         change = XARRAY_INSERT(changes->items, changes->n_items, ++i);
                         *change = change[-1];
                         change->containers = (StrList){ 0 };

@@ -78,16 +78,15 @@ static void want_instances(Scope *scope, const char *name) {
 
 static void follow(Scope *scope, const char *name, const UnitFile *file, bool is_own) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        _cleanup_(strlist_done) StrList names = { 0 }, awaited = { 0 };
+        _cleanup_(strlist_done) StrList awaited = { 0 };
         _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+        StrList *names = &needs.to_start;
 
-        check_oom(quadlet_named(file, name, &names));
         must(unit_needs(file, name, &needs));
-        for (size_t i = 0; i < needs.to_start.n_items; i++)
-                xstrlist_add(&names, needs.to_start.items[i]);
-        must(unit_needs_after(file, name, &names));
-        must(unit_read_words(file, "Unit", "OnFailure", name, &names));
-        must(unit_read_words(file, "Unit", "OnSuccess", name, &names));
+        check_oom(quadlet_named(file, name, names));
+        must(unit_needs_after(file, name, names));
+        must(unit_read_words(file, "Unit", "OnFailure", name, names));
+        must(unit_read_words(file, "Unit", "OnSuccess", name, names));
 
         must(wait_for_read(file, name, &awaited));
         for (size_t i = 0; i < awaited.n_items; i++)
@@ -96,8 +95,8 @@ static void follow(Scope *scope, const char *name, const UnitFile *file, bool is
         for (size_t i = 0; i < requirements->machine_of.n_items; i++)
                 xstrlist_add(&awaited, requirements->machine_of.items[i]);
 
-        for (size_t i = 0; i < names.n_items; i++)
-                want_name(scope, names.items[i]);
+        for (size_t i = 0; i < names->n_items; i++)
+                want_name(scope, names->items[i]);
         for (size_t i = 0; i < awaited.n_items; i++) {
                 want_name(scope, awaited.items[i]);
                 if (is_own)

@@ -184,8 +184,7 @@ static void mark_failed(Client *client, const Changes *changes) {
                 verdicts[names.n_items].has_failed = true;
                 xstrlist_add(&names, change->name);
         }
-        if (names.n_items > 0)
-                (void)client_put_verdicts(client, &names, verdicts, &(Diag){ 0 });
+        (void)client_put_verdicts(client, &names, verdicts, &(Diag){ 0 });
 }
 
 /* Returns the exit code. `update->result` is zeroed if there was nothing to do. */

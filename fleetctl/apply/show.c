@@ -81,14 +81,13 @@ static void rows_add(Rows *rows, const Change *change) {
                 difference_find(change->current->options, change->file, &difference);
 
         row = rows_find(rows, change, service.text, &difference);
-        if (row && unit_name_is_template(row->change->name)) {
-                row->change = change;
-                row->n_names = 0;
-        }
         if (!row) {
                 row = XARRAY_APPEND(rows->items, rows->n_items);
                 *row = (Row){ change, service, difference, .label = xbuf_make() };
                 difference = (Difference){ 0 };
+        } else if (unit_name_is_template(row->change->name)) {
+                row->change = change;
+                row->n_names = 0;
         }
         /* The copies of a global unit have one name. */
         if (row->n_names == 0 || !streq(row->names[row->n_names - 1], change->name))
