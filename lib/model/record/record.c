@@ -26,7 +26,7 @@ static int check_machine(const char *key, const char *id, Diag *diag) {
         return 0;
 }
 
-static int check_machines(const char *key, const StrList *ids, Diag *diag) {
+static int check_machine_ids(const char *key, const StrList *ids, Diag *diag) {
         for (size_t i = 0; i < ids->n_items; i++)
                 if (i == SCHEDULE_AFTER_MAX || !record_machine_id_is_valid(ids->items[i]))
                         return diag_set(diag, -EBADMSG, "\"%s\" must hold at most %d machine IDs",
@@ -58,7 +58,7 @@ static int schedule_finish(void *value, Diag *diag) {
 
         if (record->desired == JOB_STATE_INACTIVE)
                 return diag_set(diag, -EBADMSG, "\"desired\" must be loaded or launched");
-        return check_machines("after", &record->after, diag);
+        return check_machine_ids("after", &record->after, diag);
 }
 
 static const Field schedule_fields[] = {
@@ -98,7 +98,7 @@ static int placement_finish(void *value, Diag *diag) {
                 return -EBADMSG;
         if (record->former && !record->from)
                 return diag_set(diag, -EBADMSG, "\"former\" needs \"from\"");
-        return check_machines("left", &record->left, diag);
+        return check_machine_ids("left", &record->left, diag);
 }
 
 static const Field placement_fields[] = {
