@@ -242,7 +242,7 @@ MUTATIONS = [
      "tests/unit/engine/test-operations", "rebalancing never worsens the spread of a companion"),
     ("successor-may-end", "engine/drain/moves.c", "health_judge(state, EXPECT_RUNNING)", "health_judge(state, EXPECT_STABLE)",
      "tests/sim/test-drain", "a move whose successor ends within its period is taken back"),
-    ("successor-has-no-period", "engine/view/cluster-wanted.c", "assignment_watch_successor(successor);", "(void)successor;",
+    ("successor-has-no-period", "engine/view/cluster-wanted.c", "assignment_watch_successor(successor, former);", "(void)successor;",
      "tests/sim/test-drain", "the old copy stays until the new one has been healthy for the period"),
     ("silent-successor-is-healthy", "engine/drain/moves.c", "move->period == PERIOD_RUNNING && !timer_is_set(&move->confirmation)", "false",
      "tests/sim/test-drain", "a move whose successor falls silent is taken back"),
