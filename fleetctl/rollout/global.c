@@ -123,14 +123,11 @@ void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList
                 step->global.phase = GLOBAL_NONE;
 }
 
-/* Is the other content of an unfinished replacement being dealt with? Then no machine has the new
- * one. */
-static bool is_before_new(const Step *step) {
-        return step->global.phase == GLOBAL_TAKING_BACK || step->global.phase == GLOBAL_COMPLETING;
-}
-
+/* While the other content of an unfinished replacement is dealt with, no machine has the new one. */
 static size_t first_observed(const Step *step) {
-        return is_before_new(step) ? 0 : step->global.n_reached;
+        if (step->global.phase == GLOBAL_TAKING_BACK || step->global.phase == GLOBAL_COMPLETING)
+                return 0;
+        return step->global.n_reached;
 }
 
 bool global_is_observed(const Step *step) {

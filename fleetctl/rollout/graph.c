@@ -23,7 +23,7 @@ struct Node {
 
 /* Finds the node, or adds it. */
 static Node *node_get(Graph *graph, const char *machine, const char *name, size_t n_bytes) {
-        _cleanup_(freep) char *key = must_have(text_format("%s/%.*s", machine, (int)n_bytes, name));
+        _cleanup_(freep) char *key = xformat("%s/%.*s", machine, (int)n_bytes, name);
         HashNode *node = hash_map_get(&graph->nodes, key);
 
         return node ? container_of(node, Node, node)

@@ -304,9 +304,9 @@ static bool bring_back(const Run *first, bool has_pruned) {
         _cleanup_(snapshot_done) Snapshot snapshot = { 0 };
         _cleanup_(changes_done) Changes changes = { 0 };
         _cleanup_(strlist_done) StrList names = { 0 };
-        Run run = { .cli = first->cli, .snapshot = &snapshot, .began_us = first->began_us };
+        _cleanup_(run_done)
+                Run run = { .cli = first->cli, .snapshot = &snapshot, .began_us = first->began_us };
         Diag diag = { 0 };
-        bool is_ok;
         int r;
 
         rollout_list_unwatched(&first->rollout, has_pruned, &names);
@@ -326,9 +326,7 @@ static bool bring_back(const Run *first, bool has_pruned) {
                                 step->timeout_ms = step->change->options.timeout_ms;
                 roll_out(&run);
         }
-        is_ok = rollout_has_succeeded(&run.rollout, false);
-        run_done(&run);
-        return is_ok;
+        return rollout_has_succeeded(&run.rollout, false);
 }
 
 /* --- the end --- */
@@ -461,11 +459,9 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
                 run_check_ties(&run);
                 run_mark_bad_versions(&run);
                 roll_out(&run);
-        }
-        if (r < 0)
-                code = cli_fail_because("Nothing was changed", r, NULL);
-        else
                 code = cli->client->owner.is_lost ? EXIT_FAILED : conclude(&run);
+        } else
+                code = cli_fail_because("Nothing was changed", r, NULL);
         trace_add(cli, &run.rollout);
         if (ret_result)
                 *ret_result = run.result;

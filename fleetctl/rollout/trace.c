@@ -460,13 +460,11 @@ void trace_add(const Cli *cli, const Rollout *rollout) {
 
         if (!log)
                 return;
-        FOREACH_STEP (step, rollout) {
-                must(ARRAY_RESERVE(log->steps, log->n_steps + 1));
-                log->steps[log->n_steps++] = (TracedStep){
+        FOREACH_STEP (step, rollout)
+                *XARRAY_APPEND(log->steps, log->n_steps) = (TracedStep){
                         xstrdup(step->change->name), step->healthy_ms, step->change->is_global,
                         step->state == STEP_DONE, step->was_reverted
                 };
-        }
 }
 
 static void export(const Cli *cli, bool has_failed) {
