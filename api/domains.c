@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET domains (docs/api.md): what the entry is to serve. If the answer would have the digest in `after`,
- * the call waits, and lists the records again whenever one changes. */
+/* GET domains (docs/api.md): what the entry is to serve. While the answer would have the digest in
+ * `after`, the call waits, and lists the records again whenever one changes. */
 
 #include <inttypes.h>
 
@@ -30,6 +30,7 @@ static void domains_done(ApiCall *call) {
         timer_clear(&domains->deadline);
         domains_record_done(&domains->list);
         free(domains->after);
+        call->api->n_waits--;
 }
 
 static void on_reset(RegistryFollow *follow) {
@@ -61,15 +62,16 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         int r = domains->error ?: schema_append(&domains_record_schema, &domains->list, &json);
 
         (void)revision;
-        if (r < 0) {
-                api_call_proceed(&domains->call, r);
-                return;
-        }
-        unit_text_hash(json.data, json.n_bytes, domains->list.digest);
-        if (streq_optional(domains->after, domains->list.digest))
+        if (r == 0)
+                unit_text_hash(json.data, json.n_bytes, domains->list.digest);
+        if (r == 0 && streq_optional(domains->after, domains->list.digest))
                 domains_record_done(&domains->list);
         else
-                api_call_reply_value(&domains->call, &domains_record_schema, &domains->list);
+                api_call_proceed(&domains->call,
+                                 r
+                                         ?: api_call_reply_value(&domains->call,
+                                                                 &domains_record_schema,
+                                                                 &domains->list));
 }
 
 static void on_deadline(LoopTimer *timer) {
@@ -89,6 +91,8 @@ static int domains_start(ApiCall *call) {
         RegistryFollowKey keys[] = { { .key.kind = RECORD_DOMAINS },
                                      { .key.kind = RECORD_CURRENT } };
 
+        if (call->api->n_waits++ >= api_share(call->exchange, API_WAITS_MAX))
+                return api_call_error(call, 503, "too many clients wait here: ask another machine");
         domains->after = list_parameter(call->exchange, "after");
         keys[0].is_list_only = keys[1].is_list_only = !domains->after;
         domains->deadline.fn = on_deadline;

@@ -13,7 +13,7 @@ deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev "zlib1g-dev${DEB_HOST_ARCH:+:$DEB_HOST_ARCH}") # a static SQLite asks for zlib
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
 quick_packages=(python3 check openssl curl groff-base clang-format universal-ctags shellcheck flake8 mypy)
-test_packages=("${quick_packages[@]}" git eslint clang lld clang-tidy libclang-rt-14-dev chromium musl-tools prometheus haproxy tmux
+test_packages=("${quick_packages[@]}" git eslint clang lld clang-tidy libclang-rt-14-dev chromium musl-tools prometheus haproxy uacme pebble keepalived tmux
         postgresql python3-psycopg2 openapi-specification python3-jsonschema)
 package_test_packages=(debootstrap lintian)
 
@@ -90,6 +90,7 @@ install_packages() { # PACKAGE..: installs the missing ones, without starting or
         case " ${missing[*]} " in *" etcd-server "*) systemctl disable etcd.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" prometheus "*) systemctl disable prometheus.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" haproxy "*) systemctl disable haproxy.service >>"$logs/packages.log" 2>&1 || true ;; esac
+        case " ${missing[*]} " in *" keepalived "*) systemctl disable keepalived.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" postgresql "*) systemctl disable postgresql.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" openssh-server "*) systemctl disable ssh.service >>"$logs/packages.log" 2>&1 || true ;; esac
 }

@@ -8,10 +8,6 @@
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 
-static bool has_new_content(const UnitWrite *change) {
-        return change->status == 201;
-}
-
 /* The first change with a claim that competes with this one, of a unit in the set `set`; or NULL. */
 static const UnitWrite *find_rival(const WriteCall *write, const DomainClaim *claim,
                                    const char *set) {
@@ -64,7 +60,7 @@ static int take_claims(ApiCall *call, const Record *record) {
         const DomainClaims *claims = &record->domains.claims;
         const UnitWrite *own = write_find_change(write, record->key.unit);
 
-        if (own && has_new_content(own))
+        if (own && own->changes_content)
                 return 0;
         FOREACH_IN_ARRAY (const DomainClaim, claim, claims->items, claims->n_items)
                 if (find_rival(write, claim, NULL) &&
@@ -73,20 +69,9 @@ static int take_claims(ApiCall *call, const Record *record) {
         return 0;
 }
 
-int write_check_domains(WriteCall *write) {
+static int check_claims(WriteCall *write) {
         const RegistryRange range = { .key.kind = RECORD_DOMAINS, .limit = STORE_PAGE_KEYS };
 
-        domain_claims_done(&write->contested);
-        write->taken = NULL;
-        write->has_claims = false;
-        FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
-                domain_claims_done(&change->domains);
-                if (has_new_content(change) &&
-                    domain_claims_read(change->asked.options, change->asked.name, &change->domains,
-                                       NULL) == -ENOMEM)
-                        return -ENOMEM;
-                write->has_claims |= change->domains.n_items > 0;
-        }
         if (!write->has_claims)
                 return write_commit(write);
 
@@ -101,6 +86,46 @@ int write_check_domains(WriteCall *write) {
         return api_call_scan(&write->call, (ApiScan){ range, take_claims, read_sets });
 }
 
+static int read_claims(WriteCall *write, const UnitFile *file) {
+        UnitWrite *change = &write->changes[write->n_claims_read++];
+
+        domain_claims_done(&change->domains);
+        if (domain_claims_read(file, change->asked.name, &change->domains, NULL) == -ENOMEM)
+                return -ENOMEM;
+        write->has_claims |= change->domains.n_items > 0;
+        return 0;
+}
+
+static int read_all_claims(WriteCall *write);
+
+static int on_content(ApiCall *call, const RegistryPage *page) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return api_page_parse(page, &file) ?: read_claims(write_of(call), file) ?: read_all_claims(write_of(call));
+}
+
+static int read_all_claims(WriteCall *write) {
+        while (write->n_claims_read < write->n_changes) {
+                const UnitWrite *change = &write->changes[write->n_claims_read];
+                const RegistryRange range = { { RECORD_FILE, .unit = change->record.file } };
+
+                /* A request that takes back the rollout of a global unit does not bring the content. */
+                if (change->changes_content && !change->asked.options)
+                        return api_call_read(&write->call, &range, on_content);
+                if (read_claims(write, change->changes_content ? change->asked.options : NULL) < 0)
+                        return -ENOMEM;
+        }
+        return check_claims(write);
+}
+
+int write_check_domains(WriteCall *write) {
+        domain_claims_done(&write->contested);
+        write->taken = NULL;
+        write->has_claims = false;
+        write->n_claims_read = 0;
+        return read_all_claims(write);
+}
+
 void write_put_domains(WriteCall *write, RegistryWrite *txn) {
         if (write->has_claims)
                 registry_write_if_unchanged_since(txn, (RecordKey){ RECORD_DOMAINS }, "", "\xff",
@@ -108,7 +133,7 @@ void write_put_domains(WriteCall *write, RegistryWrite *txn) {
         FOREACH_IN_ARRAY (UnitWrite, change, write->changes, write->n_changes) {
                 const RecordKey key = { RECORD_DOMAINS, .unit = change->asked.name };
 
-                if (!has_new_content(change))
+                if (!change->changes_content)
                         continue;
                 if (change->domains.n_items > 0)
                         registry_write_put(txn,

@@ -286,7 +286,8 @@ static int write_begin(WriteCall *write) {
                 const bool is_indexed = write->changes[i].changes_set &&
                                         write->call.api->has_set_index;
 
-                n_ops += 1 + write->changes[i].puts_versions + write->has_claims +
+                n_ops += 1 + write->changes[i].puts_versions +
+                         (write->has_claims || write->changes[i].record.has_domains) +
                          (is_indexed ? 2 : 0);
                 n_bytes += PUT_OVERHEAD_BYTES + ACCESS_USER_BYTES +
                            (is_indexed ? PUT_OVERHEAD_BYTES : 0) +

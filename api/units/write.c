@@ -69,6 +69,7 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
                 change, record, registry_base(call->api->registry) + write->call.revision, &diag);
         if (refusal < 0)
                 return refusal;
+        change->changes_content = !record || !streq(record->unit.file, change->record.file);
         change->record.at_s = write->at_s;
         change->record.is_claimed = !write->is_signed;
         change->record.by = strdup(!write->is_signed && change->asked.by ? change->asked.by
@@ -102,6 +103,16 @@ static int write_forbid(WriteCall *write) {
         return 0;
 }
 
+static Feature feature_of_change(const UnitWrite *change) {
+        if (change->asked.has_run || change->asked.home)
+                return FEATURE_UPDATES;
+        if (change->asked.starts_first)
+                return FEATURE_DOMAINS;
+        return change->puts_file && change->asked.options
+                       ? feature_of_content(change->asked.options)
+                       : FEATURE_NONE;
+}
+
 /* A leader below a unit's level does not see the unit: it does not place it, and removes its content as
  * unused. So none is created while such a machine could become the leader, and none is changed while
  * one does. */
@@ -110,24 +121,17 @@ static LevelNeed write_level_need(const WriteCall *write) {
 
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes) {
                 const char *subject = write->is_batch ? change->asked.name : NULL;
-                Feature feature = change->puts_file && change->asked.options
-                                          ? feature_of_content(change->asked.options)
-                                          : FEATURE_NONE;
+                /* An older agent would refuse to load its content, or run the job. */
+                LevelNeed own = { feature_of_change(change), LEVEL_OF_ALL, subject };
 
-                if (change->asked.starts_first)
-                        feature = FEATURE_DOMAINS;
-                if (change->asked.has_run || change->asked.home)
-                        feature = FEATURE_UPDATES;
-                /* An older agent would refuse to load it, or run the job. */
-                if (feature != FEATURE_NONE)
-                        return (LevelNeed){ feature, LEVEL_OF_ALL, subject };
-                feature = feature_of_name(change->asked.name);
-                if (feature_level(feature) > feature_level(need.feature) ||
-                    (feature == need.feature && need.scope != LEVEL_OF_ALL))
-                        need = (LevelNeed){ feature,
-                                            change->mod_revision == 0 ? LEVEL_OF_ALL
-                                                                      : LEVEL_OF_LEADER,
-                                            subject };
+                if (own.feature == FEATURE_NONE)
+                        own = (LevelNeed){ feature_of_name(change->asked.name),
+                                           change->mod_revision == 0 ? LEVEL_OF_ALL
+                                                                     : LEVEL_OF_LEADER,
+                                           subject };
+                if (feature_level(own.feature) > feature_level(need.feature) ||
+                    (own.feature == need.feature && need.scope != LEVEL_OF_ALL))
+                        need = own;
         }
         return need;
 }

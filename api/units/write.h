@@ -29,6 +29,7 @@ typedef struct UnitWrite {
         bool puts_file;             /* the text must be written */
         bool carries_file;          /* the first change in the request with this text: the one that
                                  writes it */
+        bool changes_content;       /* the unit is new, or its record gets another `file` */
         bool is_no_request;         /* at most the set changes: the record stays as it is */
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty = none is */
         VersionsRecord versions;      /* owned: the unit's versions   */
@@ -133,6 +134,7 @@ typedef struct WriteCall {
         Circles circles;
         DomainClaims contested; /* owned: claims of other services to the domains of the changes */
         const DomainClaim *taken; /* one of these that is in the way, or NULL */
+        size_t n_claims_read;     /* changes whose `domains` are known */
         bool has_claims;          /* a change has domains */
         bool reads_names;         /* comparing them is not enough (see NameConflict) */
         bool is_batch;

@@ -108,7 +108,7 @@ static int move_new(Moves *moves, const ClusterUnit *unit) {
                 .to.machine = cluster_find_machine(moves->cluster, unit->wanted->machine),
                 .stage = MOVE_OPEN,
                 .is_return = unit->wanted->is_return,
-                .may_return = !unit->wanted->is_return && !unit->wanted->former,
+                .is_update = unit->wanted->former,
                 .is_exclusive = unit->requirements && unit->requirements->exclusive,
         };
         memcpy(move->unit, unit->name, strlen(unit->name) + 1);
@@ -196,9 +196,14 @@ static bool is_past_deadline(const Move *move) {
         return move->is_alone && !timer_is_set(&move->deadline);
 }
 
+/* Is the move to be taken back if it fails? */
+static bool may_return(const Move *move) {
+        return !move->is_return && !move->is_update;
+}
+
 /* Does the successor take the place of a copy that ran, and was meant to keep running? */
 static bool must_run(const Move *move, const ClusterUnit *unit) {
-        return move->from.was_up && move->may_return && fit_is_placeable(unit) &&
+        return move->from.was_up && may_return(move) && fit_is_placeable(unit) &&
                unit->record.desired == JOB_STATE_LAUNCHED && !unit->file->runs_once;
 }
 
@@ -317,7 +322,7 @@ int moves_turn(Moves *moves) {
                         cluster_end_move(moves->cluster,
                                          cluster_find_unit(moves->cluster, move->unit));
                         r = report_ended(moves, move);
-                } else if (move->stage == MOVE_FAILED && move->may_return && is_current(move))
+                } else if (move->stage == MOVE_FAILED && may_return(move) && is_current(move))
                         r = take_back(moves, move);
         }
         return r < 0 ? r : moves_watch(moves);

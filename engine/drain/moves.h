@@ -64,7 +64,7 @@ typedef struct Move {
         MoveStage stage;          /* of its group, as of moves_turn() */
         char why[MOVE_WHY_BYTES]; /* for that stage; may be empty */
         bool is_return;
-        bool may_return; /* if it fails: it is no return, nor part of an update */
+        bool is_update; /* see engine/schedule/start-first.h */
         bool is_exclusive;
         char unit[];
 } Move;

@@ -45,7 +45,7 @@ bool operation_owns(const Operation *operation, const Move *move) {
                 return streq(move->from.machine->id, operation->machine) ||
                        streq(move->to.machine->id, operation->machine);
         return operation->verb != OPERATION_PREVIEW && operation->phase == OPERATION_RUNNING &&
-               !home->machine->is_drained;
+               !home->machine->is_drained && !move->is_update;
 }
 
 static ProgressUnit entry_of(const Move *move, ProgressState state) {

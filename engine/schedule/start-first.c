@@ -42,6 +42,9 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
         r = list_old_machines(candidates->cluster, &avoided);
         if (r == 0)
                 r = target_find_away(candidates, &group, &avoided, &ret_target->machine);
+        /* That search is for a unit that may stay, so it takes a single machine for its own. */
+        if (r == 0 && !ret_target->machine && !fit_allows(current->unit, current->machine))
+                r = candidates_choose(candidates, current->unit, &ret_target->machine);
         if (!ret_target->machine)
                 ret_target->why = "no other machine fits it";
         return r;

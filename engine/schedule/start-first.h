@@ -20,6 +20,6 @@ typedef struct StartFirstTarget {
 int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                      StartFirstTarget *ret_target);
 
-/* If the unit has a request that this wanted assignment lacks, begin the move or the return that is due.
+/* If the unit has a request that this wanted assignment lacks, begin the move or return that is due.
  * Returns 1 if the unit has another machine now, 0 if not, or -ENOMEM. */
 int start_first_plan(Candidates *candidates, ClusterAssignment *current);

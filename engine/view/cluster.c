@@ -240,7 +240,7 @@ int cluster_extend_unit(ClusterUnit *unit) {
 }
 
 static bool extra_is_empty(const ClusterUnitExtra *extra) {
-        return !extra->own && !extra->rollout && extra->restarts.n_entries == 0 &&
+        return !extra->own && !extra->rollout && !extra->home && extra->restarts.n_entries == 0 &&
                extra->left.n_items == 0 && list_is_empty(&extra->companions) &&
                list_is_empty(&extra->follows) && !extra->activated &&
                list_is_empty(&extra->activators) && !list_node_is_linked(&extra->global_node) &&

@@ -436,7 +436,7 @@ static void plan_swaps(Predictor *p) {
 
 /* The fourth step: reasons */
 
-/* The requests were planned in place. A unit that has had to move anyway has found its other machine. */
+/* The requests were planned in place. A unit that had to move anyway has found its other machine. */
 static const char *why_in_place(Predictor *p, const Entry *entry) {
         const ClusterAssignment *current = cluster_present_assignment(unit_of(p, entry));
         _cleanup_(candidates_done) Candidates candidates = { 0 };

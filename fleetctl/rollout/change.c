@@ -72,8 +72,9 @@ int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_
 
                 if (desired == JOB_STATE_INACTIVE)
                         continue;
-                /* Any unit may activate it, or join it. */
-                if ((desired == JOB_STATE_LOADED && change->kind == CHANGE_CONTENT) ||
+                /* Any unit may activate it, join it, or keep it from starting first. */
+                if (change->options.starts_first ||
+                    (desired == JOB_STATE_LOADED && change->kind == CHANGE_CONTENT) ||
                     quadlet_kind(change->name) == QUADLET_POD)
                         return snapshot_read(client, NULL, ret_snapshot, diag);
                 xstrlist_add(&names, change->name);

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""entry_site.py NAME VERSION PORT: the web server behind the entry in its tests. The versions "crash", "sick" and "late" fail: at the start, in
+the health check, and one second after the start."""
+
+import json
+import os
+import sys
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+NAME, VERSION, PORT = sys.argv[1:]
+released = threading.Event()
+
+
+class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def answer(self, text, status=200):
+        self.wfile.write(f"HTTP/1.1 {status} -\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+
+    def echo(self):
+        """HAProxy passes the frames of a WebSocket on as they are."""
+        self.wfile.write(b"HTTP/1.1 101 -\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n")
+        for line in self.rfile:
+            self.wfile.write(line)
+        self.close_connection = True
+
+    def stream(self):
+        self.wfile.write(b"HTTP/1.1 200 -\r\nTransfer-Encoding: chunked\r\n\r\n6\r\nfirst\n\r\n")
+        released.wait()
+        self.wfile.write(b"5\r\nlast\n\r\n0\r\n\r\n")
+
+    def do_GET(self):
+        if self.path == "/socket":
+            self.echo()
+        elif self.path == "/stream":
+            self.stream()
+        elif self.path == "/headers":
+            self.answer(json.dumps([f"{name.lower()}: {value}" for name, value in self.headers.items()]))
+        else:
+            if self.path == "/release":
+                released.set()
+            self.answer(f"{NAME} {VERSION}", 500 if VERSION == "sick" else 200)
+
+    def do_POST(self):
+        self.answer(str(len(self.rfile.read(int(self.headers["Content-Length"])))))
+
+    def log_message(self, *_):
+        pass
+
+
+class Server(ThreadingHTTPServer):
+    request_queue_size = 1024
+
+    def handle_error(self, *_):
+        """The proxy's check resets its connection."""
+
+
+if VERSION == "crash":
+    sys.exit(3)
+if VERSION == "late":
+    threading.Timer(1, os._exit, [3]).start()
+Server(("", int(PORT)), Handler).serve_forever()

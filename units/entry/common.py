@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the programs of the entry share: the names of its secrets and files, and reading keys and certificates."""
+
+import base64
+import hashlib
+import json
+import os
+import re
+import ssl
+import subprocess
+import time
+from pathlib import Path
+from typing import Iterable, NamedTuple, Optional, TypedDict
+
+ACCOUNT = "entry.account"
+ORDERED = "entry.acme."  # and a host name
+OWN = "entry.own."  # and any name
+
+STATE = Path("/var/lib/fleet-entry/state.json")  # sync.py writes it, and configure.py reads it
+PROXY = Path("/run/fleet-entry-proxy")
+
+FAULTS_MAX = 15  # fleetd reads 8,192 bytes
+FAULT_MAX_BYTES = 500
+
+_LABEL = r"[a-z0-9]([a-z0-9-]*[a-z0-9])?"
+_DOMAIN = re.compile(rf"{_LABEL}(\.{_LABEL})*(/[A-Za-z0-9._~-]+)*")
+_TARGET = re.compile(rf"_{_LABEL}\._tcp(\.{_LABEL})+")
+
+
+class Claim(TypedDict):
+    domain: str
+    target: str
+    unit: str
+
+
+class Secret(TypedDict):
+    """One version, encrypted as in the store."""
+
+    version: str
+    key: str
+    data: str
+
+
+class State(TypedDict):
+    domains: list[Claim]
+    secrets: dict[str, Secret]
+
+
+class Failure(Exception):
+    """Its text is for people."""
+
+
+class Certificate(NamedTuple):
+    names: list[str]
+    begins: float
+    expires: float
+
+    def covers(self, host: str) -> bool:
+        return host in self.names or "*." + host.partition(".")[2] in self.names
+
+
+def run(*command: str, stdin: bytes = b"") -> bytes:
+    """Return what the command prints, or raise Failure."""
+    try:
+        done = subprocess.run(command, input=stdin, capture_output=True, timeout=60, check=False)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        raise Failure(f"cannot run {command[0]}: {error}") from error
+    if done.returncode != 0:
+        raise Failure(done.stderr.decode(errors="replace").strip() or f"{command[0]} has exited with {done.returncode}")
+    return done.stdout
+
+
+def replace_file(path: Path, content: bytes, mode: int = 0o600) -> None:
+    """Readers find the old content or the new one, also after a power cut."""
+    temporary = path.with_name(path.name + ".new")
+    with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "wb") as file:
+        file.write(content)
+        file.flush()
+        os.fsync(file.fileno())
+    temporary.rename(path)
+
+
+def report_faults(folder: Path, faults: list[str]) -> None:
+    """`fleetctl doctor` shows these lines."""
+    lines = [" ".join(fault.split()).encode()[:FAULT_MAX_BYTES] for fault in faults[:FAULTS_MAX]]
+    if len(faults) > FAULTS_MAX:
+        lines.append(f"and {len(faults) - FAULTS_MAX} more faults".encode())
+    replace_file(folder / "faults", b"".join(line + b"\n" for line in lines), 0o644)
+
+
+def is_valid(claim: Claim) -> bool:
+    """The API has checked this, but a record may have been written without it."""
+    return bool(_DOMAIN.fullmatch(claim["domain"]) and _TARGET.fullmatch(claim["target"]))
+
+
+def hosts_of(state: State) -> list[str]:
+    return sorted({claim["domain"].partition("/")[0] for claim in state["domains"] if is_valid(claim)})
+
+
+def decrypt(name: str, secret: Secret) -> bytes:
+    return run("fleetd", "secrets-key", "decrypt", stdin=f"{name} {secret['version']} {secret['key']} {secret['data']}".encode())
+
+
+def read_certificate(path: Path) -> Certificate:
+    """Read a file with a key and its chain. Raises Failure if a server could not use it."""
+    try:
+        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(path, password=b"")
+    except ssl.SSLError as error:
+        raise Failure(f"it is not a certificate with its unencrypted key, in PEM format ({error.reason or error.strerror})") from error
+    text = run("openssl", "x509", "-in", str(path), "-noout", "-dates", "-ext", "subjectAltName").decode(errors="replace")
+    names = re.findall(r"dns:([^,\s]+)", text.lower())
+    if not names:
+        raise Failure("the certificate has no host name as a subject alternative name")
+    begins, expires = (ssl.cert_time_to_seconds(date) for date in re.findall(r"^not(?:Before|After)=(.*)$", text, re.MULTILINE))
+    return Certificate(names, begins, expires)
+
+
+def find_own(certificates: Iterable[tuple[str, Certificate]], host: str) -> Optional[str]:
+    """The name of an admin's certificate that covers the host, and has not expired."""
+    return next((name for name, one in certificates if name.startswith(OWN) and one.covers(host) and one.expires > time.time()), None)
+
+
+def thumbprint(account_key: bytes) -> str:
+    """Of a P-256 key, as RFC 7638 defines it. The public key ends with the two coordinates."""
+
+    def encode(data: bytes) -> str:
+        return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+    point = run("openssl", "pkey", "-pubout", "-outform", "DER", stdin=account_key)[-64:]
+    members = {"crv": "P-256", "kty": "EC", "x": encode(point[:32]), "y": encode(point[32:])}
+    return encode(hashlib.sha256(json.dumps(members, separators=(",", ":")).encode()).digest())

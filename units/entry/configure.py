@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writes HAProxy's configuration from the copy that sync.py keeps on this machine. It needs neither fleetd nor the store."""
+
+import codecs
+import hashlib
+import json
+import re
+import socket
+import sys
+import time
+from collections import Counter
+from pathlib import Path
+
+from common import (ACCOUNT, ORDERED, OWN, PROXY, STATE, Certificate, Failure, Secret, State, decrypt, find_own, hosts_of, is_valid, read_certificate,
+                    replace_file, report_faults, run, thumbprint)
+
+FILES = Path("/run/fleet/files/entry.service")
+ROUTE = b"    use_backend %[var(txn.backend)]"
+SECTION = re.compile(rb"^[ \t]*(global|defaults|frontend|backend|listen|userlist|cache|peers|resolvers|ring|http-errors|mailers)\b", re.MULTILINE)
+DECRYPTED = PROXY / "decrypted"
+SERVERS_MIN = 8  # HAProxy needs a slot for each endpoint of a service, also for those that are yet to come
+
+
+def load_state() -> tuple[State, str]:
+    """Return the state, and its digest."""
+    try:
+        text = STATE.read_bytes()
+        return json.loads(text), hashlib.sha256(text).hexdigest()
+    except (FileNotFoundError, ValueError):
+        return State(domains=[], secrets={}), "none"
+
+
+def path_of(name: str, secret: Secret) -> Path:
+    return DECRYPTED / f"{name}.{secret['version']}.pem"
+
+
+def unpack(name: str, secret: Secret) -> Certificate:
+    """Decrypt and read a certificate, unless an earlier run has."""
+    path = path_of(name, secret)
+    facts = path.with_suffix(".json")
+    if not facts.exists():
+        replace_file(path, decrypt(name, secret).replace(codecs.BOM_UTF8, b""))
+        replace_file(facts, json.dumps(read_certificate(path)).encode())
+    return Certificate(*json.loads(facts.read_bytes()))
+
+
+def list_certificates(state: State, faults: list[str]) -> list[Path]:
+    """For a name, HAProxy takes the first certificate that has it, else the first wildcard, else the very first."""
+    usable: dict[str, Certificate] = {}
+    for name, secret in state["secrets"].items():
+        try:
+            if name.startswith((OWN, ORDERED)):
+                usable[name] = unpack(name, secret)
+        except Failure as error:
+            faults.append(f"it cannot use the secret {name}: {error}")
+    own = sorted(((name, one) for name, one in usable.items() if name.startswith(OWN) and one.expires > time.time()), key=lambda item: -item[1].expires)
+    ordered = [name for name, one in usable.items() if name.startswith(ORDERED) and not find_own(own, one.names[0])]
+
+    kept = {path_of(name, state["secrets"][name]).stem for name in usable}
+    for path in DECRYPTED.iterdir():
+        if path.stem not in kept:
+            path.unlink()
+    return [make_default()] + [path_of(name, state["secrets"][name]) for name in [name for name, _ in own] + ordered]
+
+
+def make_default() -> Path:
+    path = PROXY / "default.pem"
+    if not path.exists():
+        replace_file(path, run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "-", "-days", "3650",
+                               "-subj", "/CN=no certificate for this name yet"))
+    return path
+
+
+def find_thumbprint(state: State, faults: list[str]) -> str:
+    try:
+        return thumbprint(decrypt(ACCOUNT, state["secrets"][ACCOUNT])) if ACCOUNT in state["secrets"] else "none"
+    except Failure as error:
+        faults.append(f"it cannot use the secret {ACCOUNT}: {error}")
+        return "none"
+
+
+def has_ipv6() -> bool:
+    try:
+        socket.socket(socket.AF_INET6).close()
+    except OSError:
+        return False
+    return True
+
+
+def print_backend(target: str, n_units: int) -> str:
+    n_servers = max(SERVERS_MIN, 1 << n_units.bit_length())
+    return (f"backend {target} from services\n"
+            "    http-request disable-l7-retry unless METH_GET\n"
+            f"    server-template endpoint {n_servers} {target}.fleet.internal check observe layer4\n"
+            "    server hold abns@fleet-entry-hold backup\n")
+
+
+def split_frontend(local: bytes) -> tuple[bytes, bytes]:
+    """Return the lines that continue the frontend, and the sections that follow. HAProxy wants use_backend after the frontend's other rules."""
+    section = SECTION.search(local)
+    end = section.start() if section else len(local)
+    return local[:end], local[end:]
+
+
+def print_config(state: State, digest: str, faults: list[str]) -> bytes:
+    # A service counts once for each of its units, whatever the number of its domains.
+    units = Counter(target for target, _ in {(claim["target"], claim["unit"]) for claim in state["domains"]})
+    head = f"global\n    description {digest}\n    setenv ENTRY_THUMBPRINT {find_thumbprint(state, faults)}\n"
+    if has_ipv6():
+        head += "    setenv ENTRY_IPV6 1\n"
+    fixed = (FILES / "haproxy.cfg").read_bytes()
+    local = (FILES / "local.cfg").read_bytes().replace(codecs.BOM_UTF8, b"").replace(b"\r\n", b"\n")
+    before, after = split_frontend(local)
+    return b"\n".join([head.encode(), fixed, before, ROUTE, after, *(print_backend(*item).encode() for item in sorted(units.items()))])
+
+
+def write_lines(name: str, lines: list[str]) -> None:
+    replace_file(PROXY / name, "".join(line + "\n" for line in lines).encode())
+
+
+def main() -> None:
+    state, digest = load_state()
+    faults = [f"it leaves out the malformed domain {claim['domain']!r} of {claim['unit']!r}" for claim in state["domains"] if not is_valid(claim)]
+    state["domains"] = list(filter(is_valid, state["domains"]))
+    DECRYPTED.mkdir(exist_ok=True)
+
+    routes = {claim["domain"] + "/": claim["target"] for claim in state["domains"]}
+    write_lines("routes", [f"{prefix} {routes[prefix]}" for prefix in sorted(routes, reverse=True)])
+    write_lines("hosts", hosts_of(state))
+    write_lines("certificates", list(map(str, list_certificates(state, faults))))
+    replace_file(PROXY / "haproxy.cfg", print_config(state, digest, faults))
+    report_faults(PROXY, faults)
+    run("haproxy", "-c", "-f", str(PROXY / "haproxy.cfg"))
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except Failure as failure:
+        sys.exit(str(failure))

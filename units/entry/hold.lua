@@ -1,0 +1,31 @@
+-- SPDX-License-Identifier: Apache-2.0
+-- Holds a request until its backend has a server, or sets txn.is_late after 10 seconds.
+
+local PAUSE_MS, LIMIT_MS = 50, 10000
+local seen = {} -- by backend; all requests that wait share one look at its statistics
+
+local function now_ms()
+    local now = core.now()
+    return now.sec * 1000 + now.usec // 1000
+end
+
+local function has_server(name)
+    local backend = core.backends[name or ""]
+    if not backend then
+        return false
+    end
+    if not seen[name] or now_ms() - seen[name].at_ms >= PAUSE_MS then
+        seen[name] = { at_ms = now_ms(), has_server = backend:get_stats().act > 0 }
+    end
+    return seen[name].has_server
+end
+
+core.register_action("hold", { "http-req" }, function(txn)
+    for _ = 1, LIMIT_MS // PAUSE_MS do
+        core.msleep(PAUSE_MS)
+        if has_server(txn:get_var("txn.backend")) then
+            return
+        end
+    end
+    txn:set_var("txn.is_late", true)
+end)
