@@ -89,9 +89,7 @@ int answer_parse(char *text, Answer *ret_answer) {
                         answer_done(&answer);
                         return -ENOMEM;
                 }
-        if (answer.n_endpoints > 1)
-                qsort(answer.endpoints, answer.n_endpoints, sizeof(AnswerEndpoint),
-                      compare_endpoints);
+        ARRAY_SORT(answer.endpoints, answer.n_endpoints, compare_endpoints);
         *ret_answer = answer;
         return 0;
 }

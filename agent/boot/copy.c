@@ -92,8 +92,7 @@ int copy_add_entries(Copy *copy, const char *text, size_t n_bytes) {
                         return -EBADMSG;
                 copy->n_entries++;
         }
-        if (copy->n_entries > 0)
-                qsort(copy->entries, copy->n_entries, sizeof(CopyEntry), compare_keys);
+        ARRAY_SORT(copy->entries, copy->n_entries, compare_keys);
         return 0;
 }
 
@@ -114,11 +113,10 @@ int copy_parse(Copy *copy, const char *text, size_t n_bytes) {
 CopyEntry *copy_find(const Copy *copy, const char *word, const char *name) {
         char key[COPY_KEY_BYTES];
 
-        if (copy->n_entries == 0 ||
-            snprintf(key, sizeof(key), "%s%s", word, name) >= COPY_KEY_BYTES)
+        if (snprintf(key, sizeof(key), "%s%s", word, name) >= COPY_KEY_BYTES)
                 return NULL;
-        return bsearch(&(CopyEntry){ .key = key }, copy->entries, copy->n_entries,
-                       sizeof(CopyEntry), compare_keys);
+        return ARRAY_SEARCH(&(CopyEntry){ .key = key }, copy->entries, copy->n_entries,
+                            compare_keys);
 }
 
 const char *copy_entry_name(const CopyEntry *entry, const char *word) {

@@ -13,6 +13,7 @@
 
 #include "agent/queries.h"
 #include "agent/units/units.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/log.h"
 
 enum { NAMES_MAX = 5, RETRY_US = US_PER_S };
@@ -118,8 +119,7 @@ static void followers_forget(Followers *followers, const char *id) {
                         /* Two machines may have one host name. */
                         strlist_remove(&followers->ids, id);
                         free(followers->names.items[i]);
-                        memmove(&followers->names.items[i], &followers->names.items[i + 1],
-                                (--followers->names.n_items - i) * sizeof(char *));
+                        ARRAY_REMOVE(followers->names.items, followers->names.n_items, i);
                         return;
                 }
 }

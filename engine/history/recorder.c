@@ -220,8 +220,7 @@ static int fill(Recorder *recorder) {
 
 static void take_filled(Recorder *recorder) {
         registry_write_move(&recorder->write, recorder->filled);
-        memmove(recorder->filled, recorder->filled + 1,
-                --recorder->n_filled * sizeof(RegistryWrite));
+        ARRAY_REMOVE(recorder->filled, recorder->n_filled, 0);
         if (recorder->n_filled == 0)
                 free(TAKE(recorder->filled));
         registry_write_if_modified_at(&recorder->write, (RecordKey){ .kind = RECORD_HEAD },

@@ -101,7 +101,7 @@ static void sort_events(HistoryPage *all) {
 
         for (size_t i = 0; i < all->n_events; i++)
                 order[i] = &all->events[i];
-        qsort(order, all->n_events, sizeof(const Event *), compare_in_place);
+        ARRAY_SORT(order, all->n_events, compare_in_place);
         for (size_t i = 0; i < all->n_events; i++)
                 sorted[i] = *order[i];
         free(all->events);
@@ -152,7 +152,7 @@ static void find_shared(const HistoryPage *page, const Page *known, StrList *sha
                         all[n++] = (Named){ machine_hostname(&known->machines[i]),
                                             known->machines[i].id };
 
-        qsort(all, n, sizeof(*all), compare_named);
+        ARRAY_SORT(all, n, compare_named);
         for (size_t i = 1; i < n; i++)
                 if (compare_named(&all[i - 1], &all[i]) == 0 && !streq(all[i - 1].id, all[i].id))
                         xstrlist_add_once(shared, all[i].hostname);

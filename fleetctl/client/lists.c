@@ -64,12 +64,9 @@ int sort_states(const void *a, const void *b) {
 }
 
 void sort_page(Page *page) {
-        if (page->n_machines > 0)
-                qsort(page->machines, page->n_machines, sizeof(Machine), sort_machines);
-        if (page->n_units > 0)
-                qsort(page->units, page->n_units, sizeof(Unit), sort_units);
-        if (page->n_states > 0)
-                qsort(page->states, page->n_states, sizeof(UnitState), sort_states);
+        ARRAY_SORT(page->machines, page->n_machines, sort_machines);
+        ARRAY_SORT(page->units, page->n_units, sort_units);
+        ARRAY_SORT(page->states, page->n_states, sort_states);
 }
 
 int sort_states_by_machine(const void *a, const void *b) {
@@ -150,9 +147,9 @@ static void local_list(const Page *local, ListKind kind, const char *unit, Page 
 }
 
 void local_get_units(const Page *local, const StrList *names, Unit *ret_units) {
-        for (size_t i = 0; local->n_units > 0 && i < names->n_items; i++) {
-                const Unit *unit = bsearch(&(Unit){ .name = names->items[i] }, local->units,
-                                           local->n_units, sizeof(*unit), sort_units);
+        for (size_t i = 0; i < names->n_items; i++) {
+                const Unit *unit = ARRAY_SEARCH(&(Unit){ .name = names->items[i] }, local->units,
+                                                local->n_units, sort_units);
 
                 if (unit)
                         must(schema_copy(&unit_schema, unit, &ret_units[i]));
@@ -277,8 +274,8 @@ static bool current_is_missing(const Page *units) {
 
 /* A copy on another machine than the unit's own says nothing about the unit. */
 static int take_state(Page *units, UnitState *state, Diag *diag) {
-        Unit *unit = bsearch(&(Unit){ .name = state->name }, units->units, units->n_units,
-                             sizeof(Unit), sort_units);
+        Unit *unit = ARRAY_SEARCH(&(Unit){ .name = state->name }, units->units, units->n_units,
+                                  sort_units);
 
         if (!unit || !lacks_state(unit) || !streq_optional(unit->machine_id, state->machine_id))
                 return 0;

@@ -107,7 +107,7 @@ void machines_take(Page *machines, Machine *more, size_t n_more) {
         must(ARRAY_RESERVE(machines->machines, n_sorted + n_more));
         all = machines->machines;
         for (size_t i = 0; i < n_more; i++) {
-                if (bsearch(&more[i], all, n_sorted, sizeof(*all), sort_machines))
+                if (ARRAY_SEARCH(&more[i], all, n_sorted, sort_machines))
                         continue;
                 all[machines->n_machines++] = more[i];
                 more[i] = (Machine){ 0 };

@@ -25,8 +25,8 @@ int secrets_list(Client *client, SecretList *ret_list, Diag *diag) {
         ClientCall call = { "GET", "secrets", .reads = { &secret_list_schema, ret_list } };
         int r = call_run(client, &call, diag);
 
-        if (r == 0 && ret_list->n_items > 0)
-                qsort(ret_list->items, ret_list->n_items, sizeof(SecretEntry), compare_entries);
+        if (r == 0)
+                ARRAY_SORT(ret_list->items, ret_list->n_items, compare_entries);
         return r;
 }
 

@@ -19,14 +19,13 @@ static void take_page(Page *page, Page *units, Page *states) {
         must(ARRAY_RESERVE(states->states, n_states + page->n_states + 1));
         for (size_t i = 0; i < page->n_units; i++) {
                 if (!page->units[i].name ||
-                    bsearch(&page->units[i], units->units, n_units, sizeof(Unit), sort_units))
+                    ARRAY_SEARCH(&page->units[i], units->units, n_units, sort_units))
                         continue;
                 units->units[units->n_units++] = page->units[i];
                 page->units[i] = (Unit){ 0 };
         }
         for (size_t i = 0; i < page->n_states; i++) {
-                if (bsearch(&page->states[i], states->states, n_states, sizeof(UnitState),
-                            sort_states))
+                if (ARRAY_SEARCH(&page->states[i], states->states, n_states, sort_states))
                         continue;
                 states->states[states->n_states++] = page->states[i];
                 page->states[i] = (UnitState){ 0 };

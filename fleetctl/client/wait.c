@@ -51,9 +51,7 @@ static void wait_cross_off(ApiWait *wait, const WaitResult *result) {
         for (size_t i = 0; i < wait->n_open; i++) {
                 if (!is_about(result, &wait->open[i]))
                         continue;
-                wait->n_open--;
-                memmove(&wait->open[i], &wait->open[i + 1],
-                        (wait->n_open - i) * sizeof(*wait->open));
+                ARRAY_REMOVE(wait->open, wait->n_open, i);
                 return;
         }
 }

@@ -75,7 +75,7 @@ static int find_parts(Run *run, const char *only, Diag *diag) {
         if (run->n_parts == 0)
                 return diag_set(diag, -ENOENT, "the cluster has no units%s",
                                 only ? " outside of sets" : "");
-        qsort(run->parts, run->n_parts, sizeof(Part), compare_parts);
+        ARRAY_SORT(run->parts, run->n_parts, compare_parts);
         return 0;
 }
 

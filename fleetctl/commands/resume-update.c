@@ -20,7 +20,7 @@ static ssize_t on_output(void *cookie, const char *bytes, size_t n_bytes) {
         for (char *rest = text; rest && *rest; tee->record->n_lines++) {
                 if (log->n_items == UPDATE_LOG_LINES) {
                         free(log->items[0]);
-                        memmove(log->items, log->items + 1, --log->n_items * sizeof(char *));
+                        ARRAY_REMOVE(log->items, log->n_items, 0);
                 }
                 xstrlist_addf(log, "%.500s", strsep(&rest, "\n"));
         }

@@ -148,7 +148,7 @@ static int collect(Round *round, const char *verb) {
         if (keyring->n_keys == 0 && !streq(verb, "install"))
                 return cli_fail("No machine has a secrets key. Run: fleetctl secrets-key install");
 
-        qsort(keyring->keys, keyring->n_keys, sizeof(*keyring->keys), compare_newest_first);
+        ARRAY_SORT(keyring->keys, keyring->n_keys, compare_newest_first);
         if ((keyring->n_keys == 0 || streq(verb, "replace")) &&
             keyring_generate(keyring, env_system(), &diag) < 0)
                 return cli_fail("Unable to proceed: %s", diag.message);

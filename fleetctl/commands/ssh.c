@@ -118,7 +118,7 @@ static int choose_targets(All *all, Diag *diag) {
                 target->place = places_get(&all->places, machines->machines[i].id);
                 target->label = place_heading(&target->place);
         }
-        qsort(all->targets, all->fan.n_jobs, sizeof(Target), compare_targets);
+        ARRAY_SORT(all->targets, all->fan.n_jobs, compare_targets);
         return all->fan.n_jobs > 0 ? 0 : diag_set(diag, -ENOENT, "no machine matches");
 }
 
@@ -126,7 +126,7 @@ static int choose_targets(All *all, Diag *diag) {
 static int summarize(Target *targets, size_t n_targets) {
         int code = 0;
 
-        qsort(targets, n_targets, sizeof(Target), compare_targets);
+        ARRAY_SORT(targets, n_targets, compare_targets);
         for (size_t first = 0, end = 0; first < n_targets; first = end) {
                 code = targets[first].code;
                 while (end < n_targets && targets[end].code == code)

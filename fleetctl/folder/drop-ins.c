@@ -60,8 +60,7 @@ static int compare(const void *a, const void *b) {
 }
 
 void drop_ins_sort(DropIns *drop_ins) {
-        if (drop_ins->n_items > 0)
-                qsort(drop_ins->items, drop_ins->n_items, sizeof(*drop_ins->items), compare);
+        ARRAY_SORT(drop_ins->items, drop_ins->n_items, compare);
 }
 
 static bool is_before(const void *item, const void *owner) {
@@ -118,8 +117,7 @@ static Candidate *gather(const DropIns *drop_ins, const StrList *owners, size_t 
                 for (size_t i = find_first(drop_ins, owners->items[rank]);
                      is_of(drop_ins, i, owners->items[rank]); i++)
                         *XARRAY_APPEND(all, *ret_n) = (Candidate){ &drop_ins->items[i], rank };
-        if (all)
-                qsort(all, *ret_n, sizeof(*all), compare_candidates);
+        ARRAY_SORT(all, *ret_n, compare_candidates);
         return all;
 }
 

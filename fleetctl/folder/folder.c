@@ -52,16 +52,13 @@ static int compare_units(const void *a, const void *b) {
 }
 
 void folder_sort(Folder *folder) {
-        if (folder->n_units > 0)
-                qsort(folder->units, folder->n_units, sizeof(*folder->units), compare_units);
+        ARRAY_SORT(folder->units, folder->n_units, compare_units);
 }
 
 static FolderUnit *find_unit(const Folder *folder, const char *name) {
         const FolderUnit key = { .name = (char *)name };
 
-        if (folder->n_units == 0)
-                return NULL;
-        return bsearch(&key, folder->units, folder->n_units, sizeof(key), compare_units);
+        return ARRAY_SEARCH(&key, folder->units, folder->n_units, compare_units);
 }
 
 const FolderUnit *folder_find(const Folder *folder, const char *name) {

@@ -301,9 +301,7 @@ static int compare_names(const void *a, const void *b) {
 TreeFile *tree_find(const Tree *tree, const char *name) {
         const TreeFile key = { .name = name };
 
-        if (tree->n_files == 0)
-                return NULL;
-        return bsearch(&key, tree->files, tree->n_files, sizeof(key), compare_names);
+        return ARRAY_SEARCH(&key, tree->files, tree->n_files, compare_names);
 }
 
 TreeFile *tree_find_template(const Tree *tree, const char *name) {
@@ -313,10 +311,7 @@ TreeFile *tree_find_template(const Tree *tree, const char *name) {
 static void drop_namesakes(Tree *tree, StrList *faults) {
         size_t n_kept = 0;
 
-        if (tree->n_files == 0)
-                return;
-
-        qsort(tree->files, tree->n_files, sizeof(*tree->files), compare_paths);
+        ARRAY_SORT(tree->files, tree->n_files, compare_paths);
         for (size_t i = 0; i < tree->n_files; i++) {
                 TreeFile *file = &tree->files[i], *last = n_kept ? &tree->files[n_kept - 1] : NULL;
 

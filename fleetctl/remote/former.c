@@ -156,7 +156,7 @@ int formers_read(Client *client, const StrList *units, const StrList *machines, 
 
         if (r < 0 || page.n_events == 0)
                 return r;
-        qsort(page.events, page.n_events, sizeof(Event), compare_events);
+        ARRAY_SORT(page.events, page.n_events, compare_events);
         search.first_ms = page.first_ms;
         search.gaps = page.events;
         while (search.n_gaps < page.n_events && !page.events[search.n_gaps].unit)
@@ -172,7 +172,7 @@ int formers_read(Client *client, const StrList *units, const StrList *machines, 
                                      strlist_has(units, search.events->unit);
                 r = add_unit(&search);
         }
-        if (r == 0 && ret_formers->n_items > 1)
-                qsort(ret_formers->items, ret_formers->n_items, sizeof(Former), compare_formers);
+        if (r == 0)
+                ARRAY_SORT(ret_formers->items, ret_formers->n_items, compare_formers);
         return r;
 }

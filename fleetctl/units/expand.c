@@ -326,7 +326,7 @@ static bool is_range(const char **names, size_t n_names) {
 void names_print(const char **names, size_t n_names, Buf *out) {
         assert(n_names > 0);
 
-        qsort(names, n_names, sizeof(*names), compare_names);
+        ARRAY_SORT(names, n_names, compare_names);
 
         if (n_names == 1)
                 xbuf_append_string(out, names[0]);

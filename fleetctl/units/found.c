@@ -152,9 +152,9 @@ static void take_listed(Resolved *resolved, Unit *ret_units) {
         Page *listed = &resolved->listed;
         _cleanup_(freep) Unit **found = xcalloc(resolved->names.n_items, sizeof(*found));
 
-        for (size_t i = 0; listed->n_units > 0 && i < resolved->names.n_items; i++)
-                found[i] = bsearch(&(Unit){ .name = resolved->names.items[i] }, listed->units,
-                                   listed->n_units, sizeof(Unit), sort_units);
+        for (size_t i = 0; i < resolved->names.n_items; i++)
+                found[i] = ARRAY_SEARCH(&(Unit){ .name = resolved->names.items[i] }, listed->units,
+                                        listed->n_units, sort_units);
         for (size_t i = 0; i < resolved->names.n_items; i++)
                 if (found[i]) {
                         ret_units[i] = *found[i];

@@ -106,9 +106,7 @@ void store_leases_remove(StoreLeases *leases, StoreLease *lease) {
 
         assert(i < leases->n_leases && leases->all[i] == lease);
 
-        leases->n_leases--;
-        memmove(&leases->all[i], &leases->all[i + 1],
-                (leases->n_leases - i) * sizeof(StoreLease *));
+        ARRAY_REMOVE(leases->all, leases->n_leases, i);
 }
 
 bool store_leases_is_over(const StoreLeases *leases, const StoreLease *lease) {

@@ -38,8 +38,7 @@ static int compare_keys(const void *a, const void *b) {
 }
 
 void store_keys_sort(StoreBytes *keys, size_t n_keys) {
-        if (n_keys > 0)
-                qsort(keys, n_keys, sizeof(*keys), compare_keys);
+        ARRAY_SORT(keys, n_keys, compare_keys);
 }
 
 size_t store_keys_unite(StoreBytes *keys, size_t n_keys) {

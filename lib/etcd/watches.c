@@ -98,9 +98,7 @@ static void watches_remove(EtcdWatches *watches, EtcdWatch *w) {
 
         assert(watches->items[i] == w);
 
-        watches->n_items--;
-        memmove(&watches->items[i], &watches->items[i + 1],
-                (watches->n_items - i) * sizeof watches->items[0]);
+        ARRAY_REMOVE(watches->items, watches->n_items, i);
         watch_drop_fragments(w, NULL);
         free(w);
 

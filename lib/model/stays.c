@@ -171,8 +171,7 @@ int stays_find(Stays *stays, uint64_t first_ms) {
         Presence presence = PRESENCE_NONE;
         bool is_in_doubt = false;
 
-        if (stays->n_notes > 1)
-                qsort(stays->notes, stays->n_notes, sizeof(StayNote), compare_notes);
+        ARRAY_SORT(stays->notes, stays->n_notes, compare_notes);
         for (size_t i = 0; i < stays->n_notes; i++) {
                 const StayNote *note = &stays->notes[i];
                 Stay *stay;

@@ -36,8 +36,7 @@ static int compare(const void *key, const void *entry) {
 }
 
 void usages_sort(Usages *usages) {
-        if (usages->n_items > 0)
-                qsort(usages->items, usages->n_items, sizeof(Usage), compare);
+        ARRAY_SORT(usages->items, usages->n_items, compare);
 }
 
 static bool is_before(const void *entry, const void *key) {

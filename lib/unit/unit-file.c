@@ -179,7 +179,7 @@ static int unit_file_order(const UnitFile *file, CanonicalEntry **ret_entries) {
 
                 entries[i].first = is_first ? entries[i].option : entries[i - 1].first;
         }
-        qsort(entries, file->n_options, sizeof(*entries), compare_by_appearance);
+        ARRAY_SORT(entries, file->n_options, compare_by_appearance);
 
         *ret_entries = entries;
         return 0;

@@ -143,8 +143,7 @@ static int run_list_users(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         r = client_list_keys(cli->client, &keys, &diag);
-        if (keys.n_items > 0)
-                qsort(keys.items, keys.n_items, sizeof(KeyEntry), compare_keys);
+        ARRAY_SORT(keys.items, keys.n_items, compare_keys);
         while (n < keys.n_items && keys.items[n].key.kind != HOLDER_MACHINE)
                 n++;
         if (r < 0)

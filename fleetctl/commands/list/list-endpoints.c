@@ -134,8 +134,7 @@ static int run(Cli *cli) {
                 must(table_init(&table, columns, ELEMENTSOF(columns), DEFAULT_FIELDS ",domains",
                                 &diag));
         }
-        if (list.n_items > 0)
-                qsort(list.items, list.n_items, sizeof(*list.items), compare_entries);
+        ARRAY_SORT(list.items, list.n_items, compare_entries);
         print(cli, &filter, &list, &table);
         return EXIT_OK;
 }

@@ -30,9 +30,9 @@ enum {
 static const Machine *find_machine(const Page *machines, const char *machine_id) {
         const Machine key = { .id = machine_id };
 
-        if (!machine_id || machines->n_machines == 0)
+        if (!machine_id)
                 return NULL;
-        return bsearch(&key, machines->machines, machines->n_machines, sizeof(key), sort_machines);
+        return ARRAY_SEARCH(&key, machines->machines, machines->n_machines, sort_machines);
 }
 
 void listing_append_machine(Cell *cell, const char *machine_id) {
@@ -402,8 +402,8 @@ static int fetch_context(ListRun *run, const Page *page, Diag *diag) {
                         page, &context->machines, diag);
         if (r == 0 && ((needs & NEEDS_STATES) || (context->kind == LIST_UNITS && run->has_facts)))
                 r = client_list(client, LIST_STATES, run_scope(run), states, diag);
-        if (context->kind == LIST_MACHINES && states->n_states > 0)
-                qsort(states->states, states->n_states, sizeof(UnitState), sort_states_by_machine);
+        if (context->kind == LIST_MACHINES)
+                ARRAY_SORT(states->states, states->n_states, sort_states_by_machine);
         if (r == 0 && (needs & NEEDS_USAGES))
                 r = client_memory(client, &context->usages, diag);
         if (r == 0 && (needs & NEEDS_QUORUM))

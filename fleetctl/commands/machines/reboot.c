@@ -55,7 +55,7 @@ static int take_turns(Maintenance *maintenance, RebootTurn *turns, size_t n_turn
         if (maintenance->operations.timeout_ms < maintenance->options->timeout_ms)
                 maintenance->operations.timeout_ms = maintenance->options->timeout_ms;
 
-        qsort(turns, n_turns, sizeof(*turns), compare_turns);
+        ARRAY_SORT(turns, n_turns, compare_turns);
         for (size_t i = 0; i < n_turns; i++) {
                 int r = reboot_carry_out(maintenance, &turns[i]);
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <malloc.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 int array_reserve(void *slot, size_t n_items, size_t item_bytes) {
@@ -38,4 +39,23 @@ void *array_insert(void *slot, size_t *n_items, size_t i, size_t item_bytes) {
         item += i * item_bytes;
         memmove(item + item_bytes, item, ((*n_items)++ - i) * item_bytes);
         return memset(item, 0, item_bytes);
+}
+
+void array_remove(void *items, size_t *n_items, size_t i, size_t item_bytes) {
+        char *item = (char *)items + i * item_bytes;
+
+        assert(i < *n_items);
+
+        memmove(item, item + item_bytes, (--*n_items - i) * item_bytes);
+}
+
+void array_sort(void *items, size_t n_items, size_t item_bytes,
+                int (*compare)(const void *a, const void *b)) {
+        if (n_items > 0)
+                qsort(items, n_items, item_bytes, compare);
+}
+
+void *array_search(const void *key, const void *items, size_t n_items, size_t item_bytes,
+                   int (*compare)(const void *key, const void *item)) {
+        return n_items > 0 ? bsearch(key, items, n_items, item_bytes, compare) : NULL;
 }

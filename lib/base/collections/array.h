@@ -19,6 +19,19 @@ void *array_insert(void *slot, size_t *n_items, size_t i, size_t item_bytes);
         ((__typeof__(array))array_insert(&(array), &(n_items), (i), sizeof(*(array))))
 #define ARRAY_APPEND(array, n_items) ARRAY_INSERT(array, n_items, n_items)
 
+/* Remove the item at `i`, and move the later ones up. What the item owns is not freed. */
+void array_remove(void *items, size_t *n_items, size_t i, size_t item_bytes);
+#define ARRAY_REMOVE(array, n_items, i) array_remove(array, &(n_items), (i), sizeof(*(array)))
+
+/* As qsort(3) and bsearch(3), but an empty array may be NULL. */
+void array_sort(void *items, size_t n_items, size_t item_bytes,
+                int (*compare)(const void *a, const void *b));
+void *array_search(const void *key, const void *items, size_t n_items, size_t item_bytes,
+                   int (*compare)(const void *key, const void *item));
+#define ARRAY_SORT(array, n_items, compare) array_sort(array, n_items, sizeof(*(array)), compare)
+#define ARRAY_SEARCH(key, array, n_items, compare) \
+        ((__typeof__(&*(array)))array_search(key, array, n_items, sizeof(*(array)), compare))
+
 /* Binary search that, unlike bsearch(3), also says where a missing item belongs. */
 
 /* The position of the first item of a sorted array that is not before `key`, or `n_items` if all

@@ -39,8 +39,7 @@ static int compare_strings(const void *a, const void *b) {
 }
 
 void strlist_sort(StrList *list) {
-        if (list->n_items > 0)
-                qsort(list->items, list->n_items, sizeof(*list->items), compare_strings);
+        ARRAY_SORT(list->items, list->n_items, compare_strings);
 }
 
 int strlist_addf(StrList *list, const char *format, ...) {
@@ -62,8 +61,7 @@ void strlist_remove(StrList *list, const char *string) {
                 return;
 
         free(list->items[i]);
-        for (list->n_items--; i < list->n_items; i++)
-                list->items[i] = list->items[i + 1];
+        ARRAY_REMOVE(list->items, list->n_items, i);
 }
 
 bool strlist_has(const StrList *list, const char *string) {

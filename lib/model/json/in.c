@@ -209,7 +209,7 @@ int json_in_read_metadata(const json_t *object, Metadata *ret_metadata, Diag *di
         }
 
         /* Sorting once at the end is fast for any number and order of members. */
-        qsort(metadata.entries, metadata.n_entries, sizeof(*metadata.entries), compare_keys);
+        ARRAY_SORT(metadata.entries, metadata.n_entries, compare_keys);
 
         *ret_metadata = metadata;
         metadata = (Metadata){ 0 };

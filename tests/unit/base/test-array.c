@@ -40,9 +40,39 @@ START_TEST(test_array_refuses_a_size_that_overflows) {
 }
 END_TEST
 
+static int compare_numbers(const void *a, const void *b) {
+        return *(const int *)a - *(const int *)b;
+}
+
+START_TEST(test_array_sorts_searches_and_removes) {
+        int items[] = { 4, 2, 1, 3 };
+        size_t n_items = ELEMENTSOF(items);
+
+        ARRAY_SORT(items, n_items, compare_numbers);
+        ck_assert_ptr_eq(ARRAY_SEARCH(&(int){ 2 }, items, n_items, compare_numbers), &items[1]);
+        ARRAY_REMOVE(items, n_items, 1);
+        ck_assert_uint_eq(n_items, 3);
+        ck_assert(items[0] == 1 && items[1] == 3 && items[2] == 4);
+        ck_assert_ptr_null(ARRAY_SEARCH(&(int){ 2 }, items, n_items, compare_numbers));
+        ARRAY_REMOVE(items, n_items, 2);
+        ck_assert(n_items == 2 && items[1] == 3);
+}
+END_TEST
+
+/* With the sanitizers, this fails if NULL reaches qsort() or bsearch(). */
+START_TEST(test_array_that_is_empty_may_be_null) {
+        int *items = NULL;
+
+        ARRAY_SORT(items, 0, compare_numbers);
+        ck_assert_ptr_null(ARRAY_SEARCH(&(int){ 2 }, items, 0, compare_numbers));
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_array_keeps_its_items_and_doubles,
-                                       test_array_refuses_a_size_that_overflows };
+                                       test_array_refuses_a_size_that_overflows,
+                                       test_array_sorts_searches_and_removes,
+                                       test_array_that_is_empty_may_be_null };
 
         return tests_run("array", tests, ELEMENTSOF(tests));
 }
