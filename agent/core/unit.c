@@ -19,11 +19,11 @@ enum {
 };
 
 AgentUnit *agent_find(const Agent *agent, const char *name) {
-        return foreach_item(hash_map_get(&agent->units, name), offsetof(AgentUnit, node));
+        return container_of_optional(hash_map_get(&agent->units, name), AgentUnit, node);
 }
 
 AgentUnit *agent_find_meant(const Agent *agent, const char *name) {
-        return foreach_item(unit_find_meant(&agent->units, name), offsetof(AgentUnit, node));
+        return container_of_optional(unit_find_meant(&agent->units, name), AgentUnit, node);
 }
 
 static void on_retry(LoopTimer *timer) {

@@ -129,7 +129,7 @@ static AgentTimer *next_timer(const AgentUnit *service, const AgentTimer *previo
         while (node && !quadlet_is_same_service(container_of(node, AgentTimer, node)->service,
                                                 service->name))
                 node = list_next(timers, node);
-        return node ? container_of(node, AgentTimer, node) : NULL;
+        return container_of_optional(node, AgentTimer, node);
 }
 
 /* The runs */

@@ -84,7 +84,7 @@ static int read_machine(WaitCall *wait) {
 WaitMachine *wait_machine(const WaitCall *wait, const char *id) {
         HashNode *node = id ? hash_map_get(&wait->machines, id) : NULL;
 
-        return node ? container_of(node, WaitMachine, node) : NULL;
+        return container_of_optional(node, WaitMachine, node);
 }
 
 /* Which units are global */

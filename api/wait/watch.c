@@ -137,7 +137,7 @@ static int wait_take_assignment(WaitUnit *unit, const Record *record) {
 
 static void wait_take(WaitCall *wait, const Record *record) {
         HashNode *node = record->key.unit ? hash_map_get(&wait->by_name, record->key.unit) : NULL;
-        WaitUnit *unit = node ? container_of(node, WaitUnit, node) : NULL;
+        WaitUnit *unit = container_of_optional(node, WaitUnit, node);
         int r = 0;
 
         if (!unit || unit->is_done)

@@ -31,9 +31,7 @@ static size_t line_bytes(const char *text) {
 }
 
 static MergeLine *queue_first(const MergeQueue *queue) {
-        ListNode *node = list_first(&queue->lines);
-
-        return node ? container_of(node, MergeLine, node) : NULL;
+        return container_of_optional(list_first(&queue->lines), MergeLine, node);
 }
 
 static void merge_queue_done(MergeQueue *queue) {

@@ -73,9 +73,7 @@ void plan_done(Plan *plan) {
 /* --- gathering --- */
 
 static PlanEntry *find_entry(const Plan *plan, const char *name) {
-        HashNode *node = hash_map_get(&plan->by_name, name);
-
-        return node ? container_of(node, PlanEntry, node) : NULL;
+        return container_of_optional(hash_map_get(&plan->by_name, name), PlanEntry, node);
 }
 
 /* With skip_templates, a pattern does not select templates; only a template's own name does. */

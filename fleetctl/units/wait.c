@@ -268,8 +268,8 @@ static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
                 { "scheduled", on_scheduled },
         };
         Wait *wait = container_of(waiter, Wait, waiter);
-        HashNode *node = hash_map_get(&wait->awaited, result->name);
-        Awaited *unit = node ? container_of(node, Awaited, node) : NULL;
+        Awaited *unit = container_of_optional(hash_map_get(&wait->awaited, result->name), Awaited,
+                                              node);
 
         if (!unit || unit->state == AWAITED_OVER)
                 return 0;

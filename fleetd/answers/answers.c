@@ -23,7 +23,7 @@ void answers_retry(Answers *answers) {
 }
 
 static Name *find(const Answers *answers, const char *key) {
-        return foreach_item(hash_map_get(&answers->names, key), offsetof(Name, node));
+        return container_of_optional(hash_map_get(&answers->names, key), Name, node);
 }
 
 static void want(const char *key, void *userdata) {

@@ -45,7 +45,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         answers->scan.n_machines++;
         if (record->is_bad || !hosts_key(&record->machine, key))
                 return;
-        name = foreach_item(hash_map_get(&answers->names, key), offsetof(Name, node));
+        name = container_of_optional(hash_map_get(&answers->names, key), Name, node);
         if (!name || !name->is_sought)
                 return;
 

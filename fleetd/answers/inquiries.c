@@ -184,8 +184,8 @@ static int read_machine(Inquiry *inquiry) {
 }
 
 static Inquiry *inquiry_get(Answers *answers, const char *machine) {
-        Inquiry *inquiry = foreach_item(hash_map_get(&answers->inquiries, machine),
-                                        offsetof(Inquiry, node));
+        Inquiry *inquiry = container_of_optional(hash_map_get(&answers->inquiries, machine),
+                                                 Inquiry, node);
 
         if (!inquiry)
                 inquiry = hash_map_put_new(&answers->inquiries, machine, sizeof(*inquiry));

@@ -30,6 +30,13 @@
 /* The object of `type` whose `member` is at `pointer`. */
 #define container_of(pointer, type, member) ((type *)((char *)(pointer)-offsetof(type, member)))
 
+/* The same, but NULL for NULL, as from a lookup that has found nothing. */
+#define container_of_optional(pointer, type, member) \
+        ((type *)container_at(pointer, offsetof(type, member)))
+static inline void *container_at(void *member, size_t offset) {
+        return member ? (char *)member - offset : NULL;
+}
+
 /* Number of elements of an array (not of a pointer). */
 #define ELEMENTSOF(array) (sizeof(array) / sizeof((array)[0]))
 

@@ -143,8 +143,8 @@ static int batch_end_lease(SqliteBatch *batch, SqliteLease *lease) {
 
 /* Returns the lease, or NULL if it does not exist or an earlier call of this batch ends it. */
 static SqliteLease *batch_find_lease(const SqliteBatch *batch, int64_t id) {
-        StoreLease *found = store_leases_find(&batch->builtin->leases, id);
-        SqliteLease *lease = found ? container_of(found, SqliteLease, lease) : NULL;
+        SqliteLease *lease = container_of_optional(store_leases_find(&batch->builtin->leases, id),
+                                                   SqliteLease, lease);
 
         return lease && !lease->is_ending ? lease : NULL;
 }

@@ -76,8 +76,8 @@ int grpc_frame_reader_feed(GrpcFrameReader *reader, const uint8_t *bytes, size_t
 }
 
 GrpcMessage *grpc_frame_reader_pop(GrpcFrameReader *reader) {
-        ListNode *node = list_pop(&reader->messages);
-        GrpcMessage *message = node ? container_of(node, GrpcMessage, node) : NULL;
+        GrpcMessage *message = container_of_optional(list_pop(&reader->messages), GrpcMessage,
+                                                     node);
 
         if (message)
                 reader->n_held_bytes -= sizeof *message + message->n_bytes;

@@ -37,11 +37,11 @@ const char *host_op_name(const HostOp *op) {
 }
 
 static HostOp *queue_first(const HostQueue *queue) {
-        return foreach_item(list_first(&queue->ops), offsetof(HostOp, node));
+        return container_of_optional(list_first(&queue->ops), HostOp, node);
 }
 
 static HostQueue *queue_find(const Host *host, const char *name) {
-        return foreach_item(hash_map_get(&host->queues, name), offsetof(HostQueue, node));
+        return container_of_optional(hash_map_get(&host->queues, name), HostQueue, node);
 }
 
 HostOp *host_op_find(const Host *host, const char *name) {
@@ -54,7 +54,7 @@ HostOp *host_op_find(const Host *host, const char *name) {
 /* Changes */
 
 HostEntry *host_entry_find(const Host *host, const char *name) {
-        return foreach_item(hash_map_get(&host->units, name), offsetof(HostEntry, unit.node));
+        return container_of_optional(hash_map_get(&host->units, name), HostEntry, unit.node);
 }
 
 int host_entry_add(Host *host, const char *name, HostEntry **ret_entry) {

@@ -100,7 +100,7 @@ static HttpConnection *server_longest_awaited(const HttpServer *server) {
         FOREACH_IN_LIST (HttpConnection, connection, &server->waiting, waiting)
                 if (connection->peer.kind == HTTP_PEER_UNKNOWN)
                         return connection;
-        return oldest ? container_of(oldest, HttpConnection, waiting) : NULL;
+        return container_of_optional(oldest, HttpConnection, waiting);
 }
 
 /* A client wants to connect, and there is no room: the one that we have awaited longest must go,

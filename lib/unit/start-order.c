@@ -70,8 +70,8 @@ void start_order_done(StartOrder *order) {
 static Node *node_find(const StartOrder *order, const char *name) {
         QuadletName room;
 
-        return foreach_item(hash_map_get(&order->nodes, quadlet_service(name, &room)),
-                            offsetof(Node, node));
+        return container_of_optional(hash_map_get(&order->nodes, quadlet_service(name, &room)),
+                                     Node, node);
 }
 
 static Node *node_get(StartOrder *order, const char *name) {

@@ -14,7 +14,7 @@
 enum { REWATCH_US = US_PER_S, WARNING_INTERVAL_US = 60 * US_PER_S };
 
 static TableName *find(const Table *table, const char *key) {
-        return foreach_item(hash_map_get(&table->names, key), offsetof(TableName, node));
+        return container_of_optional(hash_map_get(&table->names, key), TableName, node);
 }
 
 static uint64_t idle_ms(const Table *table, const TableName *name) {

@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/active-state.h"
@@ -413,7 +412,7 @@ static void on_timer(LoopTimer *timer) {
 }
 
 Checked *checked_find(const Checker *checker, const char *name) {
-        return foreach_item(hash_map_get(&checker->units, name), offsetof(Checked, node));
+        return container_of_optional(hash_map_get(&checker->units, name), Checked, node);
 }
 
 /* Returns NULL if the service has no check. */

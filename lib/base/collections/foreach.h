@@ -12,15 +12,13 @@
         for (Type *item = (all); item && item < (all) + (n); item++)
 
 /* The object that has the node at this offset; NULL for no node. */
-static inline void *foreach_item(void *node, size_t offset) {
-        return node ? (char *)node - offset : NULL;
-}
+#define foreach_item container_at
 
 /* The common part of the loops below; `kind` is list or hash_map. */
 #define FOREACH_FIRST(kind, Type, all, member) \
-        foreach_item(kind##_first(all), offsetof(Type, member))
+        container_of_optional(kind##_first(all), Type, member)
 #define FOREACH_NEXT(kind, Type, item, all, member) \
-        foreach_item(kind##_next(all, &(item)->member), offsetof(Type, member))
+        container_of_optional(kind##_next(all, &(item)->member), Type, member)
 
 /* The body must not unlink `item`. */
 #define FOREACH_IN_LIST(Type, item, all, member)                        \

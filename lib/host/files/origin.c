@@ -6,9 +6,7 @@
 #include "lib/unit/quadlet.h"
 
 HostOrigin *host_origin_find(const Host *host, const char *name) {
-        HashNode *node = hash_map_get(&host->origins, name);
-
-        return node ? container_of(node, HostOrigin, unit.node) : NULL;
+        return container_of_optional(hash_map_get(&host->origins, name), HostOrigin, unit.node);
 }
 
 HostOrigin *host_origin_get(Host *host, const char *name) {

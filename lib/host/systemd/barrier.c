@@ -155,7 +155,7 @@ static int barrier_close(sd_bus_message *call, int r) {
 /* Holds */
 
 static Hold *hold_find(const HostSystemd *host, const char *name) {
-        return foreach_item(hash_map_get(&host->holds, name), offsetof(Hold, node));
+        return container_of_optional(hash_map_get(&host->holds, name), Hold, node);
 }
 
 bool systemd_is_held(const Host *base, const char *name) {

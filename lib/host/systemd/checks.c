@@ -34,7 +34,7 @@ struct SystemdChecks {
 static CheckedUnit *checked_find(const HostSystemd *host, const char *name) {
         HashNode *node = host->checks ? hash_map_get(&host->checks->units, name) : NULL;
 
-        return node ? container_of(node, CheckedUnit, node) : NULL;
+        return container_of_optional(node, CheckedUnit, node);
 }
 
 /* Units that are active early (CheckSpec.is_active_early) */

@@ -280,16 +280,14 @@ static inline HostSystemd *systemd_of_op(const SystemdOp *op) {
 
 /* Returns the unit of an operation that has not ended, or NULL. */
 static inline SystemdUnit *systemd_op_unit(const SystemdOp *op) {
-        HostEntry *entry = host_entry_find(op->base.request->host, host_op_name(&op->base));
-
-        return entry ? container_of(entry, SystemdUnit, base) : NULL;
+        return container_of_optional(
+                host_entry_find(op->base.request->host, host_op_name(&op->base)), SystemdUnit,
+                base);
 }
 
 /* Returns the operation of this unit name that has begun, or NULL. */
 static inline SystemdOp *systemd_op_find(const HostSystemd *host, const char *name) {
-        HostOp *op = host_op_find(&host->base, name);
-
-        return op ? container_of(op, SystemdOp, base) : NULL;
+        return container_of_optional(host_op_find(&host->base, name), SystemdOp, base);
 }
 
 /* Has the unit stopped or failed? */
