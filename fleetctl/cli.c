@@ -252,16 +252,13 @@ void cli_warn(const char *format, ...) {
 }
 
 int cli_fail_because(const char *context, int error, const Diag *diag) {
-        bool has_cause = diag && diag->message[0] != '\0';
-
         assert(error < 0);
 
-        return cli_fail("%s: %s", context, has_cause ? diag->message : strerror(-error));
+        return cli_fail("%s: %s", context, diag_cause(diag, error));
 }
 
 int cli_fail_escaped(const char *context, int error, const Diag *diag) {
-        text_print_line(stderr, "%s: %s", context,
-                        *diag->message ? diag->message : strerror(-error));
+        text_print_line(stderr, "%s: %s", context, diag_cause(diag, error));
         return EXIT_FAILED;
 }
 

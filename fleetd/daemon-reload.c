@@ -95,7 +95,7 @@ static void on_files_read(size_t n_bytes, void *userdata) {
         if (r < 0)
                 log_line(LOG_ERR,
                          "Cannot use the configuration, the one in force stays in force: %s",
-                         diag.message[0] ? diag.message : strerror(-r));
+                         diag_cause(&diag, r));
         notify_ready(&daemon->notify);
 }
 

@@ -120,8 +120,7 @@ static int run(const Arguments *arguments) {
         r = r ?: identity_read(&identity, "", &diag);
         r = r ?: runtime_open(&runtime, getenv("RUNTIME_DIRECTORY"), &diag);
         if (r < 0) {
-                log_line(LOG_ERR, "Cannot start: %s",
-                         diag.message[0] ? diag.message : strerror(-r));
+                log_line(LOG_ERR, "Cannot start: %s", diag_cause(&diag, r));
                 return is_transient(r) ? DAEMON_EXIT_AGAIN : EXIT_FAILURE;
         }
         return daemon_run(&config, arguments->config_path, &identity, &runtime);

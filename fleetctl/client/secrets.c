@@ -90,7 +90,7 @@ static int pins_read(Pins *pins, const UnitFile *file, Diag *diag) {
         pins->is_read = r == 0;
         if (r == 0 || (r == -EOPNOTSUPP && !secret_is_used(file)))
                 return 0;
-        return diag_set(diag, r, "%s", *why.message ? why.message : strerror(-r));
+        return diag_set(diag, r, "%s", diag_cause(&why, r));
 }
 
 /* What a secret's version is chosen from. */

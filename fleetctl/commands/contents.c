@@ -244,8 +244,7 @@ static void append_attached(Client *client, const UnitOption *before, const Unit
         if (r == 0)
                 text_difference_print(name, old_text, new_text, out);
         else
-                cli_warn("the change in %s is not shown: %s", name,
-                         *diag.message ? diag.message : strerror(-r));
+                cli_warn("the change in %s is not shown: %s", name, diag_cause(&diag, r));
 }
 
 static void print_difference(Client *client, const UnitFile *old_file, const UnitFile *new_file) {

@@ -46,7 +46,7 @@ static void remember_store(const StoreChoice *choice) {
                 log_line(
                         LOG_WARNING,
                         "Cannot record which store this machine uses; it will be chosen again at the next start: %s",
-                        diag.message[0] ? diag.message : strerror(-r));
+                        diag_cause(&diag, r));
 }
 
 /* ---- the members of a replicated store, which the record `cluster` lists. access/keys.c watches
@@ -133,7 +133,7 @@ bool daemon_note_cluster(Daemon *daemon, const Record *record) {
         r = r ?: follow_members(daemon, &diag);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot follow the members of the store: %s",
-                         *diag.message ? diag.message : strerror(-r));
+                         diag_cause(&diag, r));
         return has_changed;
 }
 

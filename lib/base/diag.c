@@ -38,3 +38,7 @@ int diag_wrap(Diag *diag, int code, const char *format, ...) {
                                (int)(sizeof(diag->message) - n - sizeof(": ")), inner.message);
         return code;
 }
+
+const char *diag_cause(const Diag *diag, int error) {
+        return diag && *diag->message ? diag->message : strerror(-error);
+}

@@ -19,3 +19,6 @@ int diag_set(Diag *diag, int code, const char *format, ...) __attribute__((forma
 /* Put context in front of the message: "<context>: <message>". Returns `code`. `diag` may be NULL.
  */
 int diag_wrap(Diag *diag, int code, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* The message, or if there is none, the text of the negative errno. `diag` may be NULL. */
+const char *diag_cause(const Diag *diag, int error);

@@ -44,7 +44,7 @@ int main(int argc, char **argv) {
                         return setup_main(argc - 1, argv + 1, commands[i].set_up);
                 r = commands[i].run(argc - 1, argv + 1, &diag);
                 if (r < 0)
-                        (void)fprintf(stderr, "%s\n", *diag.message ? diag.message : strerror(-r));
+                        (void)fprintf(stderr, "%s\n", diag_cause(&diag, r));
                 return r < 0 ? EXIT_FAILURE : r;
         }
         (void)fputs("fleet-admin is run by fleetd and systemd; see fleetd(8)\n", stderr);

@@ -404,7 +404,7 @@ static int run(const StoreSubcommand *subcommand, int argc, char **argv) {
 
         if (r >= 0)
                 return r;
-        print_failure(subcommand->name, *diag.message ? diag.message : strerror(-r));
+        print_failure(subcommand->name, diag_cause(&diag, r));
         return EXIT_FAILURE;
 }
 

@@ -446,7 +446,7 @@ static int report_error(const ListRun *run, int error, const Diag *diag) {
                 return EXIT_FAILED;
         }
         (void)cli_fail("Error retrieving list of active machines from fleet API (%s)",
-                       *diag->message ? diag->message : strerror(-error));
+                       diag_cause(diag, error));
         /* fleet 1.0 adds these lines to every error, but they apply only to this one. */
         if (!client_lacks_store(run->cli->client))
                 return EXIT_FAILED;

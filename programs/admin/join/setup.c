@@ -122,8 +122,7 @@ int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag)) {
         setup_options_done(&setup.options);
         if (r == 0)
                 return EXIT_SUCCESS;
-        (void)fprintf(stderr, "fleetd %s: %s\n", argv[0],
-                      *diag.message ? diag.message : strerror(-r));
+        (void)fprintf(stderr, "fleetd %s: %s\n", argv[0], diag_cause(&diag, r));
         return exit_status(r);
 }
 

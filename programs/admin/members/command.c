@@ -104,7 +104,7 @@ static void keep(Keeper *keeper, int fd) {
                 bool is_idle = r == 0 && !keeper->cluster.busy;
 
                 if (r < 0 && !streq(diag.message, last.message))
-                        (void)fprintf(stderr, "%s\n", *diag.message ? diag.message : strerror(-r));
+                        (void)fprintf(stderr, "%s\n", diag_cause(&diag, r));
                 last = r < 0 ? diag : (Diag){ 0 };
                 if (!peer_is_here())
                         return;

@@ -332,7 +332,7 @@ int tasks_run(Keeper *keeper, Diag *diag) {
 
                 if (r < 0 && first == 0)
                         first = diag_set(diag, r, "Cannot %s yet: %.400s", tasks[i].doing,
-                                         *why.message ? why.message : strerror(-r));
+                                         diag_cause(&why, r));
         }
         return first;
 }

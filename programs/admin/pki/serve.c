@@ -96,8 +96,7 @@ static void load(Server *server) {
                 r = pki_side_new(&server->side, authority->keys[PKI_MACHINE],
                                  authority->certificates[PKI_MACHINE], NULL);
         if (r < 0 && rate_limit_pass(&server->faults, 1, env_now_us(env_system()), &n_dropped))
-                log_line(LOG_ERR, "Cannot use the authorities: %s",
-                         *diag.message ? diag.message : strerror(-r));
+                log_line(LOG_ERR, "Cannot use the authorities: %s", diag_cause(&diag, r));
 }
 
 /* ---- clients */

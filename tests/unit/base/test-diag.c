@@ -54,8 +54,16 @@ START_TEST(test_long_text_is_cut) {
 }
 END_TEST
 
+START_TEST(test_cause_is_the_message_or_else_the_errno) {
+        ck_assert_str_eq(diag_cause(&(Diag){ "no such key" }, -EIO), "no such key");
+        ck_assert_str_eq(diag_cause(&(Diag){ 0 }, -EIO), strerror(EIO));
+        ck_assert_str_eq(diag_cause(NULL, -EIO), strerror(EIO));
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_diag_set, test_wrap, test_null, test_long_text_is_cut };
+        const TTest *const tests[] = { test_diag_set, test_wrap, test_null, test_long_text_is_cut,
+                                       test_cause_is_the_message_or_else_the_errno };
 
         return tests_run("diag", tests, ELEMENTSOF(tests));
 }
