@@ -82,7 +82,7 @@ static int conclude(const Sorted *sorted, const TakeDown *how, int r, const Diag
 
         if (r != 0)
                 return cli_fail("Failed to %s units [%s]. err: %s", how->verb, names.data ?: "",
-                                diag->message[0] ? diag->message : "out of memory");
+                                diag_cause(diag, r));
         if (sorted->n_refused > 0 && sorted->n_awaited == 0)
                 return EXIT_FAILED;
 

@@ -43,7 +43,6 @@ int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t tim
         if (r == 0 && !cli->options.no_block)
                 r = wait_for_units(cli->client, &spec, removed, n_removed, &diag);
         if (r != 0)
-                return cli_fail("Error destroying units: %s",
-                                diag.message[0] ? diag.message : "out of memory");
+                return cli_fail("Error destroying units: %s", diag_cause(&diag, r));
         return n_removed < n_units ? EXIT_FAILED : EXIT_OK;
 }
