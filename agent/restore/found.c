@@ -46,7 +46,6 @@ typedef struct Found {
         uint64_t generation; /* of the unit's record; 0 = there is no record */
         uint64_t request;    /* the record's last generation that changed more than the content */
         bool is_wanted;      /* the record's desired state is loaded or launched */
-        bool is_listed;      /* the record was seen since the watcher last began to list */
         bool was_destroyed;
 } Found;
 
@@ -117,14 +116,9 @@ static FoundState found_judge(const Found *found) {
                        : FOUND_RELEASED;
 }
 
-static void on_reset(RegistryFollow *follow) {
-        container_of(follow, Found, follow)->is_listed = false;
-}
-
 static void on_record(RegistryFollow *follow, const Record *record) {
         Found *found = container_of(follow, Found, follow);
 
-        found->is_listed = true;
         found->was_destroyed |= record->is_deleted;
         if (!record->is_deleted && !record->is_bad) {
                 found->generation = record->unit.generation;
@@ -139,7 +133,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         Found *found = container_of(follow, Found, follow);
 
         (void)revision;
-        found->was_destroyed |= found->generation > 0 && !found->is_listed;
+        found->was_destroyed |= found->generation > 0 && registry_follow_is_empty(follow);
         found_set(found, found_judge(found));
 }
 
@@ -162,9 +156,7 @@ static void found_close(AgentUnit *unit) {
 }
 
 static void found_begin(AgentUnit *unit) {
-        static const RegistryFollowFns fns = { .on_reset = on_reset,
-                                               .on_record = on_record,
-                                               .on_synced = on_synced };
+        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
         const RegistryFollowKey key = { .key = { .kind = RECORD_UNIT, .unit = unit->name } };
         Found *found = calloc(1, sizeof(*found));
 

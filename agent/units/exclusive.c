@@ -77,7 +77,6 @@ typedef struct AgentLock {
         bool is_sure;         /* written since this machine became a member, so it is reliable */
         bool is_others;       /* another machine has it */
         bool owes_resume;     /* agent_socket_resume(), once the unit can be started */
-        bool was_seen;        /* by the read in progress */
         char text[AGENT_WAIT_TEXT_BYTES]; /* what the unit waits for */
 } AgentLock;
 
@@ -497,7 +496,6 @@ static void lock_is_others(AgentLock *lock, const Record *record) {
 }
 
 static void lock_take_note(AgentLock *lock, const Record *record) {
-        lock->was_seen = true;
         if (record->is_deleted) {
                 lock->is_others = false;
                 lock->revision = 0;
@@ -507,10 +505,6 @@ static void lock_take_note(AgentLock *lock, const Record *record) {
                 lock->stop_s = record->lock.stop_s;
         } else
                 lock_is_others(lock, record);
-}
-
-static void on_reset(RegistryFollow *follow) {
-        container_of(follow, AgentLock, follow)->was_seen = false;
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
@@ -525,15 +519,13 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         AgentLock *lock = container_of(follow, AgentLock, follow);
 
         (void)revision;
-        if (!lock->was_seen)
+        if (registry_follow_is_empty(follow))
                 lock_take_note(lock, &(Record){ .is_deleted = true });
         agent_mark_work(lock->unit);
 }
 
 static void lock_reread(AgentLock *lock) {
-        static const RegistryFollowFns fns = { .on_reset = on_reset,
-                                               .on_record = on_record,
-                                               .on_synced = on_synced };
+        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
         const RegistryFollowKey key = { .key = { .kind = RECORD_LOCK, .unit = lock->unit->name } };
 
         lock->is_sure = false;

@@ -23,7 +23,6 @@ typedef struct AgentTemplate {
         AgentUnit *unit;
         RegistryFollow follow;
         char installed[UNIT_HASH_BYTES]; /* HostUnit.hash after the last step */
-        bool is_listed;                  /* the current listing contains its record */
         bool was_synced;
         bool is_taken;  /* with this content it must not be here */
         bool is_needed; /* scratch of find_needed() */
@@ -62,14 +61,9 @@ static void set_content(AgentTemplate *template, const char *hash) {
         agent_mark_all(unit->agent);
 }
 
-static void on_reset(RegistryFollow *follow) {
-        container_of(follow, AgentTemplate, follow)->is_listed = false;
-}
-
 static void on_record(RegistryFollow *follow, const Record *record) {
         AgentTemplate *template = container_of(follow, AgentTemplate, follow);
 
-        template->is_listed = true;
         if (record->is_deleted || !record->is_bad)
                 set_content(template, record->is_deleted ? "" : record->unit.file);
 }
@@ -78,7 +72,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         AgentTemplate *template = container_of(follow, AgentTemplate, follow);
 
         (void)revision;
-        if (!template->is_listed)
+        if (registry_follow_is_empty(follow))
                 set_content(template, "");
         if (!template->was_synced)
                 agent_mark_all(template->unit->agent);
@@ -104,9 +98,7 @@ static void template_recall(AgentTemplate *template) {
 }
 
 static int template_new(AgentUnit *unit) {
-        static const RegistryFollowFns fns = { .on_reset = on_reset,
-                                               .on_record = on_record,
-                                               .on_synced = on_synced };
+        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
         const RegistryFollowKey key = { .key = { .kind = RECORD_UNIT, .unit = unit->name } };
         AgentTemplate *template = calloc(1, sizeof(*template));
         int r;

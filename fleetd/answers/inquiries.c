@@ -17,10 +17,9 @@ typedef struct Inquiry {
         RegistryFollow record;   /* stopped once it is read */
         RegistryFollow schedule; /* of a lost machine */
         int64_t lease;           /* of its record, or 0 */
-        bool is_present;
-        StrList assigned;  /* names of units */
-        bool has_schedule; /* `assigned` is complete */
-        bool is_used;      /* scratch of inquiries_work() */
+        StrList assigned;        /* names of units */
+        bool has_schedule;       /* `assigned` is complete */
+        bool is_used;            /* scratch of inquiries_work() */
 } Inquiry;
 
 /* The eviction pause */
@@ -133,19 +132,12 @@ static void follow_schedule(Inquiry *inquiry) {
 
 /* A machine's record */
 
-static void on_machine_reset(RegistryFollow *follow) {
-        container_of(follow, Inquiry, record)->is_present = false;
-}
-
 static void on_machine_record(RegistryFollow *follow, const Record *record) {
-        Inquiry *inquiry = container_of(follow, Inquiry, record);
-
-        inquiry->is_present = true;
-        inquiry->lease = record->lease;
+        container_of(follow, Inquiry, record)->lease = record->lease;
 }
 
 static Presence presence_of(const Inquiry *inquiry, const Entry *entry) {
-        if (!inquiry->is_present)
+        if (registry_follow_is_empty(&inquiry->record))
                 return PRESENCE_ABSENT;
         /* A machine cannot withdraw itself: its record was deleted by hand, and written again. */
         return inquiry->lease == entry->lease && !streq(entry->unit, "-") ? PRESENCE_SAME_LEASE
@@ -172,8 +164,7 @@ static void on_machine_synced(RegistryFollow *follow, int64_t revision) {
 
 /* A read that is under way may be older than the end of the record, so it starts again. */
 static int read_machine(Inquiry *inquiry) {
-        static const RegistryFollowFns fns = { .on_reset = on_machine_reset,
-                                               .on_record = on_machine_record,
+        static const RegistryFollowFns fns = { .on_record = on_machine_record,
                                                .on_synced = on_machine_synced };
         const RegistryFollowKey key = { { RECORD_MACHINE, inquiry->node.key },
                                         .is_list_only = true };

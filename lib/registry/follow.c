@@ -99,6 +99,7 @@ static bool follow_report(RegistryFollow *follow, const StoreKv *kv, bool is_del
         if (r < 0)
                 return true;
 
+        follow->has_reported = true;
         follow->is_alive = &is_alive;
         follow->fns->on_record(follow, &record);
         record_done(&record);
@@ -525,7 +526,7 @@ static void on_restart(LoopDeferred *deferred) {
         if (follow->has_gap)
                 follow_stop_listed_watches(follow);
         follow_drop_page(follow);
-        follow->is_synced = follow->has_gap = false;
+        follow->is_synced = follow->has_gap = follow->has_reported = false;
         follow->revision = 0;
         if (follow->scope == FOLLOW_LISTS_ALL)
                 follow->n_records = 0;

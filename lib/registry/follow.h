@@ -76,6 +76,7 @@ struct RegistryFollow {
         bool is_mirror;            /* registry_follow_mirror() */
         bool was_mirror;           /* so it has many records, although it has not counted them */
         bool has_gap;              /* the watches must not resume */
+        bool has_reported;         /* a record, since the current or last list began */
         bool is_synced;
         bool is_paused; /* synced, but the watches are off until the store's history is checked */
         bool is_inherited; /* the list began on an earlier connection */
@@ -130,6 +131,11 @@ bool registry_follow_has_reached(const RegistryFollow *follow, int64_t revision)
 /* What the current or last list has; valid from its on_reset() on. */
 static inline RegistryFollowScope registry_follow_scope(const RegistryFollow *follow) {
         return follow->scope;
+}
+
+/* Was the list empty? Ask in on_synced(), also after registry_follow_stop(). */
+static inline bool registry_follow_is_empty(const RegistryFollow *follow) {
+        return !follow->has_reported;
 }
 
 /* Let pages have about this size, but STORE_PAGE_KEYS keys at least. */

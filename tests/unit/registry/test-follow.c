@@ -886,6 +886,26 @@ START_TEST(test_long_list_gets_more_time) {
 }
 END_TEST
 
+/* Whether the list was empty does not depend on what earlier lists and watches have reported. */
+START_TEST(test_empty_list) {
+        Fixture f;
+
+        set_up(&f);
+        set_unit(&f, "a.service");
+        start(&f, &(RegistryFollowKey){ .key = { RECORD_UNIT, .unit = "a.service" } }, 1);
+        rig_run_ms(&f.rig, 1);
+        expect(&f, "reset +a.service synced");
+        ck_assert(!registry_follow_is_empty(f.follow));
+
+        registry_follow_restart(f.follow);
+        rig_remove(&f.rig, "unit/a.service");
+        rig_run_ms(&f.rig, 1);
+        ck_assert_uint_eq(f.n_syncs, 2);
+        ck_assert(registry_follow_is_empty(f.follow));
+        stop(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_list_then_watch,
@@ -914,6 +934,7 @@ int main(void) {
                 test_refresh_leaves_the_watches_on,
                 test_follow_out_of_memory,
                 test_long_list_gets_more_time,
+                test_empty_list,
         };
 
         return tests_run("registry follow", tests, ELEMENTSOF(tests));
