@@ -316,7 +316,7 @@ AgentStats agent_stats(const Agent *agent) {
 static void on_closed(StoreScope *scope) {
         Agent *agent = container_of(scope, Agent, scope);
 
-        agent->closed(agent, agent->closed_userdata);
+        agent->closed(agent->closed_userdata);
 }
 
 static void on_host_closed(Host *host, void *userdata) {
@@ -340,7 +340,7 @@ static void on_flushed(Agent *agent) {
         host_close(agent->host, on_host_closed, agent);
 }
 
-void agent_close(Agent *agent, void (*closed)(Agent *agent, void *userdata), void *userdata) {
+void agent_close(Agent *agent, void (*closed)(void *userdata), void *userdata) {
         assert(!agent->is_closing);
 
         agent->is_closing = true;

@@ -150,7 +150,7 @@ void agent_leave_now(Agent *agent);
 
 /* Start closing. Pending reports are sent first, for at most a second; no unit is touched. The host
  * is closed too. Then `closed` runs once, from the loop, and the agent may be freed. */
-void agent_close(Agent *agent, void (*closed)(Agent *agent, void *userdata), void *userdata);
+void agent_close(Agent *agent, void (*closed)(void *userdata), void *userdata);
 
 /* Free an agent that has closed or was never started. Takes NULL; returns NULL. */
 Agent *agent_free(Agent *agent);

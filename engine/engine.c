@@ -218,7 +218,7 @@ EngineStats engine_stats(const Engine *engine) {
 static void on_scope_closed(StoreScope *scope) {
         Engine *engine = container_of(scope, Engine, scope);
 
-        engine->closed(engine, engine->closed_userdata);
+        engine->closed(engine->closed_userdata);
 }
 
 static void on_election_closed(Election *election) {
@@ -227,7 +227,7 @@ static void on_election_closed(Election *election) {
         store_scope_close(&engine->scope, engine->loop, on_scope_closed);
 }
 
-void engine_close(Engine *engine, void (*closed)(Engine *engine, void *userdata), void *userdata) {
+void engine_close(Engine *engine, void (*closed)(void *userdata), void *userdata) {
         assert(!engine->closed);
 
         engine->closed = closed;

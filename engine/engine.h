@@ -109,7 +109,7 @@ EngineStats engine_stats(const Engine *engine);
 
 /* Begin to close: stop leading and standing, and remove our leader record so that another machine
  * takes over at once. `closed` runs once, from the loop, and then the engine may be freed. */
-void engine_close(Engine *engine, void (*closed)(Engine *engine, void *userdata), void *userdata);
+void engine_close(Engine *engine, void (*closed)(void *userdata), void *userdata);
 
 /* Free a closed engine. Takes NULL; returns NULL. */
 Engine *engine_free(Engine *engine);

@@ -101,7 +101,7 @@ struct Engine {
         EngineRole role;
         ViewState view;
         bool keeps_history;
-        void (*closed)(Engine *engine, void *userdata);
+        void (*closed)(void *userdata);
         void *closed_userdata;
         char machine[]; /* this one's ID */
 };

@@ -72,16 +72,6 @@ static void on_part_closed(void *userdata) {
         daemon_close_store(daemon);
 }
 
-static void on_agent_closed(Agent *agent, void *userdata) {
-        (void)agent;
-        on_part_closed(userdata);
-}
-
-static void on_engine_closed(Engine *engine, void *userdata) {
-        (void)engine;
-        on_part_closed(userdata);
-}
-
 static void on_deadline(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, Daemon, deadline);
 
@@ -120,8 +110,8 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon->https = http_server_free(daemon->https);
         daemon->n_closing = 3;
         api_close(TAKE(daemon->api), on_part_closed, daemon);
-        agent_close(daemon->agent, on_agent_closed, daemon);
-        engine_close(daemon->engine, on_engine_closed, daemon);
+        agent_close(daemon->agent, on_part_closed, daemon);
+        engine_close(daemon->engine, on_part_closed, daemon);
 }
 
 /* The start */

@@ -226,7 +226,7 @@ struct Agent {
         void *left_userdata;
         LoopDeferred leaving; /* calls `left` */
         StoreScope scope;     /* all store requests and steps; closing waits for them */
-        void (*closed)(Agent *agent, void *userdata);
+        void (*closed)(void *userdata);
         void *closed_userdata;
 };
 

@@ -225,17 +225,7 @@ void sim_start(Sim *sim, size_t i) {
         ck_assert_int_eq(agent_start(machine->agent), 0);
 }
 
-static void on_agent_closed(Agent *agent, void *userdata) {
-        (void)agent;
-        ((SimMachine *)userdata)->n_closing--;
-}
-
-static void on_engine_closed(Engine *engine, void *userdata) {
-        (void)engine;
-        ((SimMachine *)userdata)->n_closing--;
-}
-
-static void on_api_closed(void *userdata) {
+static void on_part_closed(void *userdata) {
         ((SimMachine *)userdata)->n_closing--;
 }
 
@@ -303,9 +293,9 @@ void sim_stop(Sim *sim, size_t i) {
         virtual_env_block_loop(&sim->rig.env, machine->loop, 0);
         exchange_break_all(&machine->server);
         machine->n_closing = 3;
-        api_close(machine->server.api, on_api_closed, machine);
-        agent_close(machine->agent, on_agent_closed, machine);
-        engine_close(machine->engine, on_engine_closed, machine);
+        api_close(machine->server.api, on_part_closed, machine);
+        agent_close(machine->agent, on_part_closed, machine);
+        engine_close(machine->engine, on_part_closed, machine);
         rig_wait(&sim->rig, 10000, is_closed, machine);
         membership_stop_or_leave(sim, machine);
         machine->agent = agent_free(machine->agent);

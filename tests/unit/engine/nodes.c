@@ -27,8 +27,7 @@ void node_start(Fixture *f, size_t i, bool is_disabled, int64_t adopt) {
         lease_start(&node->lease, f->rig.stores[node->client], f->rig.loop, TTL_S, adopt, on_lease);
 }
 
-static void on_engine_closed(Engine *engine, void *userdata) {
-        (void)engine;
+static void on_engine_closed(void *userdata) {
         ((Node *)userdata)->is_closed = true;
 }
 
