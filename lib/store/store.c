@@ -367,7 +367,7 @@ void store_watch_report(StoreWatch *watch, const StoreWatchReport *report) {
 /* The connection */
 
 void store_listen(Store *store, StoreListener *listener, StoreConnectionFn fn) {
-        assert(fn);
+        assert(fn || listener->on_trouble);
         assert(!list_node_is_linked(&listener->node));
 
         listener->fn = fn;
@@ -394,7 +394,8 @@ void store_set_connected(Store *store, bool is_connected, const char *detail) {
         store->stats.n_connections += is_connected;
         store_load_reset(store);
         FOREACH_IN_LIST (StoreListener, listener, &store->listeners, node)
-                listener->fn(listener, is_connected, detail);
+                if (listener->fn)
+                        listener->fn(listener, is_connected, detail);
 }
 
 void store_report_trouble(Store *store, const char *why) {

@@ -299,7 +299,7 @@ struct StoreListener {
 };
 
 /* Add a listener. It is called from the loop on every later change, after the listeners that were
- * added before it. Remove it before it or the store is freed. */
+ * added before it. Remove it before it or the store is freed. `fn` may be NULL if it has on_trouble. */
 void store_listen(Store *store, StoreListener *listener, StoreConnectionFn fn);
 
 /* Remove a listener, if it is in a list. Must not be called from a listener's callback. */

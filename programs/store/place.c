@@ -11,12 +11,6 @@
 
 enum { TIMEOUT_US = 5 * US_PER_S };
 
-static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
-        (void)listener;
-        (void)is_connected;
-        (void)detail;
-}
-
 /* A file that cannot be opened will not open later, so this gives up; another member of etcd may
  * still answer. */
 static void on_trouble(StoreListener *listener, const char *why) {
@@ -94,7 +88,7 @@ static int place_probe(StorePlace *place, Diag *diag) {
         int r;
 
         place->listener.on_trouble = on_trouble;
-        store_listen(place->blocking.store, &place->listener, on_connection);
+        store_listen(place->blocking.store, &place->listener, NULL);
         r = store_status(place->blocking.store, &place->probe, TIMEOUT_US, on_probed);
         r = r ?: loop_run(place->blocking.loop);
         if (r < 0)
