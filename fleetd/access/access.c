@@ -162,7 +162,7 @@ void daemon_start_renewal(Daemon *daemon) {
 static uint64_t read_expiry_s(const Certificate *file) {
         TlsExpiry expiry;
 
-        if (!*file->path || stream_tls_expiry(NULL, file->path, &expiry, NULL) < 0)
+        if (!*file->path || stream_tls_expiry(file->path, &expiry, NULL) < 0)
                 return 0;
         return file->is_authority ? expiry.last_s : expiry.first_s;
 }

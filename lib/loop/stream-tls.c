@@ -375,8 +375,8 @@ int stream_tls_fingerprint(const Stream *stream, char ret_text[static TLS_FINGER
         return engine->fingerprint(tls_of(stream)->session, ret_text);
 }
 
-int stream_tls_expiry(const char *module, const char *path, TlsExpiry *ret_expiry, Diag *diag) {
-        int r = engine_load(module, diag);
+int stream_tls_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag) {
+        int r = engine_load(NULL, diag);
 
         return r < 0 ? r : engine->expiry(path, ret_expiry, diag);
 }

@@ -58,9 +58,9 @@ int stream_tls_holder(const Stream *stream, TlsHolder *ret_holder, Diag *diag);
 /* Write the fingerprint of the peer's key, as TlsEngine.fingerprint. The stream must be connected. */
 int stream_tls_fingerprint(const Stream *stream, char ret_text[static TLS_FINGERPRINT_BYTES]);
 
-/* Read when the certificates in a PEM file expire; `module` as above. Returns 0, -ENOMEM, or a negative
- * errno with a message. */
-int stream_tls_expiry(const char *module, const char *path, TlsExpiry *ret_expiry, Diag *diag);
+/* Read when the certificates in a PEM file expire. Returns 0, -ENOMEM, or a negative errno with a
+ * message. */
+int stream_tls_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag);
 
 /* How often this process has begun a handshake or read certificates. Wraps around. */
 unsigned stream_tls_uses(void);
