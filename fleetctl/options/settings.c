@@ -23,7 +23,6 @@ enum { FILE_MAX_BYTES = 64 * 1024 };
 typedef struct Reader {
         Settings *settings;
         const char *path, *home;
-        bool warns; /* log what looks like a mistake */
 } Reader;
 
 static const Flag *flag_of(const char *name, Diag *diag) {
@@ -74,7 +73,7 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
         flag = flag_of(name, diag);
         if (!flag || flag_assign(flag, value, &(Options){ 0 }, diag) < 0)
                 return -EINVAL;
-        if (warning && reader->warns)
+        if (warning)
                 log_line(LOG_WARNING, "%s:%u: %s: %s", reader->path, assignment->line, name,
                          warning);
 
@@ -87,7 +86,7 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
 int settings_parse(Settings *settings, const char *path, const char *home, char *text,
                    size_t n_bytes, Diag *diag) {
         return config_text_parse(path, text, n_bytes, on_assignment,
-                                 &(Reader){ settings, path, home, false }, diag);
+                                 &(Reader){ settings, path, home }, diag);
 }
 
 static const char *folder_in(const char *variable) {
@@ -114,8 +113,7 @@ int settings_load(Settings *settings, Diag *diag) {
         r = file_read(path, FILE_MAX_BYTES, &text, &n_bytes);
         if (r < 0)
                 return diag_set(diag, r, "unable to read %s: %s", path, strerror(-r));
-        return config_text_parse(path, text, n_bytes, on_assignment,
-                                 &(Reader){ settings, path, home, true }, diag);
+        return settings_parse(settings, path, home, text, n_bytes, diag);
 }
 
 void settings_apply(const Settings *settings, Options *options) {

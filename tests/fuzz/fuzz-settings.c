@@ -6,6 +6,7 @@
 
 #include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/options/settings.h"
+#include "lib/base/log.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_endpoints(const char *text) {
@@ -33,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         Diag diag = { 0 };
         int r;
 
+        log_set_max_priority(LOG_ERR);
         fuzz_require(text, "there is memory");
         memcpy(text, data, n_bytes);
         r = settings_parse(&settings, "/c/fleetctl.conf", "/h", text, n_bytes, &diag);
