@@ -129,8 +129,9 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
                              report->resolver_fault);
         for (const char *line = report->entry_faults, *end; line && (end = strchr(line, '\n'));
              line = end + 1)
-                findings_add(findings, id, NULL, "the entry on %s: %.*s", label.text,
-                             (int)(end - line), line);
+                findings_add(findings, id,
+                             "see \"When a domain does not work\" in fleet's entry.md",
+                             "the entry on %s: %.*s", label.text, (int)(end - line), line);
         if (report->disk_percent >= DOCTOR_FULL_PERCENT)
                 findings_add(
                         findings, id, NULL,

@@ -139,5 +139,7 @@ class Entry:
         outcome = {}
         with self.spawn(TOP / "tests/soak/visitors", self.door, self.authority, rate, host, *socket_hosts, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as one:
             one.stdout.readline()
-            yield outcome
-            outcome.update(json.loads(one.communicate()[0]))
+            try:
+                yield outcome
+            finally:
+                outcome.update(json.loads(one.communicate()[0]))

@@ -2,6 +2,8 @@
 """entry_site.py NAME VERSION PORT: the web server behind the entry in its tests. The versions "crash", "sick" and "late" fail: at the start, in
 the health check, and one second after the start."""
 
+import base64
+import hashlib
 import json
 import os
 import sys
@@ -9,6 +11,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 NAME, VERSION, PORT = sys.argv[1:]
+WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"  # RFC 6455
 released = threading.Event()
 
 
@@ -21,7 +24,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def echo(self):
         """HAProxy passes the frames of a WebSocket on as they are."""
-        self.wfile.write(b"HTTP/1.1 101 -\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n")
+        accept = base64.b64encode(hashlib.sha1((self.headers["Sec-WebSocket-Key"] + WEBSOCKET_GUID).encode()).digest())
+        self.wfile.write(b"HTTP/1.1 101 -\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " + accept + b"\r\n\r\n")
         for line in self.rfile:
             self.wfile.write(line)
         self.close_connection = True

@@ -7,7 +7,8 @@ import subprocess
 import time
 
 from entry import FOLDER, OUTSIDE, Entry, make_certificate
-from harness import PREFIX, TOP, ClusterTest, needs_etcd, wait_for
+from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, wait_for
+from joined import JoinedTest
 
 RATE = 40
 START_FIRST = "UpdateOrder=start-first"
@@ -22,7 +23,8 @@ class EntryTest(ClusterTest):
         self.entry = Entry(self.cluster, **how)
         self.addCleanup(self.entry.close)
         self.addCleanup(self.remove_secrets)
-        self.entry.share_key()
+        if not isinstance(self, JoinedTest):
+            self.entry.share_key()
         self.entry.point("shop.test", "chat.test")
         self.entry.apply(*flags).ok()
         self.entry.publish("shop", 1, 8080, "Domain=Shop.test", START_FIRST).ok()
@@ -42,7 +44,7 @@ class EntryTest(ClusterTest):
         return self.entry.curl(url, "-o", "/dev/null", "-w", "%{http_code}", *words, **how).out
 
 
-class Serving(EntryTest):
+class Serving(JoinedTest, EntryTest):
     n_machines = 2
 
     def test_two_domains_with_https_and_updates_that_lose_no_request(self):
@@ -82,7 +84,7 @@ class Serving(EntryTest):
             self.assertEqual(stream.stdout.readline(), "first\n")
             entry.curl("https://chat.test/release").ok()
             self.assertEqual(stream.stdout.read(), "last\n")
-        if (self.machines[0].root / "proc/net/if_inet6").parent.exists() and self.machines[0].exec("ip", "-6", "address", "show", "lo").out:
+        if self.machines[0].exec("ip", "-6", "address", "show", "lo").out:
             self.assertEqual(self.machines[0].exec("curl", "-sSk", "-H", "Host: shop.test", "https://[::1]/").ok(), "shop 1")
 
     def check_claims(self):
@@ -189,30 +191,30 @@ class Faults(EntryTest):
         self.assertEqual(entry.processes_of("entry"), proxies)
 
 
-@needs_etcd("it stops etcd")
-class Outages(EntryTest):
+class Outages(JoinedTest, EntryTest):
     n_machines = 2
 
     def test_it_serves_without_fleetd_and_boots_without_the_store(self):
-        entry, door = self.begin(), self.machines[-1]
+        entry, (store, door) = self.begin(), self.machines
+        entry.publish("shop", 1, 8080, "Domain=shop.test", "MachineMetadata=hostname=m2").ok()
         self.await_certificates()
-        wait_for(lambda: door.exec("grep", "-rqa", "shop", "/var/lib/fleet").rc == 0, 30, "the schedule on disk has the name")
         with entry.visitors(RATE, "shop.test", "chat.test") as outcome:
             door.end_daemon()
             door.exec("systemctl", "reload", "entry.service").ok()
             entry.wait_for_page("https://chat.test/", "chat 1")
             door.begin_daemon()
-            self.cluster.members[0].stop()
+            store.end_daemon()
             wait_for(lambda: not entry.processes_of("entry-certificates"), 30, "the leases have ended")
         self.assertEqual(outcome["failures"], [])
         try:
+            store.power_off()
             door.power_off()
             door.power_on()
-            entry.wait_for_page("https://shop.test/", "shop 1", 60)
-            entry.wait_for_page("https://chat.test/", "chat 1")
+            entry.wait_for_page("https://shop.test/", "shop 1")
         finally:
-            self.cluster.members[0].start()
+            store.power_on()
             self.cluster.wait_for_machines(self.machines, 60)
+        entry.wait_for_page("https://chat.test/", "chat 1")
         self.assertEqual(entry.count_orders(), 2)
 
 
@@ -240,11 +242,13 @@ class MovingAddress(EntryTest):
 
         [second] = self.holders()
         with entry.visitors(RATE, "web.test") as outcome:
+            let_pass(1)  # so that connections are open
             second.power_off()
             cut = time.time()
-            wait_for(lambda: second.id not in self.cluster.machine_ids(), 30, "its lease has ended")
+            wait_for(lambda: len(self.cluster.machine_ids()) == 2, 30, "its lease has ended")
         second.power_on()
         self.cluster.wait_for_machines(self.machines, 60)
         self.assertEqual([failure for failure in outcome["failures"] if failure["at"] > cut + 5], [])
-        self.assertGreater(outcome["pages"]["web 1"], RATE)
-        print(f"the last request that failed began {max([failure['at'] - cut for failure in outcome['failures']], default=0):.1f} s after the cut")
+        self.assertGreater(outcome["answered_at"], cut + 5)
+        self.assertLess(outcome["gap_s"], 5)
+        print(f"no page for {outcome['gap_s']:.1f} s; {len(outcome['failures'])} requests failed")

@@ -14,7 +14,7 @@ from common import PROXY, STATE, Failure, Secret, State, replace_file, report_fa
 
 LOOK_S = 5  # between looks at the proxy while nothing changes
 RELOAD_S = 1  # the least time between reloads, each of which leaves a process until its connections have ended
-FAILS_CHECK = ("0", "0")  # srv_op_state and srv_admin_state of such a server
+FAILS_CHECK = ("0", "2")  # srv_op_state and srv_check_result of such a server
 
 
 def ask_proxy(command: str) -> Optional[str]:
@@ -47,7 +47,7 @@ def find_unreachable() -> list[str]:
     servers = (dict(zip(columns, line.split())) for line in lines[1:] if line)
     return [f"it cannot reach {server['srv_addr']} port {server['srv_port']}, an endpoint of {server['be_name'].rpartition('.')[2]}; "
             "open that port for this machine in the firewalls between them"
-            for server in servers if (server["srv_op_state"], server["srv_admin_state"]) == FAILS_CHECK]
+            for server in servers if (server["srv_op_state"], server["srv_check_result"]) == FAILS_CHECK and server["srv_addr"] != "-"]
 
 
 def load_known() -> dict[str, Secret]:
