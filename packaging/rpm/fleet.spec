@@ -40,6 +40,9 @@ Requires(preun): grep
 Recommends:     iproute
 Recommends:     openssl
 Suggests:       etcd
+Suggests:       haproxy >= 2.6
+Suggests:       python3
+Suggests:       uacme
 Suggests:       podman >= 4.4
 
 %description
@@ -132,6 +135,7 @@ fi
 %endif
 %{_datadir}/fleet/
 %{_prefix}/lib/firewalld/services/fleet.xml
+%{_prefix}/lib/firewalld/services/fleet-entry.xml
 %{_prefix}/lib/firewalld/services/fleet-store.xml
 %{_unitdir}/fleet*.service
 %{_unitdir}/fleet*.socket

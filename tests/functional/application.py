@@ -5,14 +5,19 @@ HAProxy, not by what fleet reports."""
 import contextlib
 import csv
 import json
-import os
 import shutil
-import subprocess
 from dataclasses import dataclass, field
 
-from harness import LAB, TOP, wait_for
+from entry import Entry
+from harness import TOP, wait_for
 
 EXAMPLE = TOP / "units/examples/app"
+HOST = "notes.example.com"
+STATISTICS = """import socket
+proxy = socket.socket(socket.AF_UNIX)
+proxy.connect("/run/fleet-entry-proxy/stats")
+proxy.send(b"show stat\\n")
+print(proxy.makefile().read())"""
 WEBS = [f"web@{i}.service" for i in (1, 2, 3)]
 # MESSAGE_ID of systemd's "Starting ..", and of "Started .." or "Finished ..".
 STARTING, STARTED = "7d4958e842da4a758f6c1cdc7b36dcc5", "39f53479d3a045ac8e11786248231fbf"
@@ -24,7 +29,7 @@ class Load:
 
     sent: int = 0
     lost: list = field(default_factory=list)
-    pages: dict = field(default_factory=dict)  # first line of an answer -> how often
+    pages: dict = field(default_factory=dict)  # answer -> how often
     retries: int = 0  # HAProxy's; the client has none
     slowest_s: float = 0
 
@@ -37,10 +42,10 @@ class Application:
         shutil.copytree(EXAMPLE, self.door.root / "root/units/app")
         installed = max((self.door.root / "usr/lib/postgresql").iterdir()).name
         self.edit("db.service", "/postgresql/15/", f"/postgresql/{installed}/")
-        self.door.exec("fleetd", "secrets-key", "create").ok()
-        key = self.door.exec("fleetd", "secrets-key", "export").ok()
-        for machine in cluster.machines[1:]:
-            machine.exec("fleetd", "secrets-key", "import", stdin=key).ok()
+        self.entry = Entry(cluster, self.door.address)
+        self.entry.share_key()
+        self.entry.point(HOST)
+        self.entry.apply().ok()
         self.set_secret("db-password", "first")
 
     def set_secret(self, name, value, *flags):
@@ -64,7 +69,7 @@ class Application:
         return self.apply()
 
     def curl(self, *words, machine=None):
-        return self.door.exec("curl", "-sSf", "--max-time", "20", *words, f"http://{(machine or self.door).address}/").ok()
+        return self.entry.curl(f"https://{HOST}/", "-f", *words, at=(machine or self.door).address).ok()
 
     def webs(self):
         """Return instance -> the machine whose systemd runs it."""
@@ -81,14 +86,14 @@ class Application:
 
     def statistics(self):
         """Return HAProxy's rows by the name of the server; BACKEND has the sums."""
-        table = self.door.exec("curl", "-sf", "http://127.0.0.1:8404/;csv").ok()
-        return {row["svname"]: row for row in csv.DictReader(table.splitlines()) if row["# pxname"] == "web" and row["svname"] != "FRONTEND"}
+        table = self.door.exec("python3", "-c", STATISTICS).ok()
+        return {row["svname"]: row for row in csv.DictReader(table.splitlines()) if row["# pxname"] == "_http._tcp.web" and row["svname"] != "hold"}
 
     def wait_for_servers(self, number):
         def has_them():
-            return [row["status"] for name, row in self.statistics().items() if name != "BACKEND"].count("UP") == number
+            return [row["status"] for name, row in self.statistics().items() if name != "BACKEND"].count("UP") == number and self.curl()
 
-        wait_for(has_them, 20, f"the balancer has {number} servers")
+        wait_for(has_them, 20, f"the entry has a certificate, and {number} servers")
 
     def retries(self):
         sums = self.statistics()["BACKEND"]
@@ -96,13 +101,10 @@ class Application:
 
     @contextlib.contextmanager
     def load(self, rate):
-        """Send so many requests a second to the balancer. The Load is filled in at the end."""
+        """Send so many requests a second to the entry. The Load is filled in at the end."""
         load, before = Load(), self.retries()
-        command = [LAB, "host", TOP / "tests/soak/customers", self.door.address, str(rate)]
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={**os.environ, "LAB_NAME": self.cluster.lab.name}) as customers:
-            customers.stdout.readline()
+        with self.entry.visitors(rate, HOST) as outcome:
             yield load
-            outcome = json.loads(customers.communicate()[0])
         load.lost, load.pages, load.slowest_s = outcome["failures"], outcome["pages"], outcome["slowest_s"]
         load.sent = len(load.lost) + sum(load.pages.values())
         load.retries = self.retries() - before
@@ -121,7 +123,7 @@ class Application:
     def early_starts(self, with_job):
         """Return the starts that began before what they wait for had started. After a boot the job does not run again."""
         began, ended = self.journal_times(STARTING), self.journal_times(STARTED)
-        waits = {"web@": ["db.", "migrate."] if with_job else ["db."], "balancer.": ["web@"], **({"migrate.": ["db."]} if with_job else {})}
+        waits = {"web@": ["db.", "migrate."] if with_job else ["db."], **({"migrate.": ["db."]} if with_job else {})}
         early = []
         for waiter, needs in waits.items():
             starts = [start for start in began + ended if start[0].startswith(waiter)]

@@ -3,7 +3,7 @@
 
 import shutil
 
-from application import EXAMPLE, WEBS, Application
+from application import EXAMPLE, HOST, WEBS, Application
 from harness import ClusterTest, needs_etcd, wait_for
 
 RATE = 40  # tests/soak/application sends 200 requests a second
@@ -12,10 +12,10 @@ RATE = 40  # tests/soak/application sends 200 requests a second
 @needs_etcd("it is long, so once is enough")
 class Notes(ClusterTest):
     n_machines = 5
-    ttl_s = 15  # the default: initdb and five balancers keep the processors busy
+    ttl_s = 15  # the default: initdb and five proxies keep the processors busy
 
     def test_one_apply_brings_it_up_and_no_request_is_lost(self):
-        self.assertLessEqual(sum(len(path.read_text().splitlines()) for path in EXAMPLE.iterdir() if path.suffix in (".service", ".timer")), 64)
+        self.assertLessEqual(sum(len(path.read_text().splitlines()) for path in EXAMPLE.iterdir() if path.suffix in (".service", ".timer")), 55)
         app = Application(self.cluster)
         app.apply()
         self.assertEqual(app.early_starts(with_job=True), [])
@@ -27,7 +27,8 @@ class Notes(ClusterTest):
         self.check_new_password(app)
         self.check_staging(app)
         app.fleetctl("destroy", "*")
-        for name in ("db-password", "api-token", "staging-api-token"):
+        app.entry.close()
+        for name in ("db-password", "api-token", "staging-api-token", "entry.account", "entry.acme." + HOST):
             wait_for(lambda: app.door.fleetctl("secret", "remove", name).rc == 0, 60, f"{name} is removed")
 
     def check_new_password(self, app):
@@ -42,7 +43,7 @@ class Notes(ClusterTest):
         for stage, prefix in ("staging", "staging-"), ("production", ""):
             app.set_secret(prefix + "api-token", stage)
             app.fleetctl("apply", "--healthy-for=0", "--prune", "stages/" + stage)
-        endpoints = [line.split() for line in app.fleetctl("list-endpoints").splitlines() if "api" in line]
+        endpoints = [line.split() for line in app.fleetctl("list-endpoints", "--fields=name,unit,machine,ports").splitlines() if "api" in line]
         self.assertEqual([(name, ports) for name, _, _, ports in endpoints],
                          [("api.fleet.internal", "http:8000")] * 2 + [("staging-api.fleet.internal", "http:9000")])
         for unit, token in ("api@1.service", "production"), ("staging-api@1.service", "staging"):
@@ -56,7 +57,7 @@ class Notes(ClusterTest):
         app.curl("--data", "buy milk")
         self.assertEqual(self.sql(app, "psql", "-Atc", "SELECT text FROM notes", "notes"), "buy milk\n")
         for machine in self.machines:
-            wait_for(lambda: app.curl(machine=machine).endswith("\nbuy milk\n"), what=f"the balancer on {machine} answers")
+            wait_for(lambda: app.curl(machine=machine).endswith("\nbuy milk\n"), what=f"the entry on {machine} answers")
         login = ["psql", "-w", "-h", app.home("db.service").address, "-c", "SELECT", "notes"]
         self.assertIn("password authentication failed", app.door.exec("env", "PGPASSWORD=wrong", *login, "notes").err)
         self.assertIn("no pg_hba.conf entry", app.door.exec(*login, "postgres").err)
@@ -89,5 +90,5 @@ class Notes(ClusterTest):
             app.wait_for_servers(2)
         loads = (update, drain, scale)
         self.assertEqual([load.lost for load in loads], [[], [], []])
-        # If a server stops while it is in DNS, the balancer has to retry. One such case is put down to a stall of the host.
+        # If a server stops while it is in DNS, the entry has to retry. One such case is put down to a stall of the host.
         self.assertLessEqual(len([load for load in loads if load.retries]), 1, loads)
