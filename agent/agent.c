@@ -194,8 +194,9 @@ static void agent_refresh(Agent *agent) {
                 registry_follow_refresh(&agent->follow);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Agent *agent = container_of(follow, Agent, follow);
+        const int64_t revision = follow->revision;
         static const Record gone = { .is_deleted = true };
 
         log_line(LOG_DEBUG, "Schedule of this machine complete at revision %lld",

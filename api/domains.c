@@ -56,12 +56,11 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                                                  ?: domain_claims_add(&domains->list.claims, claim);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         DomainsCall *domains = container_of(follow, DomainsCall, follow);
         _cleanup_(buf_done) Buf json = buf_make(API_REPLY_MAX_BYTES);
         int r = domains->error ?: schema_append(&domains_record_schema, &domains->list, &json);
 
-        (void)revision;
         if (r == 0)
                 unit_text_hash(json.data, json.n_bytes, domains->list.digest);
         if (r == 0 && streq_optional(domains->after, domains->list.digest))

@@ -310,8 +310,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 election_reconsider(election);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Election *election = container_of(follow, Election, follow);
+        const int64_t revision = follow->revision;
 
         if (!election->was_listed && revision >= election->seen) {
                 election->names_us = false;

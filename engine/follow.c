@@ -197,8 +197,9 @@ static void on_caught_up(CatchUp *catch_up) {
                 engine_rebuild_later(engine);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Engine *engine = container_of(follow, Engine, follow);
+        const int64_t revision = follow->revision;
         const uint64_t age_us = loop_now_us(engine->loop) - follow->read_us;
         const RegistryFollowScope scope = registry_follow_scope(follow);
 

@@ -18,7 +18,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 reread->failed(reread);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision);
+static void on_synced(RegistryFollow *follow);
 
 static int begin_list(Reread *reread, RereadState state) {
         static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
@@ -34,8 +34,9 @@ static int begin_list(Reread *reread, RereadState state) {
         return r;
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Reread *reread = long_list_owner(follow);
+        const int64_t revision = follow->revision;
 
         (void)long_list_stop(reread->list, reread);
         if (reread->state == REREAD_LISTING_ASSIGNMENTS) {

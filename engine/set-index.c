@@ -154,10 +154,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 fail(index, r);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         SetIndex *index = long_list_owner(follow);
 
-        (void)revision;
         (void)long_list_stop(index->list, index);
         repair(index);
 }

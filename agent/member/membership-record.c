@@ -158,8 +158,9 @@ static bool has_listed(const Membership *membership, RecordKind kind) {
         return membership->listed & (1U << kind);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Membership *membership = container_of(follow, Membership, follow);
+        const int64_t revision = follow->revision;
 
         if (!has_listed(membership, RECORD_CLOSED))
                 membership_set_closed(membership, NULL);

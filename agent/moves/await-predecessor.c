@@ -73,8 +73,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 after_check(after);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         after_check(after_of(follow));
 }
 

@@ -351,8 +351,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 handover_check(handover);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         handover_check(handover_of(follow));
 }
 

@@ -107,8 +107,7 @@ static void on_reset(RegistryFollow *follow) {
         }
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         note_change(container_of(follow, Takeover, follow));
 }
 

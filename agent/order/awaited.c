@@ -436,8 +436,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 target_update(target);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         target_update(container_of(follow, Target, follow));
 }
 

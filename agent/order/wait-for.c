@@ -157,10 +157,9 @@ static void on_started_record(RegistryFollow *follow, const Record *record) {
                 registry_follow_restart(follow);
 }
 
-static void on_started_synced(RegistryFollow *follow, int64_t revision) {
+static void on_started_synced(RegistryFollow *follow) {
         Started *started = container_of(follow, Started, follow);
 
-        (void)revision;
         registry_follow_stop(follow);
         if (!started->has_unit || strlist_has(&started->files, started->file))
                 started_finish(started);
@@ -316,12 +315,11 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 gate_try_again(gate);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Gate *gate = container_of(follow, Gate, follow);
         Gates *gates = gates_of(gate->unit->agent);
         bool is_ok;
 
-        (void)revision;
         registry_follow_stop(follow);
         gate->items = calloc(gate->names.n_items + 1, sizeof(GateItem));
         is_ok = gate->items;

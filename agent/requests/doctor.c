@@ -153,8 +153,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         doctor_answer(doctor);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         container_of(follow, Doctor, follow)->was_synced = true;
 }
 

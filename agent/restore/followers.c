@@ -93,11 +93,10 @@ static void followers_explain(Followers *followers) {
                 list);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Followers *followers = container_of(follow, Followers, follow);
         Agent *agent = followers->agent;
 
-        (void)revision;
         agent_mark_all(agent);
         gate_of(agent)->is_over = followers->ids.n_items == 0;
         if (gate_of(agent)->is_over)
@@ -138,7 +137,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 return;
         }
         if (follow->is_synced)
-                on_synced(follow, 0);
+                on_synced(follow);
 }
 
 static void followers_begin(Agent *agent) {

@@ -129,10 +129,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 found_set(found, found_judge(found));
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Found *found = container_of(follow, Found, follow);
 
-        (void)revision;
         found->was_destroyed |= found->generation > 0 && registry_follow_is_empty(follow);
         found_set(found, found_judge(found));
 }

@@ -515,10 +515,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 agent_mark_work(lock->unit);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         AgentLock *lock = container_of(follow, AgentLock, follow);
 
-        (void)revision;
         if (registry_follow_is_empty(follow))
                 lock_take_note(lock, &(Record){ .is_deleted = true });
         agent_mark_work(lock->unit);

@@ -142,10 +142,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 runs->changed(runs);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         JobRuns *runs = runs_of(follow);
 
-        (void)revision;
         runs->changed(runs);
 }
 

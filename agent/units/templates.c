@@ -68,10 +68,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 set_content(template, record->is_deleted ? "" : record->unit.file);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         AgentTemplate *template = container_of(follow, AgentTemplate, follow);
 
-        (void)revision;
         if (registry_follow_is_empty(follow))
                 set_content(template, "");
         if (!template->was_synced)

@@ -182,10 +182,9 @@ static void on_wide_record(RegistryFollow *follow, const Record *record) {
         wait_take(container_of(follow, WaitCall, wide), record);
 }
 
-static void on_wide_synced(RegistryFollow *follow, int64_t revision) {
+static void on_wide_synced(RegistryFollow *follow) {
         WaitCall *wait = container_of(follow, WaitCall, wide);
 
-        (void)revision;
         for (size_t i = 0; i < wait->n_units; i++)
                 unit_synced(&wait->units[i]);
 }
@@ -217,8 +216,7 @@ static void on_unit_record(RegistryFollow *follow, const Record *record) {
                 wait_take(unit->wait, record);
 }
 
-static void on_unit_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_unit_synced(RegistryFollow *follow) {
         unit_synced(container_of(follow, WaitNarrow, unit)->owner);
 }
 
@@ -242,8 +240,7 @@ static void on_state_record(RegistryFollow *follow, const Record *record) {
         wait_take(container_of(follow, WaitNarrow, state)->owner->wait, record);
 }
 
-static void on_state_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_state_synced(RegistryFollow *follow) {
         wait_mark(container_of(follow, WaitNarrow, state)->owner);
 }
 

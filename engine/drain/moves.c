@@ -64,8 +64,7 @@ static void on_reset(RegistryFollow *follow) {
         copy_clear(&move->to);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         note_change(container_of(follow, Move, follow));
 }
 

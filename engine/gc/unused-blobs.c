@@ -129,10 +129,9 @@ static void on_versions(RegistryFollow *follow, const Record *record) {
                                           &versions->versions[i].files);
 }
 
-static void on_versions_listed(RegistryFollow *follow, int64_t revision) {
+static void on_versions_listed(RegistryFollow *follow) {
         UnusedBlobs *blobs = long_list_owner(follow);
 
-        (void)revision;
         (void)long_list_stop(blobs->list, blobs);
         remove_unused(blobs);
 }

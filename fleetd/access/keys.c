@@ -263,11 +263,10 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         }
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         KeyWatch *watch = container_of(follow, KeyWatch, follow);
         KeyTable *table = &watch->daemon->access.keys;
 
-        (void)revision;
         if (key_table_end_list(table, loop_now_us(watch->daemon->loop)))
                 note_change(watch);
         if (watch->list == LIST_FAILED)

@@ -54,10 +54,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         name_on_record(name, record);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Answers *answers = container_of(follow, Answers, scan.follow);
 
-        (void)revision;
         registry_follow_stop(follow);
         answers->scan.ended_us = loop_now_us(answers->loop);
         FOREACH_IN_MAP (Name, name, &answers->names, node) {

@@ -56,10 +56,9 @@ static void on_pause_record(RegistryFollow *follow, const Record *record) {
                         pause->retains_all = true;
 }
 
-static void on_pause_synced(RegistryFollow *follow, int64_t revision) {
+static void on_pause_synced(RegistryFollow *follow) {
         Answers *answers = container_of(follow, Answers, pause.follow);
 
-        (void)revision;
         answers->pause.is_synced = true;
         answers_work_at(answers, 0);
 }
@@ -110,10 +109,9 @@ static void on_schedule_record(RegistryFollow *follow, const Record *record) {
         answers_work_at(inquiry->answers, 0);
 }
 
-static void on_schedule_synced(RegistryFollow *follow, int64_t revision) {
+static void on_schedule_synced(RegistryFollow *follow) {
         Inquiry *inquiry = container_of(follow, Inquiry, schedule);
 
-        (void)revision;
         inquiry->has_schedule = true;
         answers_work_at(inquiry->answers, 0);
 }
@@ -144,10 +142,9 @@ static Presence presence_of(const Inquiry *inquiry, const Entry *entry) {
                                                                           : PRESENCE_NEW_LEASE;
 }
 
-static void on_machine_synced(RegistryFollow *follow, int64_t revision) {
+static void on_machine_synced(RegistryFollow *follow) {
         Inquiry *inquiry = container_of(follow, Inquiry, record);
 
-        (void)revision;
         registry_follow_stop(follow);
         FOREACH_IN_MAP (Name, name, &inquiry->answers->names, node)
                 for (size_t i = 0; i < name->n_entries; i++) {

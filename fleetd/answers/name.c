@@ -140,10 +140,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         name_on_record(container_of(follow, Name, follow), record);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         Name *name = container_of(follow, Name, follow);
 
-        (void)revision;
         for (size_t i = 0; i < name->n_entries; i++)
                 if (name->entries[i].state == ENTRY_UNSEEN)
                         lose_entry(name, &name->entries[i]);

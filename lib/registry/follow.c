@@ -232,7 +232,7 @@ static void follow_synced(RegistryFollow *follow) {
         if (!follow->is_denied)
                 follow->n_failures = 0;
         follow->timeout_us = STORE_CALL_TIMEOUT_US;
-        follow->fns->on_synced(follow, follow->revision);
+        follow->fns->on_synced(follow);
 }
 
 static int64_t count_fitting_keys(const RegistryFollow *follow, const StoreReply *reply) {

@@ -19,8 +19,8 @@ typedef struct RegistryFollowFns {
         bool (*wants)(RegistryFollow *follow, const char *name);
         /* A record exists, has changed or was deleted. */
         void (*on_record)(RegistryFollow *follow, const Record *record);
-        /* The list is complete as of `revision`. All later changes are reported in order. */
-        void (*on_synced)(RegistryFollow *follow, int64_t revision);
+        /* The list is complete as of follow->revision. Later changes are reported in order. */
+        void (*on_synced)(RegistryFollow *follow);
         /* The store, now at `revision`, no longer has what it reported to this registry at revision
          * `lost`: it was emptied, or restored to an earlier state. Nothing more is reported from
          * it, however far its revision advances. Watchers resume only when a later connection finds
@@ -50,7 +50,7 @@ typedef enum RegistryFollowScope {
         FOLLOW_LISTS_SHORT_AFTER_GAP, /* nor these, but their watches begin again after the list */
 } RegistryFollowScope;
 
-/* A watcher. Embed it and zero it before the first use. The members are private to the registry. */
+/* A watcher. Embed it and zero it before the first use. Only the registry writes its members. */
 struct RegistryFollow {
         Registry *registry;           /* borrowed; NULL while stopped */
         const RegistryFollowFns *fns; /* static */

@@ -35,8 +35,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         ck_assert_int_eq(locks_apply(&f->locks, record), 0);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         locks_synced(&container_of(follow, Fixture, follow)->locks);
 }
 

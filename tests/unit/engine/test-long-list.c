@@ -23,8 +23,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         ((Reader *)long_list_owner(follow))->n_records++;
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         ((Reader *)long_list_owner(follow))->is_synced = true;
 }
 

@@ -141,9 +141,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         (void)record;
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         (void)follow;
-        (void)revision;
 }
 
 /* A scan that waits when the term ends leaves nothing behind for the next one. */

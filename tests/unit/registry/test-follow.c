@@ -67,9 +67,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                                    : "leader");
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
+static void on_synced(RegistryFollow *follow) {
         fault_assert(follow == fixture->follow);
-        fixture->revision = revision;
+        fixture->revision = follow->revision;
         fixture->n_syncs++;
         note("synced", "");
 }

@@ -37,8 +37,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         note(follow, record->is_deleted ? "-" : "+", record->key.unit);
 }
 
-static void on_synced(RegistryFollow *follow, int64_t revision) {
-        (void)revision;
+static void on_synced(RegistryFollow *follow) {
         note(follow, "synced", "");
 }
 
