@@ -48,10 +48,9 @@ static void drop(Notify *notify) {
                 free(TAKE(notify->waiting[i]));
 }
 
-static void on_room(LoopIo *io, unsigned events) {
+static void on_room(LoopIo *io) {
         Notify *notify = container_of(io, Notify, room);
 
-        (void)events;
         if (flush_to(notify, io->fd) != -EAGAIN)
                 drop(notify);
 }

@@ -81,11 +81,10 @@ static int output_flush(Output *output) {
         return 0;
 }
 
-static void on_writable(LoopIo *io, unsigned events) {
+static void on_writable(LoopIo *io) {
         Output *output = container_of(io, Output, io);
         int r = output_flush(output);
 
-        (void)events;
         if (r == -EAGAIN)
                 timer_set_in(output->loop, &output->deadline, OUTPUT_TIMEOUT_US);
         else

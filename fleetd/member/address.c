@@ -126,11 +126,10 @@ static void on_address_change(LoopTimer *timer) {
 }
 
 /* Drops the details: every change leads to the same look-up. */
-static void on_addresses(LoopIo *io, unsigned events) {
+static void on_addresses(LoopIo *io) {
         Daemon *daemon = container_of(io, Daemon, address.netlink);
         char news[256];
 
-        (void)events;
         while (recv(io->fd, news, sizeof(news), MSG_DONTWAIT) > 0)
                 ;
         if (!timer_is_set(&daemon->address.settle))

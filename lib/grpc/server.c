@@ -110,14 +110,13 @@ static void silent_on_deadline(LoopTimer *timer) {
         (void)close(silent_release(container_of(timer, SilentClient, deadline)));
 }
 
-static void silent_on_readable(LoopIo *io, unsigned events) {
+static void silent_on_readable(LoopIo *io) {
         SilentClient *client = container_of(io, SilentClient, io);
         GrpcListener *listener = client->listener;
         uint8_t first = 0;
         ssize_t n = recv(client->fd, &first, 1, MSG_PEEK);
         int fd;
 
-        (void)events;
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
                 return;
         fd = silent_release(client);
@@ -172,10 +171,8 @@ static void listener_serve(GrpcListener *listener, int fd) {
                 grpc_server_report(server, NULL, "out of memory: a client was refused");
 }
 
-static void listener_on_readable(LoopIo *io, unsigned events) {
+static void listener_on_readable(LoopIo *io) {
         GrpcListener *listener = container_of(io, GrpcListener, io);
-
-        (void)events;
 
         for (int i = 0; i < ACCEPT_MAX; i++) {
                 int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);

@@ -122,11 +122,10 @@ static void server_make_room(HttpServer *server) {
         http_connection_cut(connection, 503, "too many connections: try again");
 }
 
-static void on_connecting(LoopIo *guard, unsigned events) {
+static void on_connecting(LoopIo *guard) {
         HttpListener *listener = container_of(guard, HttpListener, guard);
         HttpServer *server = listener->server;
 
-        (void)events;
         if (server_is_full(server)) {
                 server_make_room(server);
                 return;

@@ -355,9 +355,8 @@ static void on_request(struct evhttp_request *request, void *userdata) {
         http_exchange_dispatch(connection, request);
 }
 
-static void on_known(LoopIo *io, unsigned events) {
+static void on_known(LoopIo *io) {
         (void)io;
-        (void)events;
 }
 
 /* Briefly registers the descriptor numbers that connections will have. libevent keeps a few bytes for

@@ -65,13 +65,11 @@ static void child_on_end(Child *child) {
                 child->work.fn(child->n_read, child->work.userdata);
 }
 
-static void child_on_io(LoopIo *io, unsigned events) {
+static void child_on_io(LoopIo *io) {
         Child *child = container_of(io, Child, io);
         size_t room = child->work.n_max_bytes - child->n_read;
         char dropped[256];
         ssize_t n;
-
-        (void)events;
 
         if (room > 0)
                 n = read(io->fd, (char *)child->work.answer + child->n_read, room);

@@ -367,7 +367,8 @@ static void on_io(evutil_socket_t fd, short what, void *userdata) {
         LoopIo *io = userdata;
 
         (void)fd;
-        io->fn(io, (what & EV_READ ? LOOP_READ : 0U) | (what & EV_WRITE ? LOOP_WRITE : 0U));
+        io->ready = (what & EV_READ ? LOOP_READ : 0) | (what & EV_WRITE ? LOOP_WRITE : 0);
+        io->fn(io);
 }
 
 int loop_io_watch(Loop *loop, LoopIo *io, int fd, unsigned events) {
@@ -396,7 +397,7 @@ int loop_io_watch(Loop *loop, LoopIo *io, int fd, unsigned events) {
 
         io->event = event;
         io->fd = fd;
-        io->events = events;
+        io->events = (uint16_t)events;
         return 0;
 }
 

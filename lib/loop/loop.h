@@ -134,10 +134,11 @@ enum {
 
 /* A watched file descriptor; embed it, set `fn`, zero the rest. Level-triggered. */
 struct LoopIo {
-        void (*fn)(LoopIo *io, unsigned events);
+        void (*fn)(LoopIo *io);
         void *event; /* the library's handle; owned while watching */
         int fd; /* the descriptor that is watched; the caller closes it, after loop_io_stop() */
-        unsigned events; /* LOOP_* being watched for */
+        uint16_t events; /* LOOP_* being watched for */
+        uint16_t ready;  /* LOOP_* that `fn` is called for */
 };
 
 /* Watch `fd` for LOOP_* events; changes the watch when it is on already. No events =

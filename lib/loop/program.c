@@ -75,13 +75,12 @@ static void pipe_close(Pipe *pipe) {
         pipe->fd = -1;
 }
 
-static void on_readable(LoopIo *io, unsigned events) {
+static void on_readable(LoopIo *io) {
         Pipe *pipe = container_of(io, Pipe, io);
         Program *program = pipe->program;
         char bytes[PROGRAM_PIECE_MAX_BYTES];
         ssize_t n = read(pipe->fd, bytes, sizeof(bytes));
 
-        (void)events;
         if (n <= 0) {
                 pipe_close(pipe);
                 check_end(program);

@@ -186,14 +186,14 @@ static void socket_on_readable(SocketStream *stream) {
                 socket_end(stream, -errno);
 }
 
-static void socket_on_io(LoopIo *io, unsigned events) {
+static void socket_on_io(LoopIo *io) {
         SocketStream *stream = container_of(io, SocketStream, io);
 
         if (!stream->is_announced && !socket_announce(stream))
                 return;
-        if ((events & LOOP_WRITE) && !socket_on_writable(stream))
+        if ((io->ready & LOOP_WRITE) && !socket_on_writable(stream))
                 return;
-        if ((events & LOOP_READ) && stream->head.state == STREAM_OPEN && !stream->is_paused)
+        if ((io->ready & LOOP_READ) && stream->head.state == STREAM_OPEN && !stream->is_paused)
                 socket_on_readable(stream);
 }
 
@@ -260,13 +260,11 @@ static void dial_on_next(LoopTimer *timer) {
         dial_continue(container_of(timer, Dial, next));
 }
 
-static void attempt_on_io(LoopIo *io, unsigned events) {
+static void attempt_on_io(LoopIo *io) {
         DialAttempt *attempt = container_of(io, DialAttempt, io);
         Dial *dial = attempt->dial;
         socklen_t size = sizeof(int);
         int error = 0;
-
-        (void)events;
 
         if (getsockopt(attempt->fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
                 error = errno;

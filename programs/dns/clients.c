@@ -69,15 +69,15 @@ static void on_deadline(LoopTimer *timer) {
         connection_free(container_of(timer, Connection, deadline));
 }
 
-static void on_connection(LoopIo *io, unsigned events) {
+static void on_connection(LoopIo *io) {
         Connection *connection = container_of(io, Connection, io);
         Frame *frame = &connection->frame;
-        const int r = events & LOOP_WRITE ? frame_write(frame, io->fd)
-                                          : frame_read(frame, io->fd, MESSAGE_QUERY_MAX_BYTES);
+        const int r = io->ready & LOOP_WRITE ? frame_write(frame, io->fd)
+                                             : frame_read(frame, io->fd, MESSAGE_QUERY_MAX_BYTES);
 
         if (r < 0)
                 connection_free(connection);
-        else if (r > 0 && events & LOOP_WRITE) {
+        else if (r > 0 && io->ready & LOOP_WRITE) {
                 frame_done(frame);
                 connection_await(connection, LOOP_READ);
         } else if (r > 0) {
@@ -98,7 +98,7 @@ static bool make_room(Clients *clients) {
         return clients->n_connections < CLIENTS_CONNECTIONS_MAX;
 }
 
-static void on_listener(LoopIo *io, unsigned events) {
+static void on_listener(LoopIo *io) {
         Clients *clients = container_of(io, ClientsSocket, io)->clients;
         const int fd = accept4(io->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         Connection *connection = NULL;
@@ -106,7 +106,6 @@ static void on_listener(LoopIo *io, unsigned events) {
         socklen_t n = sizeof(control);
         const int one = 1;
 
-        (void)events;
         if (fd < 0)
                 return;
         /* A connection that was made before our start has not inherited the option. */
@@ -127,11 +126,10 @@ static void on_listener(LoopIo *io, unsigned events) {
 
 /* UDP */
 
-static void on_datagrams(LoopIo *io, unsigned events) {
+static void on_datagrams(LoopIo *io) {
         Clients *clients = container_of(io, ClientsSocket, io)->clients;
         uint8_t bytes[MESSAGE_QUERY_MAX_BYTES + 1]; /* so that a longer one is noticed */
 
-        (void)events;
         for (size_t i = 0; i < DATAGRAMS_PER_TURN; i++) {
                 Client client = { .fd = io->fd };
                 Control control;

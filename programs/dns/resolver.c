@@ -238,24 +238,23 @@ static bool take_reply(Attempt *attempt, uint8_t *reply, size_t n_bytes) {
         return true;
 }
 
-static void on_datagram(LoopIo *io, unsigned events) {
+static void on_datagram(LoopIo *io) {
         Attempt *attempt = container_of(io, Attempt, io);
         static uint8_t reply[MESSAGE_MAX_BYTES];
         const ssize_t n = recv(io->fd, reply, sizeof(reply), 0);
 
-        (void)events;
         if (n >= 0)
                 (void)take_reply(attempt, reply, (size_t)n);
         else if (errno != EAGAIN && errno != EINTR)
                 attempt_fail(attempt);
 }
 
-static void on_stream(LoopIo *io, unsigned events) {
+static void on_stream(LoopIo *io) {
         Attempt *attempt = container_of(io, Attempt, io);
         Frame *frame = &attempt->frame;
         int r;
 
-        if (events & LOOP_WRITE) {
+        if (io->ready & LOOP_WRITE) {
                 r = frame_write(frame, io->fd);
                 if (r > 0) {
                         frame_done(frame);

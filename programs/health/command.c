@@ -145,8 +145,7 @@ static int ask_for_job(Checked *unit, const char *method, const char *mode) {
                           on_job_named);
 }
 
-static void on_output(LoopIo *io, unsigned events) {
-        (void)events;
+static void on_output(LoopIo *io) {
         (void)probe_read(container_of(io, Probe, io));
 }
 

@@ -120,7 +120,7 @@ static void on_connected(Checked *unit) {
                 end(unit, PROBE_PASSED, "connected");
 }
 
-static void on_ready(LoopIo *io, unsigned events);
+static void on_ready(LoopIo *io);
 
 static int connect_to(Checked *unit, const Address *address, ProbeStep step) {
         Probe *probe = &unit->probe;
@@ -168,11 +168,10 @@ static int connection_error(int fd) {
         return error;
 }
 
-static void on_ready(LoopIo *io, unsigned events) {
+static void on_ready(LoopIo *io) {
         Checked *unit = container_of(io, Checked, probe.io);
         int error;
 
-        (void)events;
         if (unit->probe.step == PROBE_READING || unit->probe.step == PROBE_DRAINING) {
                 read_reply(unit);
                 return;

@@ -241,9 +241,8 @@ static void on_seen(StoreWatch *watch, const StoreWatchReport *report) {
         container_of(watch, Watcher, watch)->has_seen = true;
 }
 
-static void on_input(LoopIo *io, unsigned events) {
+static void on_input(LoopIo *io) {
         (void)io;
-        (void)events;
         loop_exit(loop, 0);
 }
 

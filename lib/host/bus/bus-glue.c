@@ -55,8 +55,7 @@ static uint64_t bus_glue_gathers_until_us(const BusGlue *glue) {
         return glue->read_us > 0 && until_us > loop_now_us(glue->loop) ? until_us : 0;
 }
 
-static void bus_glue_on_io(LoopIo *io, unsigned events) {
-        (void)events;
+static void bus_glue_on_io(LoopIo *io) {
         bus_glue_process(container_of(io, BusGlue, io));
 }
 

@@ -14,13 +14,12 @@ static const uint32_t events_mask = IN_CREATE | IN_CLOSE_WRITE | IN_MOVED_TO | I
 
 enum { READ_BYTES = 4096 };
 
-static void on_readable(LoopIo *io, unsigned events) {
+static void on_readable(LoopIo *io) {
         DirectoryWatch *watch = container_of(io, DirectoryWatch, io);
         _Alignas(struct inotify_event) char bytes[READ_BYTES];
         int fd = watch->fd;
         ssize_t n;
 
-        (void)events;
         n = read(fd, bytes, sizeof(bytes));
         for (ssize_t at = 0; n > 0 && at < n;) {
                 const struct inotify_event *event = (const struct inotify_event *)(bytes + at);

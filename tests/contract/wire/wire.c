@@ -291,12 +291,11 @@ static void way_take_all(WireWay *way) {
 
 /* ---- moving bytes */
 
-static void way_on_readable(LoopIo *io, unsigned events) {
+static void way_on_readable(LoopIo *io) {
         static uint8_t bytes[READ_BYTES];
         WireWay *way = container_of(io, WireWay, io);
         ssize_t n;
 
-        (void)events;
         if (way->n_bytes >= WAY_MAX_BYTES)
                 return;
         n = read(io->fd, bytes, sizeof(bytes));

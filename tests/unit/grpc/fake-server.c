@@ -296,11 +296,10 @@ FakeServer *fake_server_on_socketpair(Loop *loop, FakeMessageFn fn, void *userda
         return server;
 }
 
-static void fake_on_accept(LoopIo *io, unsigned events) {
+static void fake_on_accept(LoopIo *io) {
         FakeServer *server = container_of(io, FakeServer, listen_io);
         int fd = accept4(io->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-        (void)events;
         if (fd < 0)
                 return;
 

@@ -85,10 +85,9 @@ int fake_systemd_serve_pair(FakeSystemd *systemd) {
         return fds[1];
 }
 
-static void on_listener(LoopIo *io, unsigned events) {
+static void on_listener(LoopIo *io) {
         int fd = accept4(io->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
-        (void)events;
         if (fd >= 0)
                 serve(container_of(io, FakeSystemd, listener), fd);
 }

@@ -57,10 +57,10 @@ static void on_hook(LoopHook *hook) {
         thing_happens(container_of(hook, Thing, hook));
 }
 
-static void on_io(LoopIo *io, unsigned events) {
+static void on_io(LoopIo *io) {
         Thing *thing = container_of(io, Thing, io);
 
-        thing->events = events;
+        thing->events = io->ready;
         thing_happens(thing);
 }
 
