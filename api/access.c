@@ -118,8 +118,7 @@ int access_parse(Access *ret_access, const char *path, char *text, size_t n_byte
                 access_done(&access);
                 return r;
         }
-        if (access.n_rules > 0)
-                qsort(access.rules, access.n_rules, sizeof(AccessRule), compare_rules);
+        ARRAY_SORT(access.rules, access.n_rules, compare_rules);
         *ret_access = access;
         return 0;
 }

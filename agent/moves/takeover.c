@@ -83,8 +83,8 @@ static void note_change(Takeover *takeover) {
 
 static void on_record(RegistryFollow *follow, const Record *record) {
         Takeover *takeover = container_of(follow, Takeover, follow);
-        TakeoverUnit *unit = foreach_item(hash_map_get(&takeover->units, record->key.unit),
-                                          offsetof(TakeoverUnit, node));
+        TakeoverUnit *unit = container_of_optional(hash_map_get(&takeover->units, record->key.unit),
+                                                   TakeoverUnit, node);
         const bool is_own = streq(record->key.machine, takeover->machine);
 
         if (record->key.kind == RECORD_SCHEDULE && is_own)

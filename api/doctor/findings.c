@@ -112,7 +112,7 @@ int findings_name_machines(DoctorView *view) {
                 return -ENOMEM;
         FOREACH_IN_MAP (DoctorMachine, machine, &view->machines, node)
                 all[n++] = machine;
-        qsort(all, n, sizeof(DoctorMachine *), compare_hostnames);
+        ARRAY_SORT(all, n, compare_hostnames);
         for (size_t i = 0; i < n; i++)
                 all[i]->name = machine_name(
                         all[i]->id, all[i]->record.hostname,

@@ -51,7 +51,7 @@ static bool is_answer(const MemoryCall *memory, const Record *report) {
         const int64_t lease = (int64_t)strtoull(report->key.unit, NULL, 16);
 
         return report->mod_revision > memory->call.written &&
-               bsearch(&lease, memory->leases, memory->n_leases, sizeof(int64_t), compare_leases);
+               ARRAY_SEARCH(&lease, memory->leases, memory->n_leases, compare_leases);
 }
 
 static int reply(ApiCall *call) {
@@ -105,7 +105,7 @@ static int ask_daemons(ApiCall *call) {
         const DoctorRecord ask = { .machine = call->api->options.machine, .wants_memory = true };
         MemoryCall *memory = memory_of(call);
 
-        qsort(memory->leases, memory->n_leases, sizeof(int64_t), compare_leases);
+        ARRAY_SORT(memory->leases, memory->n_leases, compare_leases);
 
         api_call_begin_write(call);
         registry_write_put(&call->write, &(Record){ { RECORD_DOCTOR }, .doctor = ask });

@@ -108,8 +108,7 @@ static int on_event(Event *event, void *userdata) {
 static int trim(HistoryCall *history) {
         size_t n = 0, n_bytes = 0;
 
-        if (history->n_matches > 1)
-                qsort(history->matches, history->n_matches, sizeof(Match), compare_matches);
+        ARRAY_SORT(history->matches, history->n_matches, compare_matches);
         while (n < history->n_matches && n < history->request.query.limit && n_bytes < PAGE_BYTES) {
                 _cleanup_(buf_done) Buf json = buf_make(API_REPLY_MAX_BYTES);
                 Match *match = &history->matches[n++];
@@ -215,8 +214,7 @@ static int take_index(ApiCall *call, const Record *record) {
 static int on_indexes(ApiCall *call) {
         HistoryCall *history = history_of(call);
 
-        if (history->n_batches > 1)
-                qsort(history->batches, history->n_batches, sizeof(Batch), compare_batches);
+        ARRAY_SORT(history->batches, history->n_batches, compare_batches);
         return read_batches(call);
 }
 

@@ -124,7 +124,7 @@ static int finish(Sum *sum) {
 
         if (entry->n_versions == 0 && count_version(entry, sum->file, 0) < 0)
                 return -ENOMEM;
-        qsort(entry->versions, entry->n_versions, sizeof(ServiceVersion), compare_versions);
+        ARRAY_SORT(entry->versions, entry->n_versions, compare_versions);
         return sum->is_unfinished && !entry->update ? text_copy("unfinished", &entry->update) : 0;
 }
 

@@ -225,8 +225,7 @@ static int compare_items(const void *a, const void *b) {
 }
 
 static void sort_items(UnitsCall *units) {
-        if (units->n_items > 0)
-                qsort(units->items, units->n_items, sizeof(UnitsItem), compare_items);
+        ARRAY_SORT(units->items, units->n_items, compare_items);
 }
 
 static int on_members(ApiCall *call) {
@@ -249,8 +248,8 @@ static int read_members(ApiCall *call) {
 
         sort_items(units);
         for (size_t i = 0; i < members->n_items; i++)
-                if (units->n_items > 0 && bsearch(&(UnitsItem){ members->items[i] }, units->items,
-                                                  units->n_items, sizeof(UnitsItem), compare_items))
+                if (ARRAY_SEARCH(&(UnitsItem){ members->items[i] }, units->items, units->n_items,
+                                 compare_items))
                         free(members->items[i]);
                 else
                         members->items[n++] = members->items[i];

@@ -115,7 +115,7 @@ static int take_update(ApiCall *call, const Record *record) {
         copy = ARRAY_APPEND(list->items, list->n_items);
         if (!copy || update_record_copy(&record->update, copy) < 0)
                 return -ENOMEM;
-        qsort(list->items, list->n_items, sizeof(*copy), compare_numbers);
+        ARRAY_SORT(list->items, list->n_items, compare_numbers);
         return 0;
 }
 

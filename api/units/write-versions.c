@@ -35,7 +35,7 @@ static void formers_unite(VersionsRead *read) {
 
         if (read->n_formers == 0)
                 return;
-        qsort(read->formers, read->n_formers, sizeof(FormerText), compare_formers);
+        ARRAY_SORT(read->formers, read->n_formers, compare_formers);
         for (size_t i = 1; i < read->n_formers; i++)
                 if (compare_formers(&read->formers[n], &read->formers[i]) != 0)
                         read->formers[++n] = read->formers[i];

@@ -175,7 +175,7 @@ static bool block_gather(Layout *layout, LayoutBlock *block, ClusterUnit *unit) 
                     !block_add_companions(block, block->units[i]))
                         return false;
 
-        qsort(block->units, block->n_units, sizeof(ClusterUnit *), cluster_compare_units);
+        ARRAY_SORT(block->units, block->n_units, cluster_compare_units);
         for (size_t i = 0; i < block->n_units; i++)
                 for (size_t k = 0; k < i; k++)
                         if (exclude_each_other(layout, block->units[i], block->units[k]))
@@ -437,7 +437,7 @@ static size_t block_options(Layout *layout, const LayoutBlock *block, Option *op
                 if (block_fits(layout, block, machine, &options[n].n_blockers))
                         options[n++].machine = machine;
         }
-        qsort(options, n, sizeof(*options), compare_options);
+        ARRAY_SORT(options, n, compare_options);
         return n;
 }
 

@@ -160,9 +160,7 @@ void cluster_sort_machines(Cluster *cluster) {
         if (cluster->is_sorted)
                 return;
 
-        if (cluster->n_present > 0)
-                qsort(cluster->by_id, cluster->n_present, sizeof(ClusterMachine *),
-                      compare_machines);
+        ARRAY_SORT(cluster->by_id, cluster->n_present, compare_machines);
         for (size_t i = 0; i < cluster->n_present; i++)
                 cluster->by_id[i]->rank = (uint32_t)i;
         cluster->is_sorted = true;

@@ -56,9 +56,7 @@ static void graph_done(Graph *graph) {
 }
 
 static Node *find(const Graph *graph, const char *name) {
-        HashNode *link = hash_map_get(&graph->nodes, name);
-
-        return link ? container_of(link, Node, link) : NULL;
+        return container_of_optional(hash_map_get(&graph->nodes, name), Node, link);
 }
 
 static Node *find_or_add(Graph *graph, const char *name) {

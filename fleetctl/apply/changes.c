@@ -50,9 +50,7 @@ static int compare_name(const void *name, const void *change) {
 }
 
 Change *changes_get(const Changes *changes, const char *name) {
-        if (changes->n_items == 0)
-                return NULL;
-        return bsearch(name, changes->items, changes->n_items, sizeof(Change), compare_name);
+        return ARRAY_SEARCH(name, changes->items, changes->n_items, compare_name);
 }
 
 bool changes_are_none(const Changes *changes) {
@@ -505,7 +503,7 @@ void canaries_choose(Changes *changes, size_t n_canaries) {
 
         for (size_t i = 0; i < changes->n_items; i++)
                 sorted[i] = &changes->items[i];
-        qsort(sorted, changes->n_items, sizeof(*sorted), compare_changes);
+        ARRAY_SORT(sorted, changes->n_items, compare_changes);
 
         for (size_t i = 0, n; i < changes->n_items; i += n) {
                 for (n = 1;

@@ -41,7 +41,7 @@ static const UnitOption **sort_options(const UnitFile *file) {
 
         for (size_t i = 0; i < file->n_options; i++)
                 options[i] = &file->options[i];
-        qsort(options, file->n_options, sizeof(*options), compare_options);
+        ARRAY_SORT(options, file->n_options, compare_options);
         return options;
 }
 
@@ -63,7 +63,7 @@ void difference_find(const UnitFile *old_file, const UnitFile *new_file,
                 i += order <= 0;
                 j += order >= 0;
         }
-        qsort(lines, n_lines, sizeof(*lines), compare_lines);
+        ARRAY_SORT(lines, n_lines, compare_lines);
         *ret_difference = (Difference){ lines, n_lines };
 }
 
@@ -117,7 +117,7 @@ void difference_print_names(const Difference *difference, const char *indent, Bu
         /* Brings the old and the new line of each variable together. */
         for (size_t i = 0; i < difference->n_lines; i++)
                 options[i] = difference->lines[i].option;
-        qsort(options, difference->n_lines, sizeof(*options), compare_options);
+        ARRAY_SORT(options, difference->n_lines, compare_options);
 
         for (size_t i = 0; i < difference->n_lines; i++) {
                 const UnitOption *option = options[i];

@@ -59,8 +59,8 @@ static void sample_done(Sample *sample) {
 static const Machine *find_machine(const Sample *sample, const char *id) {
         if (!id)
                 return NULL;
-        return bsearch(&(Machine){ .id = id }, sample->machines->machines,
-                       sample->machines->n_machines, sizeof(Machine), sort_machines);
+        return ARRAY_SEARCH(&(Machine){ .id = id }, sample->machines->machines,
+                            sample->machines->n_machines, sort_machines);
 }
 
 static void take(Sample *sample, const Machine *machine) {

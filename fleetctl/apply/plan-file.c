@@ -168,7 +168,7 @@ int plan_file_read(Intent *intent, Diag *diag) {
                 r = variables_decode(saved->units->why, strlen(saved->units->why),
                                      &intent->folder.variables, diag);
 
-        qsort(saved->units, saved->n_units, sizeof(Unit), sort_units);
+        ARRAY_SORT(saved->units, saved->n_units, sort_units);
         for (size_t i = 0; r == 0 && i < saved->n_units; i++)
                 r = take_saved(&saved->units[i], &intent->folder, &intent->gone, diag);
         for (size_t i = 0; !intent->set && i < saved->n_units; i++)
@@ -190,8 +190,8 @@ static bool has_planned_set(const Change *change, const Unit *saved) {
  * already? */
 static bool is_as_planned(const Intent *intent, const Change *change) {
         const Unit wanted = { .name = change->name };
-        const Unit *saved = bsearch(&wanted, intent->saved.units, intent->saved.n_units,
-                                    sizeof(Unit), sort_units);
+        const Unit *saved = ARRAY_SEARCH(&wanted, intent->saved.units, intent->saved.n_units,
+                                         sort_units);
 
         if (!saved)
                 return true;

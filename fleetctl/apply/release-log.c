@@ -85,7 +85,7 @@ static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argumen
                 log->why_stopped = diag;
         if (r < 0 && r != -EOPNOTSUPP && r != -EPERM && r != -ECANCELED && warns)
                 (void)cli_fail("Cannot record the release for 'fleetctl rollback --set=%s': %s",
-                               log->set, *diag.message ? diag.message : strerror(-r));
+                               log->set, diag_cause(&diag, r));
         return r;
 }
 

@@ -47,7 +47,7 @@ static int compare_text(const void *text, const void *item) {
 
 /* Is it among the first `n_sorted` items? */
 static bool is_among(const StrList *list, size_t n_sorted, const char *text) {
-        return n_sorted > 0 && bsearch(text, list->items, n_sorted, sizeof(char *), compare_text);
+        return ARRAY_SEARCH(text, list->items, n_sorted, compare_text);
 }
 
 /* --- names --- */

@@ -61,7 +61,7 @@ static void add_unfinished(SetRecord *record, const SetRecord *unfinished, const
 static void warn(const char *set, int error, const Diag *diag) {
         if (error < 0 && error != -EOPNOTSUPP)
                 (void)cli_fail("Cannot record this apply for 'fleetctl rollback --set=%s': %s", set,
-                               diag->message[0] ? diag->message : strerror(-error));
+                               diag_cause(diag, error));
 }
 
 void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *changes) {

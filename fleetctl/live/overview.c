@@ -76,7 +76,7 @@ static void add_units(Overview *overview, const Picture *picture) {
         while ((event = picture_next(picture, PICTURE_STATES, event)))
                 add_unit(overview, picture, event, verdict_of_state(picture, event));
         n_states = overview->n_units;
-        qsort(overview->units, n_states, sizeof(OverviewUnit), compare_keys);
+        ARRAY_SORT(overview->units, n_states, compare_keys);
 
         while ((event = picture_next(picture, PICTURE_UNITS, event))) {
                 const Event *place = picture_find(picture, PICTURE_PLACEMENTS, event->unit, NULL);
@@ -86,8 +86,8 @@ static void add_units(Overview *overview, const Picture *picture) {
                         has_state = place->machine && picture_find(picture, PICTURE_STATES,
                                                                    place->unit, place->machine);
                 else
-                        has_state = bsearch(&event->unit, overview->units, n_states,
-                                            sizeof(OverviewUnit), compare_keys);
+                        has_state = ARRAY_SEARCH(&event->unit, overview->units, n_states,
+                                                 compare_keys);
                 if (!has_state && !unit_name_is_template(event->unit))
                         add_unit(overview, picture, place ?: event,
                                  verdict_of_request(picture, event));
@@ -109,7 +109,7 @@ static void add_machines(Overview *overview, const Picture *picture) {
                 };
         }
         overview->n_present = overview->n_machines - overview->n_lost;
-        qsort(overview->machines, overview->n_machines, sizeof(OverviewMachine), compare_keys);
+        ARRAY_SORT(overview->machines, overview->n_machines, compare_keys);
 }
 
 static void add_uses(Overview *overview, const Meter *meter) {
@@ -130,8 +130,8 @@ static bool matches(const char *name, const Verdict *verdict, const char *match)
 }
 
 static void count_on_machine(Overview *overview, const OverviewUnit *unit) {
-        OverviewMachine *machine = bsearch(&unit->machine, overview->machines, overview->n_machines,
-                                           sizeof(*machine), compare_keys);
+        OverviewMachine *machine = ARRAY_SEARCH(&unit->machine, overview->machines,
+                                                overview->n_machines, compare_keys);
 
         if (!machine)
                 return;
@@ -151,7 +151,7 @@ static void select_units(Overview *overview, const char *match) {
                 overview->units[n++] = *unit;
         }
         overview->n_units = n;
-        qsort(overview->units, n, sizeof(OverviewUnit), compare_units);
+        ARRAY_SORT(overview->units, n, compare_units);
 }
 
 static void select_machines(Overview *overview, const char *match) {
@@ -161,7 +161,7 @@ static void select_machines(Overview *overview, const char *match) {
                 if (machine->n_all_units > 0 || matches(machine->name, &machine->verdict, match))
                         overview->machines[n++] = *machine;
         overview->n_machines = n;
-        qsort(overview->machines, n, sizeof(OverviewMachine), compare_machines);
+        ARRAY_SORT(overview->machines, n, compare_machines);
 }
 
 bool overview_matches_news(const News *news, const char *match) {
@@ -314,7 +314,7 @@ static void groups_make(Overview *overview, const Picture *picture) {
 
         overview->groups = xcalloc(overview->n_units, sizeof(OverviewGroup));
         overview->members = xcalloc(overview->n_units, sizeof(const OverviewUnit *));
-        qsort(units, overview->n_units, sizeof(*units), compare_templates);
+        ARRAY_SORT(units, overview->n_units, compare_templates);
         for (size_t begin = 0, end = 0; begin < overview->n_units; begin = end) {
                 while (end < overview->n_units &&
                        compare_templates(&units[begin], &units[end]) == 0)
@@ -358,7 +358,7 @@ static void groups_select(Overview *overview) {
                         free(groups[i].label);
                 }
         overview->n_groups = n_kept;
-        qsort(groups, n_kept, sizeof(*groups), compare_groups);
+        ARRAY_SORT(groups, n_kept, compare_groups);
 }
 
 /* --- the overview --- */

@@ -40,11 +40,9 @@ static void key_make(char ret_key[static KEY_BYTES], PicturePart part, const cha
 static Entry *entry_find(const Picture *picture, PicturePart part, const char *unit,
                          const char *machine) {
         char key[KEY_BYTES];
-        HashNode *node;
 
         key_make(key, part, unit, machine);
-        node = hash_map_get(&picture->parts[part], key);
-        return node ? container_of(node, Entry, node) : NULL;
+        return container_of_optional(hash_map_get(&picture->parts[part], key), Entry, node);
 }
 
 static void entry_free(HashMap *map, Entry *entry) {

@@ -123,13 +123,11 @@ static int list_remnants(Maintenance *maintenance, const char *machine, Remnants
                 r = maintenance_list(maintenance, LIST_UNITS, (ListScope){ .units = &names },
                                      &units);
         for (size_t i = 0; r == 0 && i < states.n_states; i++) {
-                const Unit key = { .name = states.states[i].name }, *unit = NULL;
+                const Unit key = { .name = states.states[i].name };
 
-                if (!runs_on(&states.states[i], machine))
-                        continue;
-                if (units.n_units > 0)
-                        unit = bsearch(&key, units.units, units.n_units, sizeof(key), sort_units);
-                add_remnant(remnants, &states.states[i], unit);
+                if (runs_on(&states.states[i], machine))
+                        add_remnant(remnants, &states.states[i],
+                                    ARRAY_SEARCH(&key, units.units, units.n_units, sort_units));
         }
         return r;
 }

@@ -86,9 +86,7 @@ static void predictor_done(Predictor *p) {
 /* Entries */
 
 static Entry *entry_of(const Predictor *p, const ClusterUnit *unit) {
-        HashNode *node = hash_map_get(&p->by_name, unit->name);
-
-        return node ? container_of(node, Entry, node) : NULL;
+        return container_of_optional(hash_map_get(&p->by_name, unit->name), Entry, node);
 }
 
 static const ClusterUnit *unit_of(const Predictor *p, const Entry *entry) {

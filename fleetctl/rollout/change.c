@@ -98,9 +98,7 @@ static void activations_done(HashMap *activations) {
 }
 
 static Activated *activations_get(const HashMap *activations, const char *name) {
-        HashNode *node = hash_map_get(activations, name);
-
-        return node ? container_of(node, Activated, node) : NULL;
+        return container_of_optional(hash_map_get(activations, name), Activated, node);
 }
 
 static void activations_add(HashMap *activations, const char *name, const UnitFile *file,

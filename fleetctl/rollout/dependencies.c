@@ -16,9 +16,7 @@
 #include "lib/unit/unit-name.h"
 
 Step *rollout_find_step(const Rollout *rollout, const char *name) {
-        HashNode *node = unit_find_meant(&rollout->steps_by_name, name);
-
-        return node ? container_of(node, Step, node) : NULL;
+        return container_of_optional(unit_find_meant(&rollout->steps_by_name, name), Step, node);
 }
 
 /* Either step may be NULL. */

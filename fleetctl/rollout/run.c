@@ -351,7 +351,7 @@ static int prune(Run *run) {
                 timeout_ms = MAX(timeout_ms, change->options.timeout_ms);
         }
         if (n_at_once > 0)
-                qsort(units, n_units, sizeof(*units), compare_last_first);
+                ARRAY_SORT(units, n_units, compare_last_first);
 
         run->result.has_changed |= n_units > 0;
         for (size_t i = 0, n; code == EXIT_OK && i < n_units; i += n) {

@@ -29,10 +29,7 @@ void snapshot_done(Snapshot *snapshot) {
 const Unit *snapshot_unit(const Snapshot *snapshot, const char *name) {
         const Unit key = { .name = name };
 
-        if (snapshot->units.n_units == 0)
-                return NULL;
-        return bsearch(&key, snapshot->units.units, snapshot->units.n_units, sizeof(key),
-                       sort_units);
+        return ARRAY_SEARCH(&key, snapshot->units.units, snapshot->units.n_units, sort_units);
 }
 
 const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name) {

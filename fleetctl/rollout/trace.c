@@ -267,7 +267,7 @@ static const TracedStep *find_step(const TraceLog *log, const char *name) {
 static void write_units(Trace *trace, const TraceLog *log, HistoryPage *page) {
         const Event *end = page->events + page->n_events;
 
-        qsort(page->events, page->n_events, sizeof(Event), compare_events);
+        ARRAY_SORT(page->events, page->n_events, compare_events);
         for (const Event *first = page->events, *next; first < end; first = next) {
                 const TracedStep *step = find_step(log, first->unit);
 

@@ -205,8 +205,7 @@ static void answer(Site *site, HttpExchange *exchange, const Route *route) {
         else
                 r = route->get(site, exchange, &body, &diag);
         if (r < 0)
-                refuse(exchange, r == -ENOENT ? 404 : 502,
-                       *diag.message ? diag.message : strerror(-r));
+                refuse(exchange, r == -ENOENT ? 404 : 502, diag_cause(&diag, r));
         else
                 reply(exchange, 200, route->type, &body);
 }

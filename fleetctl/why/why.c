@@ -65,7 +65,7 @@ static void read_history(Client *client, const HistoryQuery *query, Evidence *ev
         for (size_t i = 0; i < page.n_events; i++)
                 *XARRAY_APPEND(all->events, all->n_events) = page.events[i];
         page.n_events = 0;
-        qsort(all->events, all->n_events, sizeof(Event), history_event_compare);
+        ARRAY_SORT(all->events, all->n_events, history_event_compare);
 }
 
 /* Several queries, lest the many states push out the last request. */

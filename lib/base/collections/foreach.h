@@ -11,9 +11,6 @@
 #define FOREACH_IN_ARRAY(Type, item, all, n) \
         for (Type *item = (all); item && item < (all) + (n); item++)
 
-/* The object that has the node at this offset; NULL for no node. */
-#define foreach_item container_at
-
 /* The common part of the loops below; `kind` is list or hash_map. */
 #define FOREACH_FIRST(kind, Type, all, member) \
         container_of_optional(kind##_first(all), Type, member)

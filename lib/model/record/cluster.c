@@ -182,9 +182,7 @@ void cluster_record_delete_member(ClusterRecord *record, const char *machine) {
         if (i == record->n_members)
                 return;
         schema_done(&member_schema, &record->members[i]);
-        record->n_members--;
-        memmove(record->members + i, record->members + i + 1,
-                (record->n_members - i) * sizeof(*record->members));
+        ARRAY_REMOVE(record->members, record->n_members, i);
 }
 
 int cluster_record_mark_removed(ClusterRecord *record, const char *machine) {

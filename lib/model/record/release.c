@@ -142,9 +142,7 @@ int releases_add(ReleasesRecord *record, const Release *release) {
 
 void releases_remove(ReleasesRecord *record, Release *release) {
         schema_done(&release_schema, release);
-        record->n_releases--;
-        memmove(release, release + 1,
-                (size_t)(record->releases + record->n_releases - release) * sizeof(*release));
+        ARRAY_REMOVE(record->releases, record->n_releases, (size_t)(release - record->releases));
 }
 
 void releases_trim(ReleasesRecord *record, size_t first) {
