@@ -26,12 +26,3 @@ static inline void keyed_free(HashMap *map, void *object) {
                 hash_map_remove(map, object);
         free(object);
 }
-
-/* Free all objects, which must own nothing else. The map is empty afterwards. */
-static inline void keyed_free_all(HashMap *map) {
-        for (HashNode *node = hash_map_first(map), *next; node; node = next) {
-                next = hash_map_next(map, node);
-                free(node);
-        }
-        hash_map_done(map);
-}

@@ -57,7 +57,7 @@ static const RecordKey index_key = { .kind = RECORD_SET_INDEX };
 
 static void begin_again(SetIndex *index, uint64_t delay_us) {
         (void)long_list_stop(index->list, index);
-        keyed_free_all(&index->differences);
+        hash_map_free_all(&index->differences);
         index->state = INDEX_DUE;
         timer_set_in(term_loop(index->term), &index->timer, delay_us);
 }
@@ -139,7 +139,7 @@ static int note(SetIndex *index, const char *set, const char *unit, int64_t mod_
 static void on_reset(RegistryFollow *follow) {
         SetIndex *index = long_list_owner(follow);
 
-        keyed_free_all(&index->differences);
+        hash_map_free_all(&index->differences);
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {

@@ -168,9 +168,7 @@ Takeover *takeover_free(Takeover *takeover) {
 
         registry_follow_stop(&takeover->follow);
         loop_defer_cancel(&takeover->change);
-        FOREACH_IN_MAP_SAFE (TakeoverUnit, unit, &takeover->units, node)
-                free(unit);
-        hash_map_done(&takeover->units);
+        hash_map_free_all(&takeover->units);
         free(takeover);
         return NULL;
 }

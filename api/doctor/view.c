@@ -33,14 +33,6 @@ static void *entry_get(HashMap *map, const char *key, size_t key_offset) {
 
 #define ENTRY_GET(Type, member, map, key) ((Type *)entry_get(map, key, offsetof(Type, member)))
 
-static void entries_free(HashMap *map) {
-        for (HashNode *node = hash_map_first(map), *next; node; node = next) {
-                next = hash_map_next(map, node);
-                free(node);
-        }
-        hash_map_done(map);
-}
-
 void doctor_view_done(DoctorView *view) {
         for (size_t i = 0; i < view->n_assignments; i++) {
                 schedule_record_done(&view->assignments[i].record);
@@ -65,15 +57,15 @@ void doctor_view_done(DoctorView *view) {
         }
         FOREACH_IN_MAP (DoctorLock, lock, &view->locks, node)
                 free_text(lock->machine);
-        entries_free(&view->answers);
-        entries_free(&view->machines);
-        entries_free(&view->units);
-        entries_free(&view->files);
-        entries_free(&view->blobs);
-        entries_free(&view->sets);
+        hash_map_free_all(&view->answers);
+        hash_map_free_all(&view->machines);
+        hash_map_free_all(&view->units);
+        hash_map_free_all(&view->files);
+        hash_map_free_all(&view->blobs);
+        hash_map_free_all(&view->sets);
         secret_list_done(&view->secrets);
         strlist_done(&view->outdated_secrets);
-        entries_free(&view->locks);
+        hash_map_free_all(&view->locks);
         free(view->assignments);
         free(view->strays);
         strlist_done(&view->updates);

@@ -29,11 +29,9 @@ void units_call_done(ApiCall *call) {
                 free_text(units->items[i].set);
                 free(units->items[i].rollout);
         }
-        FOREACH_IN_MAP_SAFE (UnitsFile, file, &units->files, node) {
+        FOREACH_IN_MAP (UnitsFile, file, &units->files, node)
                 unit_file_free(file->file);
-                free(file);
-        }
-        hash_map_done(&units->files);
+        hash_map_free_all(&units->files);
         list_call_done(&units->list);
         free(units->fetched);
         free(units->placed);

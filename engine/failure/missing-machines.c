@@ -62,7 +62,7 @@ static void missing_free_machine(MissingSet *missing_set, KnownMachine *machine)
 void missing_done(MissingSet *missing_set) {
         FOREACH_IN_MAP_SAFE (KnownMachine, machine, &missing_set->machines, node)
                 missing_free_machine(missing_set, machine);
-        keyed_free_all(&missing_set->gone);
+        hash_map_free_all(&missing_set->gone);
         *missing_set = (MissingSet){ .machines = hash_map_make(missing_set->machines.seed),
                                      .gone = hash_map_make(missing_set->gone.seed),
                                      .rule = missing_set->rule,

@@ -38,7 +38,7 @@ static void scan_ended(UnusedBlobs *blobs, const char *why) {
                         "Cannot remove unused former versions of unit files, trying again in an hour: %s",
                         why);
         (void)long_list_stop(blobs->list, blobs);
-        keyed_free_all(&blobs->unused);
+        hash_map_free_all(&blobs->unused);
         blobs->scanned_at = blobs->revision;
         if (term_is_leading(blobs->term))
                 timer_set_in(term_loop(blobs->term), &blobs->timer,
@@ -217,6 +217,6 @@ void unused_blobs_end(UnusedBlobs *blobs) {
 }
 
 void unused_blobs_done(UnusedBlobs *blobs) {
-        keyed_free_all(&blobs->unused);
+        hash_map_free_all(&blobs->unused);
         registry_write_clear(&blobs->write);
 }

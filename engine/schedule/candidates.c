@@ -48,15 +48,15 @@ void candidates_init(Candidates *candidates, Cluster *cluster) {
 
 void candidates_done(Candidates *candidates) {
         FOREACH_IN_MAP (CandidatesPool, pool, &candidates->pools, node) {
-                keyed_free_all(&pool->excluded);
+                hash_map_free_all(&pool->excluded);
                 FOREACH_IN_MAP (Opening, opening, &pool->openings, node)
                         free(opening->ranks);
-                keyed_free_all(&pool->openings);
+                hash_map_free_all(&pool->openings);
                 free(pool->ranks);
                 for (CandidatesTier tier = 0; tier < _TIER_MAX; tier++)
                         free(pool->rankings[tier]);
         }
-        keyed_free_all(&candidates->pools);
+        hash_map_free_all(&candidates->pools);
         candidates_init(candidates, candidates->cluster);
 }
 

@@ -165,7 +165,7 @@ void cluster_compare_end(Cluster *cluster, int64_t revision) {
         cluster->is_comparing = false;
         if (revision > 0)
                 cluster->compared_revision = revision;
-        keyed_free_all(&cluster->removed);
+        hash_map_free_all(&cluster->removed);
 }
 
 bool cluster_is_ahead_of(const Cluster *cluster, const Record *record) {

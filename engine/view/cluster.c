@@ -411,8 +411,8 @@ void cluster_done(Cluster *cluster) {
         FOREACH_IN_MAP_SAFE (ClusterMachine, machine, &cluster->machines, node)
                 cluster_machine_free(cluster, machine);
 
-        keyed_free_all(&cluster->removed);
-        keyed_free_all(&cluster->texts);
+        hash_map_free_all(&cluster->removed);
+        hash_map_free_all(&cluster->texts);
         free(cluster->undo);
         free(cluster->by_id);
         cluster_init(cluster, seed);

@@ -10,7 +10,7 @@
 
 /* Shared texts are strings that many units have in common, such as machine IDs, hashes and reasons.
  * A map holds each once, with a reference count, so two texts of one map can be compared by their
- * pointers. NULL and "" are used as they are, without a count. keyed_free_all() frees all texts of
+ * pointers. NULL and "" are used as they are, without a count. hash_map_free_all() frees all texts of
  * a map, even those that are still referenced. */
 
 /* Get a reference to the map's copy of `text`. Returns 0 or -ENOMEM. */

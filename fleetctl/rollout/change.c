@@ -91,12 +91,6 @@ typedef struct Activated {
         bool has_timer;
 } Activated;
 
-static void activations_done(HashMap *activations) {
-        FOREACH_IN_MAP_SAFE (Activated, activated, activations, node)
-                free(activated);
-        hash_map_done(activations);
-}
-
 static Activated *activations_get(const HashMap *activations, const char *name) {
         return container_of_optional(hash_map_get(activations, name), Activated, node);
 }
@@ -302,7 +296,7 @@ static void add_container(Changes *changes, const Snapshot *snapshot, const Unit
 }
 
 void changes_examine(Changes *changes, const Snapshot *snapshot) {
-        _cleanup_(activations_done) HashMap activations = { 0 };
+        _cleanup_(hash_map_free_all) HashMap activations = { 0 };
         bool has_pods = false;
 
         changes->states = &snapshot->states;

@@ -59,11 +59,9 @@ void graph_make(const Page *states, Graph *ret_graph) {
 }
 
 void graph_done(Graph *graph) {
-        FOREACH_IN_MAP_SAFE (Node, node, &graph->nodes, node) {
+        FOREACH_IN_MAP (Node, node, &graph->nodes, node)
                 free(node->edges);
-                free(node);
-        }
-        hash_map_done(&graph->nodes);
+        hash_map_free_all(&graph->nodes);
 }
 
 static void visit(const Graph *graph, Node *node, GraphEdges edges, StrList *ret_names) {

@@ -691,10 +691,8 @@ Host *host_free(Host *host) {
                 unit_forget_relations(&entry->unit);
                 pool_release(entry);
         }
-        FOREACH_IN_MAP_SAFE (HostOrigin, origin, &host->origins, unit.node)
-                free(origin);
         hash_map_done(&host->units);
-        hash_map_done(&host->origins);
+        hash_map_free_all(&host->origins);
         hash_map_done(&host->queues);
         host->vtable->free(host);
         return NULL;

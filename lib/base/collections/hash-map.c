@@ -54,6 +54,14 @@ void hash_map_done(HashMap *map) {
         map->n_buckets = map->n_nodes = 0;
 }
 
+void hash_map_free_all(HashMap *map) {
+        for (HashNode *node = hash_map_first(map), *next; node; node = next) {
+                next = hash_map_next(map, node);
+                free(node);
+        }
+        hash_map_done(map);
+}
+
 static HashNode **hash_map_bucket(const HashMap *map, uint64_t hash) {
         return &map->buckets[hash & (map->n_buckets - 1)];
 }

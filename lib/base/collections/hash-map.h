@@ -36,6 +36,9 @@ static inline HashMap hash_map_make(uint64_t seed) {
 /* Free the bucket array. The objects are the caller's; their nodes are left as they are. */
 void hash_map_done(HashMap *map);
 
+/* The same, but also free(3) the objects, which must begin with their nodes. */
+void hash_map_free_all(HashMap *map);
+
 /* Link an object under `key`. Returns 0, -EEXIST if the key is taken, or -ENOMEM if the first
  * buckets cannot be allocated. If the map cannot grow later, it gets slower but stays correct. */
 int hash_map_put(HashMap *map, HashNode *node, const char *key);
