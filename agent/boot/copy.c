@@ -131,9 +131,8 @@ int copy_list_contents(const UnitFile *file, StrList *ret_keys) {
                 const UnitOption *option = &file->options[i];
                 AttachedFile attached;
                 SecretPin pin;
-                Diag diag;
 
-                if (attached_is_option(option) && attached_read(option, &attached, &diag) == 0)
+                if (attached_read(option, &attached, NULL) == 0)
                         r = strlist_addf(ret_keys, "kept/%s", attached.hash);
                 else if (secret_pin_read(option, &pin))
                         r = strlist_addf(ret_keys, "secret/%s/%" PRIu64, pin.name, pin.version);

@@ -69,8 +69,7 @@ static int plan_needed(VersionsRead *read, const UnitWrite *changes, size_t n_ch
 
                         if (plan_secret(read, &changes[i], &file->options[j]) < 0)
                                 return -ENOMEM;
-                        if (!attached_is_option(&file->options[j]) ||
-                            attached_read(&file->options[j], &needed.file, NULL) < 0)
+                        if (attached_read(&file->options[j], &needed.file, NULL) < 0)
                                 continue;
                         if (ARRAY_RESERVE(read->needed, read->n_needed + 1) < 0)
                                 return -ENOMEM;

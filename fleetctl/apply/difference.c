@@ -104,7 +104,7 @@ static size_t count_shown(const UnitOption *option) {
         size_t n = streq(option->name, "Environment") ? strspn(option->value, letters) : 0;
         AttachedFile file;
 
-        if (attached_is_option(option) && attached_read(option, &file, NULL) == 0)
+        if (attached_read(option, &file, NULL) == 0)
                 return file.n_name_bytes + 1;
         return n > 0 && option->value[n] == '=' ? n + 1 : 0;
 }

@@ -126,7 +126,7 @@ static void list_attached(const UnitFile *file, StrList *hashes) {
         AttachedFile attached;
 
         FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options)
-                if (attached_is_option(option) && attached_read(option, &attached, NULL) == 0)
+                if (attached_read(option, &attached, NULL) == 0)
                         xstrlist_add_once(hashes, attached.hash);
 }
 

@@ -232,8 +232,7 @@ static void append_attached(Client *client, const UnitOption *before, const Unit
         Diag diag = { 0 };
         int r;
 
-        if (!attached_is_option(before) || !attached_is_option(after) ||
-            attached_read(before, &old_file, NULL) < 0 ||
+        if (attached_read(before, &old_file, NULL) < 0 ||
             attached_read(after, &new_file, NULL) < 0 ||
             old_file.n_name_bytes != new_file.n_name_bytes ||
             memcmp(old_file.name, new_file.name, old_file.n_name_bytes) != 0)

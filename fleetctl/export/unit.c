@@ -96,8 +96,7 @@ static int read_names(const UnitFile *stored, StrList *ret_names, Diag *diag) {
                 AttachedFile attached;
                 const char *name;
 
-                if (!attached_is_option(&stored->options[i]) ||
-                    attached_read(&stored->options[i], &attached, NULL) < 0)
+                if (attached_read(&stored->options[i], &attached, NULL) < 0)
                         continue;
                 xstrlist_add_bytes(ret_names, attached.name, attached.n_name_bytes);
                 name = ret_names->items[ret_names->n_items - 1];
@@ -198,8 +197,7 @@ static int write_with_files(Export *export, const Unit *unit, const UnitFile *wa
         for (size_t i = 0; r == 0 && i < wanted->n_options; i++) {
                 AttachedFile attached;
 
-                if (attached_is_option(&wanted->options[i]) &&
-                    attached_read(&wanted->options[i], &attached, NULL) == 0)
+                if (attached_read(&wanted->options[i], &attached, NULL) == 0)
                         r = write_attached(export, &attached, subfolder, diag);
         }
         if (r == 0)

@@ -30,8 +30,7 @@ static int add_modes(Mounts *mounts, const char *name) {
                 AttachedFile attached;
                 bool is_program;
 
-                if (!attached_is_option(&own->options[i]) ||
-                    attached_read(&own->options[i], &attached, NULL) < 0 ||
+                if (attached_read(&own->options[i], &attached, NULL) < 0 ||
                     !attached_is_within(&attached, name))
                         continue;
                 (void)snprintf(path, sizeof(path), "%s.%s", mounts->folder, attached.hash);

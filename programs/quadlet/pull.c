@@ -50,8 +50,7 @@ static int find_attached(const Command *command, char **word) {
                 char named[PATH_MAX], content[PATH_MAX];
                 AttachedFile file;
 
-                if (!attached_is_option(&source->file->options[i]) ||
-                    attached_read(&source->file->options[i], &file, NULL) < 0)
+                if (attached_read(&source->file->options[i], &file, NULL) < 0)
                         continue;
                 (void)snprintf(named, sizeof(named), "%s/%s/%.*s", directory, source->service.text,
                                (int)file.n_name_bytes, file.name);

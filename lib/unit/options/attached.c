@@ -34,6 +34,8 @@ int attached_read(const UnitOption *option, AttachedFile *ret_file, Diag *diag) 
         const char *value = option->value, *blank = strchr(value, ' ');
         size_t n_bytes = blank ? (size_t)(blank - value) : strlen(value);
 
+        if (!attached_is_option(option))
+                return -ENOENT;
         if (!blank || !unit_hash_is_valid(blank + 1))
                 return diag_set(
                         diag, -EINVAL,

@@ -30,7 +30,8 @@ typedef struct AttachedFile {
 /* Is this option a File=? */
 bool attached_is_option(const UnitOption *option);
 
-/* Read a File= option as it is in the cluster. Returns 0, or -EINVAL with the reason. */
+/* Read a File= option as it is in the cluster. Returns 0, -EINVAL with the reason, or -ENOENT
+ * for any other option. */
 int attached_read(const UnitOption *option, AttachedFile *ret_file, Diag *diag);
 
 /* Check all File= options of a unit: each is as the cluster has it, no name occurs twice, and there

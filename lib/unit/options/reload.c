@@ -94,8 +94,7 @@ int reload_on_read(const UnitFile *file, StrList *ret_names, Diag *diag) {
 bool reload_on_covers(const StrList *names, const UnitOption *option) {
         AttachedFile attached;
 
-        if (names->n_items == 0 || !attached_is_option(option) ||
-            attached_read(option, &attached, NULL) < 0)
+        if (names->n_items == 0 || attached_read(option, &attached, NULL) < 0)
                 return false;
         for (size_t i = 0; i < names->n_items; i++)
                 if (attached_is_within(&attached, names->items[i]))
