@@ -386,11 +386,9 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
         Comparison comparison = {
                 .cluster = cluster, .options = options, .changes = ret_changes, .faults = ret_faults
         };
-        const size_t n_gone = options->gone ? options->gone->n_items : 0;
 
         for (size_t i = 0; i < cluster->units.n_units; i++)
                 comparison.n_members += is_member(options->set, &cluster->units.units[i]);
-        changes_make(folder->n_units + comparison.n_members + n_gone, ret_changes);
         walk(&comparison, folder);
 
         changes_examine(ret_changes, cluster);

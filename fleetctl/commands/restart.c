@@ -110,7 +110,6 @@ static void add_unit(Work *work, size_t i) {
 static int read_snapshot(Work *work, Diag *diag) {
         int r;
 
-        changes_make(work->found.n_units, &work->changes);
         for (size_t i = 0; i < work->found.n_units; i++)
                 add_change(work, &work->found.units[i], NULL);
         r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
@@ -144,7 +143,6 @@ static int gather_changes(Work *work, Diag *diag) {
 
         if (r < 0)
                 return r;
-        changes_make(work->found.n_units + work->snapshot.states.n_states, &work->changes);
         for (size_t i = 0; i < work->found.n_units; i++)
                 add_unit(work, i);
         changes_examine(&work->changes, &work->snapshot);

@@ -15,10 +15,6 @@
 
 /* --- the list --- */
 
-void changes_make(size_t n_max, Changes *ret_changes) {
-        ret_changes->items = xcalloc(n_max + 1, sizeof(Change));
-}
-
 void changes_done(Changes *changes) {
         for (size_t i = 0; i < changes->n_items; i++) {
                 strlist_done(&changes->items[i].containers);
@@ -39,7 +35,7 @@ static void hash_or_none(const UnitFile *file, char ret_hash[UNIT_HASH_BYTES]) {
 void changes_add(Changes *changes, const Change *change) {
         const UnitFile *file = change->file || !change->current ? change->file
                                                                 : change->current->options;
-        Change *added = &changes->items[changes->n_items++];
+        Change *added = XARRAY_APPEND(changes->items, changes->n_items);
 
         *added = *change;
         (void)update_options_read(file ? file : &(UnitFile){ 0 }, &added->options, NULL);

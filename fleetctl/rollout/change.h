@@ -90,9 +90,6 @@ typedef struct Changes {
         const Page *states; /* borrowed, or NULL; they say how units depend on each other */
 } Changes;
 
-/* Make room for `n_max` changes. */
-void changes_make(size_t n_max, Changes *ret_changes);
-
 /* Free everything and zero the struct. */
 void changes_done(Changes *changes);
 

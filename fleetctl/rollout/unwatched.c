@@ -78,7 +78,6 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
 }
 
 void unwatched_find_changes(const StrList *names, const Snapshot *snapshot, Changes *ret_changes) {
-        changes_make(names->n_items, ret_changes);
         for (size_t i = 0; i < names->n_items; i++)
                 add_if_down(ret_changes, snapshot, names->items[i]);
         changes_examine(ret_changes, snapshot);
