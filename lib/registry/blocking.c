@@ -119,10 +119,9 @@ typedef struct RecordRead {
 } RecordRead;
 
 static int take_record(const StoreKv *kv, void *userdata) {
-        _cleanup_(freep) char *strings = NULL;
         const RecordRead *read = userdata;
         Record record;
-        int r = record_decode(read->registry, kv, false, false, &record, &strings);
+        int r = record_decode(read->registry, kv, false, false, &record);
 
         if (r < 0)
                 return r == -EBADMSG ? 0 : r;

@@ -19,14 +19,13 @@ static bool changes_wants(const RegistryChanges *changes, StoreBytes key) {
 }
 
 static int changes_report(RegistryChanges *changes, const StoreEvent *event) {
-        _cleanup_(freep) char *strings = NULL;
         Record record;
         int r;
 
         if (!changes_wants(changes, event->kv.key))
                 return 0;
         r = record_decode(changes->registry, &event->kv, event->kind == STORE_EVENT_DELETE, false,
-                          &record, &strings);
+                          &record);
         if (r < 0)
                 return r == -EBADMSG ? 0 : r;
         changes->fns->on_record(changes, &record);

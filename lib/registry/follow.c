@@ -84,7 +84,6 @@ static bool follow_wants(RegistryFollow *follow, const StoreBytes *key) {
 
 /* Reports a record. Returns false if the callback has stopped the watcher. */
 static bool follow_report(RegistryFollow *follow, const StoreKv *kv, bool is_deleted) {
-        _cleanup_(freep) char *strings = NULL;
         bool is_alive = true, *outer = follow->is_alive;
         Record record;
         int r;
@@ -92,7 +91,7 @@ static bool follow_report(RegistryFollow *follow, const StoreKv *kv, bool is_del
         if (!follow_wants(follow, &kv->key))
                 return true;
 
-        r = record_decode(follow->registry, kv, is_deleted, false, &record, &strings);
+        r = record_decode(follow->registry, kv, is_deleted, false, &record);
         /* When out of memory, list again so that the record is not missed. */
         if (r == -ENOMEM)
                 registry_follow_restart(follow);

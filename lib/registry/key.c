@@ -205,7 +205,7 @@ static int value_decode(Record *record, Diag *diag) {
 }
 
 int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool keys_only,
-                  Record *ret_record, char **ret_strings) {
+                  Record *ret_record) {
         _cleanup_(freep) char *strings = NULL;
         Record record = {
                 .is_deleted = is_deleted,
@@ -249,8 +249,8 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
                 registry_report_bad(registry, key, kv->mod_revision, diag.message);
         }
 
+        record.strings = TAKE(strings);
         *ret_record = record;
-        *ret_strings = TAKE(strings);
         return 0;
 }
 
@@ -259,4 +259,5 @@ void record_done(Record *record) {
 
         if (schema)
                 schema_done(schema, record->value);
+        free(TAKE(record->strings));
 }

@@ -135,13 +135,12 @@ bool record_key_has_word(const Registry *registry, StoreBytes key, RecordKind ki
 /* A key as printable text, safe for terminals. The caller frees it. NULL = out of memory. */
 char *record_key_printable(const StoreBytes *key);
 
-/* Decode a key and its value. The record borrows from `kv` and from `*ret_strings`, which the
- * caller frees after record_done(). Returns 0, -ENOMEM, or -EBADMSG if the key is not one of
- * fleet's (already reported as bad). */
+/* Decode a key and its value. The record borrows from `kv`. Returns 0, -ENOMEM, or -EBADMSG if
+ * the key is not one of fleet's (already reported as bad). */
 int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool keys_only,
-                  Record *ret_record, char **ret_strings);
+                  Record *ret_record);
 
-/* Free what decoding the value allocated. */
+/* Free what decoding allocated. */
 void record_done(Record *record);
 
 /* Map a STORE_E_* to a REGISTRY_E_*. 0 and negative errnos are returned unchanged. */

@@ -164,29 +164,23 @@ int registry_outcome(int store_status) {
 /* The records of one reply, decoded. */
 typedef struct RecordBatch {
         Record *records; /* owned */
-        char **strings;  /* owned, one per record */
         size_t n_records;
 } RecordBatch;
 
 static void record_batch_done(RecordBatch *batch) {
-        for (size_t i = 0; i < batch->n_records; i++) {
+        for (size_t i = 0; i < batch->n_records; i++)
                 record_done(&batch->records[i]);
-                free(batch->strings[i]);
-        }
         free(batch->records);
-        free(batch->strings);
 }
 
 static int record_batch_decode(RegistryRead *read, const StoreReply *reply, RecordBatch *batch) {
         batch->records = calloc(reply->n_kvs + 1, sizeof(Record));
-        batch->strings = calloc(reply->n_kvs + 1, sizeof(char *));
-        if (!batch->records || !batch->strings)
+        if (!batch->records)
                 return -ENOMEM;
 
         for (size_t i = 0; i < reply->n_kvs; i++) {
                 int r = record_decode(read->registry, &reply->kvs[i], false, read->keys_only,
-                                      &batch->records[batch->n_records],
-                                      &batch->strings[batch->n_records]);
+                                      &batch->records[batch->n_records]);
 
                 if (r == 0)
                         batch->n_records++;

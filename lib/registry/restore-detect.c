@@ -137,7 +137,6 @@ static void check_send(Registry *registry, CheckStep step) {
 
 /* Reads the epoch or the origin; 0 if there is no record. One that cannot be read changes nothing. */
 static int read_number(Registry *registry, const StoreReply *reply, uint64_t *number) {
-        _cleanup_(freep) char *strings = NULL;
         Record record;
         int r;
 
@@ -145,7 +144,7 @@ static int read_number(Registry *registry, const StoreReply *reply, uint64_t *nu
                 *number = 0;
                 return 0;
         }
-        r = record_decode(registry, reply->kvs, false, false, &record, &strings);
+        r = record_decode(registry, reply->kvs, false, false, &record);
         if (r < 0)
                 return r;
         if (!record.is_bad)

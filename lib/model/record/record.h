@@ -449,6 +449,7 @@ typedef struct Record {
          * record controls unchanged. */
         bool is_bad;
         const char *why_bad;
+        char *strings; /* the registry's memory for `key` and `why_bad` */
         int64_t create_revision;
         int64_t mod_revision;
         int64_t lease;

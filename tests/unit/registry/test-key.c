@@ -36,7 +36,7 @@ static Registry *make_registry(Rig *rig, const char *prefix, Told *told) {
 }
 
 static int decode(Registry *registry, const char *key, const char *value, int64_t revision,
-                  Record *ret_record, char **ret_strings) {
+                  Record *ret_record) {
         StoreKv kv = {
                 .key = store_bytes(key),
                 .value = store_bytes(value),
@@ -45,7 +45,7 @@ static int decode(Registry *registry, const char *key, const char *value, int64_
                 .lease = 5,
         };
 
-        return record_decode(registry, &kv, false, false, ret_record, ret_strings);
+        return record_decode(registry, &kv, false, false, ret_record);
 }
 
 /* Keys of each kind, with a value. */
@@ -113,7 +113,6 @@ START_TEST(test_keys_of_every_kind) {
 
         for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
                 _cleanup_(buf_done) Buf text = buf_make(REGISTRY_KEY_MAX_BYTES);
-                _cleanup_(freep) char *strings = NULL;
                 Record record;
 
                 ck_assert_int_eq(record_key_encode(registry, &keys[i].key, &text), 0);
@@ -122,8 +121,7 @@ START_TEST(test_keys_of_every_kind) {
                 if (!keys[i].value)
                         continue;
 
-                ck_assert_int_eq(
-                        decode(registry, keys[i].text, keys[i].value, 4, &record, &strings), 0);
+                ck_assert_int_eq(decode(registry, keys[i].text, keys[i].value, 4, &record), 0);
                 ck_assert_msg(!record.is_bad, "%s: %s", keys[i].text, told.why);
                 ck_assert_int_eq(record.key.kind, keys[i].key.kind);
                 ck_assert_pstr_eq(record.key.machine, keys[i].key.machine);
@@ -195,12 +193,10 @@ START_TEST(test_bad_keys) {
         Registry *registry = make_registry(&rig, "/f/", &told);
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
-                char *strings = NULL;
-                Record record;
+                Record record = { 0 };
 
-                ck_assert_int_eq(decode(registry, rows[i].key, "{}", 9, &record, &strings),
-                                 -EBADMSG);
-                ck_assert_ptr_null(strings);
+                ck_assert_int_eq(decode(registry, rows[i].key, "{}", 9, &record), -EBADMSG);
+                ck_assert_ptr_null(record.strings);
                 ck_assert_str_eq(told.key, rows[i].told);
                 ck_assert_uint_eq(told.n, i + 1);
         }
@@ -218,13 +214,12 @@ START_TEST(test_keys_that_are_no_text) {
         Registry *registry = make_registry(&rig, "/f/", &told);
         StoreKv kv = { .key = { "/f/unit/a\0.service", 18 }, .mod_revision = 1 };
         Record record;
-        char *strings;
 
-        ck_assert_int_eq(record_decode(registry, &kv, false, false, &record, &strings), -EBADMSG);
+        ck_assert_int_eq(record_decode(registry, &kv, false, false, &record), -EBADMSG);
         memset(long_key, 'a', sizeof(long_key));
         memcpy(long_key, "/f/unit/", 8);
         kv.key = (StoreBytes){ long_key, sizeof(long_key) };
-        ck_assert_int_eq(record_decode(registry, &kv, false, false, &record, &strings), -EBADMSG);
+        ck_assert_int_eq(record_decode(registry, &kv, false, false, &record), -EBADMSG);
         ck_assert_uint_eq(told.n, 2);
         (void)registry_free(registry);
         rig_done(&rig);
@@ -255,12 +250,10 @@ START_TEST(test_key_bad_values) {
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
                 for (int again = 0; again < 2; again++) {
-                        _cleanup_(freep) char *strings = NULL;
                         Record record;
 
-                        ck_assert_int_eq(
-                                decode(registry, rows[i].key, rows[i].value, 7, &record, &strings),
-                                0);
+                        ck_assert_int_eq(decode(registry, rows[i].key, rows[i].value, 7, &record),
+                                         0);
                         ck_assert(record.is_bad);
                         ck_assert_str_eq(told.key, rows[i].key);
                         ck_assert_str_ne(told.why, "");
@@ -270,11 +263,10 @@ START_TEST(test_key_bad_values) {
                 }
 
         for (int64_t revision = 8; revision < 10; revision++) {
-                _cleanup_(freep) char *strings = NULL;
                 Record record;
 
-                ck_assert_int_eq(decode(registry, rows[0].key, "{", revision, &record, &strings),
-                                 0);
+                ck_assert_int_eq(decode(registry, rows[0].key, "{", revision, &record), 0);
+                record_done(&record);
         }
         ck_assert_uint_eq(told.n, ELEMENTSOF(rows) + 2);
         (void)registry_free(registry);
@@ -283,11 +275,9 @@ START_TEST(test_key_bad_values) {
 END_TEST
 
 static void decode_bad(Registry *registry, int64_t revision) {
-        _cleanup_(freep) char *strings = NULL;
         Record record;
 
-        ck_assert_int_eq(decode(registry, "/f/unit/a.service", "{", revision, &record, &strings),
-                         0);
+        ck_assert_int_eq(decode(registry, "/f/unit/a.service", "{", revision, &record), 0);
         ck_assert(record.is_bad);
         record_done(&record);
 }
@@ -317,14 +307,13 @@ END_TEST
 
 /* A deletion has only a key and a revision, so it has no value that could be invalid. */
 START_TEST(test_deletion) {
-        _cleanup_(freep) char *strings = NULL;
         Told told = { 0 };
         Rig rig;
         Registry *registry = make_registry(&rig, "/f/", &told);
         StoreKv kv = { .key = store_bytes("/f/unit/a.service"), .mod_revision = 8 };
         Record record;
 
-        ck_assert_int_eq(record_decode(registry, &kv, true, false, &record, &strings), 0);
+        ck_assert_int_eq(record_decode(registry, &kv, true, false, &record), 0);
         ck_assert(record.is_deleted && !record.is_bad);
         ck_assert_str_eq(record.key.unit, "a.service");
         ck_assert_int_eq(record.mod_revision, 8);
@@ -336,12 +325,11 @@ START_TEST(test_deletion) {
 END_TEST
 
 static int decode_for_sweep(void *context) {
-        _cleanup_(freep) char *strings = NULL;
         Record record;
         int r = decode(context, "/f/state/m1/a.service",
                        "{\"load\":\"loaded\",\"active\":\"active\",\"sub\":\"running\",\"state\":"
                        "\"launched\",\"why\":\"because\"}",
-                       4, &record, &strings);
+                       4, &record);
 
         if (r < 0)
                 return r;
