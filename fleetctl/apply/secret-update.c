@@ -125,7 +125,7 @@ static void want(Folder *folder, const Unit *unit, Target target, Pins *current)
                 must(pins_set(current, file, NULL));
         else if (target.replaces == 0 ||
                  secret_pinned(unit->options, target.name) == target.replaces)
-                must(secret_pin(file, find_version, &target, NULL));
+                must(secret_pin(file, find_version, &target));
         if (secret_check_pinned(file, NULL) >= 0)
                 folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
 }

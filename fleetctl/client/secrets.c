@@ -112,7 +112,7 @@ int pins_keep(Pins *pins, UnitFile *file, const UnitFile *present, Diag *diag) {
         int r = pins_read(pins, file, diag);
 
         if (r == 0)
-                must(secret_pin(file, find_present, &(Choice){ &pins->list, present }, NULL));
+                must(secret_pin(file, find_present, &(Choice){ &pins->list, present }));
         return r;
 }
 
@@ -143,7 +143,7 @@ int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag) {
         if (r < 0)
                 return r;
         must(unit_file_copy(file, &before));
-        must(secret_pin(file, find_kept, &(Choice){ &pins->list, before, ret_gone }, NULL));
+        must(secret_pin(file, find_kept, &(Choice){ &pins->list, before, ret_gone }));
         return 0;
 }
 

@@ -29,7 +29,7 @@ bool newer_only_in_secrets(const UnitState *state, const UnitFile *file) {
         char hash[UNIT_HASH_BYTES];
 
         must(unit_file_copy(file, &copy));
-        must(secret_pin(copy, find_held, (StrList *)&state->secrets.pins, NULL));
+        must(secret_pin(copy, find_held, (StrList *)&state->secrets.pins));
         must(unit_file_hash(copy, hash));
         return streq_optional(state->hash, hash);
 }

@@ -48,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         if (unit_file_parse((const char *)data, n_bytes, &file, NULL) < 0)
                 return 0;
         require_uses(file);
-        fuzz_require(secret_pin(file, lookup, NULL, NULL) == 0, "a file can be pinned");
+        fuzz_require(secret_pin(file, lookup, NULL) == 0, "a file can be pinned");
         require_uses(file);
         (void)secret_leave_podmans(file);
         return 0;

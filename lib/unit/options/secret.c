@@ -191,15 +191,14 @@ bool secret_pins_differ(const UnitFile *a, const UnitFile *b) {
         return false;
 }
 
-int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret_missing) {
+int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        size_t n_needed, n_options;
+        size_t n_options;
         int r;
 
         secret_unpin(file);
         n_options = file->n_options;
         r = add_names(file, fleet_section, &names);
-        n_needed = names.n_items;
         if (r == 0)
                 r = add_names(file, container_section, &names);
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
@@ -210,8 +209,6 @@ int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret
                 (void)snprintf(value, sizeof(value), "%s %" PRIu64, name, version);
                 if (version > 0)
                         r = unit_file_add(file, fleet_section, "SecretVersion", value);
-                else if (i < n_needed && ret_missing)
-                        r = strlist_add_once(ret_missing, name);
         }
         if (file->n_options > n_options && unit_file_has_section(file, container_section))
                 quadlet_end_line(file, n_options - 1);

@@ -90,10 +90,9 @@ bool secret_pins_login(const UnitFile *file, const UnitOption *option);
 /* Returns the version to pin for a name, or 0 if the cluster has no such secret. */
 typedef uint64_t (*SecretLookup)(const char *name, void *userdata);
 
-/* Replace the file's pins by those that `lookup` gives for the names in its Secret=. Names of [X-Fleet]
- * without a version are appended to `ret_missing`, unless that is NULL or has them. A file that gets no
- * pin keeps its hash. Returns 0 or -ENOMEM. */
-int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret_missing);
+/* Replace the file's pins by those that `lookup` gives for the names in its Secret=. A file that gets
+ * no pin keeps its hash. Returns 0 or -ENOMEM. */
+int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata);
 
 /* Remove the pins. */
 void secret_unpin(UnitFile *file);

@@ -72,17 +72,15 @@ static uint64_t only_a(const char *name, void *version) {
 START_TEST(test_secret_pins_follow_the_cluster) {
         _cleanup_(unit_file_freep) UnitFile *file = parse(FLEET "a b\nSecretVersion=b 1\n"),
                                             *old = NULL;
-        _cleanup_(strlist_done) StrList missing = { 0 };
         uint64_t version = 7;
 
-        ck_assert_int_eq(secret_pin(file, only_a, &version, &missing), 0);
+        ck_assert_int_eq(secret_pin(file, only_a, &version), 0);
         assert_prints(file, FLEET "a b\nSecretVersion=a 7\n");
-        ck_assert(missing.n_items == 1 && streq(missing.items[0], "b"));
         ck_assert_int_eq(secret_check_pinned(file, NULL), -EINVAL);
 
         ck_assert_int_eq(unit_file_copy(file, &old), 0);
         version++;
-        ck_assert_int_eq(secret_pin(file, only_a, &version, NULL), 0);
+        ck_assert_int_eq(secret_pin(file, only_a, &version), 0);
         ck_assert_int_eq(unit_file_change(old, file), UNIT_CHANGE_RESTART);
 }
 END_TEST
@@ -91,14 +89,13 @@ START_TEST(test_secret_of_podman_stays_podmans) {
         _cleanup_(unit_file_freep)
                 UnitFile *own = parse("[Container]\nSecret=b\n"),
                          *mixed = parse("[Container]\nSecret='b,target=c d' a\n");
-        _cleanup_(strlist_done) StrList missing = { 0 };
         uint64_t version = 7;
 
-        ck_assert_int_eq(secret_pin(own, only_a, &version, &missing), 0);
+        ck_assert_int_eq(secret_pin(own, only_a, &version), 0);
         assert_prints(own, "[Container]\nSecret=b\n");
-        ck_assert(missing.n_items == 0 && !secret_is_used(own));
+        ck_assert(!secret_is_used(own));
 
-        ck_assert_int_eq(secret_pin(mixed, only_a, &version, NULL), 0);
+        ck_assert_int_eq(secret_pin(mixed, only_a, &version), 0);
         ck_assert_int_eq(secret_leave_podmans(mixed), 0);
         ck_assert_str_eq(unit_file_get(mixed, "Container", "Secret"), "'b,target=c d'");
 }
