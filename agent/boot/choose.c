@@ -4,6 +4,7 @@
 
 #include "agent/core/plan.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
@@ -163,8 +164,7 @@ static void find_needing(BootUnit *units, const Facts *facts, size_t n, size_t *
 }
 
 static int read_assignments(const Copy *copy, BootChoice *choice) {
-        for (size_t i = 0; i < copy->n_entries; i++) {
-                const CopyEntry *entry = &copy->entries[i];
+        FOREACH_IN_ARRAY (const CopyEntry, entry, copy->entries, copy->n_entries) {
                 const char *name = copy_entry_name(entry, "schedule/");
                 BootUnit *unit;
                 int r;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/boot/copy.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -129,8 +130,7 @@ static void visit_assignment(Merge *merge, CopyEntry *entry, const char *name) {
 
 /* Attached files come last, since they are what may not fit. */
 static int append_used(const Copy *copy, bool is_attached, Buf *out) {
-        for (size_t i = 0; i < copy->n_entries; i++) {
-                const CopyEntry *entry = &copy->entries[i];
+        FOREACH_IN_ARRAY (const CopyEntry, entry, copy->entries, copy->n_entries) {
                 int r;
 
                 if (!entry->is_used || begins_with(entry->key, "kept/") != is_attached)
@@ -152,8 +152,7 @@ int copy_merge(Copy *news, Copy *former, bool is_last, StrList *ret_missing, Buf
 
         if (extra)
                 extra->is_used = true;
-        for (size_t i = 0; i < news->n_entries; i++) {
-                CopyEntry *entry = &news->entries[i];
+        FOREACH_IN_ARRAY (CopyEntry, entry, news->entries, news->n_entries) {
                 const char *name = copy_entry_name(entry, "schedule/");
 
                 if (name)

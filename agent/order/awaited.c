@@ -256,9 +256,7 @@ static void on_lease(StoreRequest *request, int status, const StoreReply *reply)
                 return;
         target->query = NULL;
         renewed_us = status == 0 ? find_renewal_us(target, query, reply) : 0;
-        for (size_t i = 0; i < target->machines.n_items; i++) {
-                Copy *copy = &target->copies[i];
-
+        FOREACH_IN_ARRAY (Copy, copy, target->copies, target->machines.n_items) {
                 if (copy->lease != query->lease)
                         continue;
                 copy->queried_us = now_us(target);

@@ -5,6 +5,7 @@
 
 #include "docs/manual/manual.h"
 #include "fleetctl/command.h"
+#include "lib/base/collections/foreach.h"
 
 void completion_commands(FILE *out) {
         for (size_t i = 0; i < n_commands; i++)
@@ -13,9 +14,7 @@ void completion_commands(FILE *out) {
 
 /* Prints the flags as the user types them; a flag with a value ends in "=". */
 static void print_flags(FILE *out, const FlagTable *table) {
-        for (size_t i = 0; i < table->n_flags; i++) {
-                const Flag *flag = &table->flags[i];
-
+        FOREACH_IN_ARRAY (const Flag, flag, table->flags, table->n_flags) {
                 if (!flag->help)
                         continue;
                 (void)fprintf(out, " --%s%s", flag->name, flag->metavar ? "=" : "");

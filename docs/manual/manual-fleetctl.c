@@ -3,10 +3,10 @@
 #include "docs/manual/manual.h"
 #include "docs/manual/roff.h"
 #include "fleetctl/command.h"
+#include "lib/base/collections/foreach.h"
 
 static void print_flags(FILE *out, const FlagTable *table) {
-        for (size_t i = 0; i < table->n_flags; i++) {
-                const Flag *flag = &table->flags[i];
+        FOREACH_IN_ARRAY (const Flag, flag, table->flags, table->n_flags) {
                 char tag[128], text[1024];
 
                 if (!flag->help)
@@ -72,8 +72,7 @@ void manual_global_flags(FILE *out) {
 }
 
 void manual_environment(FILE *out) {
-        for (size_t i = 0; i < global_flags.n_flags; i++) {
-                const Flag *flag = &global_flags.flags[i];
+        FOREACH_IN_ARRAY (const Flag, flag, global_flags.flags, global_flags.n_flags) {
                 char name[FLAG_ENVIRONMENT_BYTES], text[128];
 
                 if (!flag->has_environment || !flag->help)

@@ -2,6 +2,7 @@
 
 #include "docs/manual/manual.h"
 #include "docs/manual/roff.h"
+#include "lib/base/collections/foreach.h"
 #include "machine/config-keys.h"
 #include "programs/store/command.h"
 
@@ -44,9 +45,8 @@ void manual_store_commands(FILE *out) {
                 (void)fputc('\n', out);
                 roff_text(out, subcommand->summary);
                 (void)fputc('\n', out);
-                for (size_t k = 0; k < subcommand->n_options; k++) {
-                        const Option *option = &subcommand->options[k];
-
+                FOREACH_IN_ARRAY (const Option, option, subcommand->options,
+                                  subcommand->n_options) {
                         (void)snprintf(words, sizeof(words), "%s%s%s", option->name,
                                        option->value ? " " : "",
                                        option->value ? option->value : "");

@@ -9,6 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/client.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 
 enum {
@@ -139,9 +140,7 @@ static void find_shared(const HistoryPage *page, const Page *known, StrList *sha
                 Named *all = xcalloc(2 * page->n_events + known->n_machines + 1, sizeof(*all));
         size_t n = 0;
 
-        for (size_t i = 0; i < page->n_events; i++) {
-                const Event *event = &page->events[i];
-
+        FOREACH_IN_ARRAY (const Event, event, page->events, page->n_events) {
                 if (event->hostname && event->machine)
                         all[n++] = (Named){ event->hostname, event->machine };
                 if (event->from_hostname && event->from)
@@ -175,9 +174,7 @@ void history_name_machines(HistoryPage *page, const Page *known) {
         _cleanup_(strlist_done) StrList shared = { 0 };
 
         find_shared(page, known, &shared);
-        for (size_t i = 0; i < page->n_events; i++) {
-                Event *event = &page->events[i];
-
+        FOREACH_IN_ARRAY (Event, event, page->events, page->n_events) {
                 name_machine(&shared, event->machine, &event->hostname);
                 name_machine(&shared, event->from, &event->from_hostname);
         }

@@ -5,6 +5,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 
 enum { ID_BYTES = 32 }; /* machine-id(5) */
@@ -72,9 +73,7 @@ int machines_find_one(const Page *machines, const char *word, size_t min_digits,
                 return diag_set(diag, -ENXIO,
                                 "no machine is called %s; for an ID, give at least %zu digits",
                                 word, min_digits);
-        for (size_t i = 0; i < machines->n_machines; i++) {
-                const Machine *machine = &machines->machines[i];
-
+        FOREACH_IN_ARRAY (const Machine, machine, machines->machines, machines->n_machines) {
                 if (!machines_include(&prefixes, machine->id))
                         continue;
                 if (found)

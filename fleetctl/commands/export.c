@@ -159,8 +159,7 @@ static void note_lacking(Run *run) {
         const Page *states = &run->cluster.states;
         const char *last = NULL;
 
-        for (size_t i = 0; i < states->n_states; i++) {
-                const UnitState *state = &states->states[i];
+        FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
                 const Unit *unit = state->name ? snapshot_unit(&run->cluster, state->name) : NULL;
 
                 if (!state->name || !state->is_differing || streq_optional(last, state->name))

@@ -97,12 +97,10 @@ static void load_activated(Intent *intent) {
 
         for (size_t i = 0; i < folder->n_units; i++)
                 folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
-        for (size_t i = 0; i < intent->cluster.units.n_units; i++) {
-                const Unit *unit = &intent->cluster.units.units[i];
-
+        FOREACH_IN_ARRAY (const Unit, unit, intent->cluster.units.units,
+                          intent->cluster.units.n_units)
                 if (unit->options && unit_desired(unit) == JOB_STATE_LAUNCHED)
                         folder_load_activated(folder, unit->name, unit->options);
-        }
 }
 
 /* Reads the templates and their instances, and the units that these are After=, since some may be

@@ -10,6 +10,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/remote/remote.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
 #include "lib/unit/active-state.h"
 
@@ -50,9 +51,7 @@ static void append_states(Status *status, const Unit *unit, Buf *out) {
         bool is_active = false;
         size_t n = 0;
 
-        for (size_t i = 0; i < status->states.n_states; i++) {
-                const UnitState *state = &status->states.states[i];
-
+        FOREACH_IN_ARRAY (const UnitState, state, status->states.states, status->states.n_states) {
                 if (!streq_optional(state->name, unit->name) ||
                     !machines_include(&status->machines, state->machine_id))
                         continue;

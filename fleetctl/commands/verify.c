@@ -67,8 +67,7 @@ static void verify_services(const char *path, const Folder *folder, Report *repo
         Diag diag = { 0 };
         int r;
 
-        for (size_t i = 0; i < folder->n_units; i++) {
-                const FolderUnit *unit = &folder->units[i];
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
                 _cleanup_(freep) char *own = NULL;
 
                 if (quadlet_kind(unit->name) != QUADLET_NONE) {

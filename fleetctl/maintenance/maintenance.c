@@ -113,15 +113,12 @@ void maintenance_warn_of_newer(Maintenance *maintenance) {
             client_list(client, LIST_STATES, (ListScope){ .machines = chosen }, &page, &ignored) <
                     0)
                 return;
-        for (size_t i = 0; i < page.n_states; i++) {
-                const UnitState *state = &page.states[i];
-
+        FOREACH_IN_ARRAY (const UnitState, state, page.states, page.n_states)
                 if (state->is_differing && state->name && state->machine_id &&
                     (chosen->n_items == 0 || strlist_has(chosen, state->machine_id)))
                         cli_warn(
                                 "%s is newer than the restored store. If it moves or its machine boots, it gets the backup's content and secrets; see: fleetctl doctor",
                                 state->name);
-        }
 }
 
 MachineName maintenance_name(const Maintenance *maintenance, const char *id) {

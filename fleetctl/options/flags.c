@@ -19,6 +19,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/options/suggest.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
 
 enum { SECONDS_MAX = 24 * 60 * 60 }; /* a longer wait is a typing error */
@@ -164,9 +165,7 @@ static int flag_set(const Flag *flag, const char *text, Options *options) {
 }
 
 void flags_set_defaults(const FlagTable *table, Options *options) {
-        for (size_t i = 0; i < table->n_flags; i++) {
-                const Flag *flag = &table->flags[i];
-
+        FOREACH_IN_ARRAY (const Flag, flag, table->flags, table->n_flags) {
                 if (!flag->fallback)
                         continue;
                 (void)flag_set(flag, flag->fallback, options);

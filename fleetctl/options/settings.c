@@ -12,6 +12,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/options/flags.h"
 #include "fleetctl/options/suggest.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/config-text.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
@@ -28,9 +29,7 @@ typedef struct Reader {
 static const Flag *flag_of(const char *name, Diag *diag) {
         Suggestions near = { .typed = name, .n_typed = strlen(name) };
 
-        for (size_t i = 0; i < global_flags.n_flags; i++) {
-                const Flag *flag = &global_flags.flags[i];
-
+        FOREACH_IN_ARRAY (const Flag, flag, global_flags.flags, global_flags.n_flags) {
                 if (!flag->has_environment)
                         continue;
                 if (streq(flag->name, name))

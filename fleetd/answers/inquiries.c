@@ -147,9 +147,7 @@ static void on_machine_synced(RegistryFollow *follow) {
 
         registry_follow_stop(follow);
         FOREACH_IN_MAP (Name, name, &inquiry->answers->names, node)
-                for (size_t i = 0; i < name->n_entries; i++) {
-                        Entry *entry = &name->entries[i];
-
+                FOREACH_IN_ARRAY (Entry, entry, name->entries, name->n_entries) {
                         if (entry->state != ENTRY_ASKED ||
                             !streq(entry->machine, inquiry->node.key))
                                 continue;

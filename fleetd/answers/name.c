@@ -178,8 +178,7 @@ int name_follow(Name *name) {
 static void find_down_entries(Name *name) {
         const AnswersOptions *options = &name->answers->options;
 
-        for (size_t i = 0; i < name->n_entries; i++) {
-                Entry *entry = &name->entries[i];
+        FOREACH_IN_ARRAY (Entry, entry, name->entries, name->n_entries) {
                 const bool is_down = options->is_down(entry->machine, entry->unit,
                                                       options->userdata);
 

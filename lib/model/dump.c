@@ -4,6 +4,7 @@
 
 #include "lib/model/dump.h"
 
+#include "lib/base/collections/foreach.h"
 #include "lib/model/json/out.h"
 
 static void put_state(JsonOut *out, const DumpUnit *unit, const char *machine) {
@@ -34,9 +35,7 @@ static void put_targets(JsonOut *out, const Dump *dump) {
 
 static void put_values(JsonOut *out, const Dump *dump) {
         json_out_open_member(out, "Fleetd", '{');
-        for (size_t i = 0; i < dump->n_values; i++) {
-                const DumpValue *value = &dump->values[i];
-
+        FOREACH_IN_ARRAY (const DumpValue, value, dump->values, dump->n_values) {
                 if (value->text)
                         json_out_any_string(out, value->key, value->text);
                 else
@@ -58,9 +57,7 @@ static void put_subscribed(JsonOut *out, const Dump *dump) {
 static void put_states(JsonOut *out, const Dump *dump) {
         json_out_open_member(out, "UnitStatePublisher", '{');
         json_out_open_member(out, "Cache", '{');
-        for (size_t i = 0; i < dump->n_units; i++) {
-                const DumpUnit *unit = &dump->units[i];
-
+        FOREACH_IN_ARRAY (const DumpUnit, unit, dump->units, dump->n_units) {
                 if (unit->is_published && unit->has_state && !unit->is_to_publish)
                         put_state(out, unit, dump->machine);
                 else if (unit->is_published)
@@ -68,9 +65,7 @@ static void put_states(JsonOut *out, const Dump *dump) {
         }
         json_out_close(out, '}');
         json_out_open_member(out, "ToPublish", '{');
-        for (size_t i = 0; i < dump->n_units; i++) {
-                const DumpUnit *unit = &dump->units[i];
-
+        FOREACH_IN_ARRAY (const DumpUnit, unit, dump->units, dump->n_units) {
                 if (unit->is_to_publish && unit->has_state)
                         put_state(out, unit, dump->machine);
                 else if (unit->is_to_publish)

@@ -120,8 +120,8 @@ static bool is_an_alternative(const Requirements *requirements, const char *key,
 }
 
 const char *metadata_unmet_key(const Metadata *metadata, const Requirements *requirements) {
-        for (size_t i = 0; i < requirements->n_metadata; i++) {
-                const MetadataComparison *wanted = &requirements->metadata[i];
+        FOREACH_IN_ARRAY (const MetadataComparison, wanted, requirements->metadata,
+                          requirements->n_metadata) {
                 const char *value = metadata_get(metadata, wanted->key);
 
                 if (comparison_holds(wanted, value))

@@ -2,6 +2,7 @@
 
 #include "lib/model/quorum.h"
 
+#include "lib/base/collections/foreach.h"
 #include "lib/model/json/fields.h"
 
 /* ---- JSON */
@@ -82,8 +83,7 @@ static bool may_vote(const QuorumMember *member, bool goes_down) {
 static Others count_others(const Quorum *quorum, const QuorumMember *going, QuorumAction action) {
         Others others = { 0 };
 
-        for (size_t i = 0; i < quorum->n_members; i++) {
-                const QuorumMember *member = &quorum->members[i];
+        FOREACH_IN_ARRAY (const QuorumMember, member, quorum->members, quorum->n_members) {
                 QuorumAbsence absence = member->absence;
 
                 /* The removal itself is such maintenance, and waits for its turn. */

@@ -172,8 +172,7 @@ int stays_find(Stays *stays, uint64_t first_ms) {
         bool is_in_doubt = false;
 
         ARRAY_SORT(stays->notes, stays->n_notes, compare_notes);
-        for (size_t i = 0; i < stays->n_notes; i++) {
-                const StayNote *note = &stays->notes[i];
+        FOREACH_IN_ARRAY (const StayNote, note, stays->notes, stays->n_notes) {
                 Stay *stay;
 
                 if (note->kind == NOTE_GAP) {

@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/builtin/maintenance.h"
@@ -342,8 +343,7 @@ static void print_subcommand(FILE *file, const StoreSubcommand *subcommand) {
         (void)fprintf(file, "  fleetd store %s [OPTION..]%s%s\n      %s\n", subcommand->name,
                       subcommand->operands ? " " : "", subcommand->operands ?: "",
                       subcommand->summary);
-        for (size_t i = 0; i < subcommand->n_options; i++) {
-                const Option *option = &subcommand->options[i];
+        FOREACH_IN_ARRAY (const Option, option, subcommand->options, subcommand->n_options) {
                 char words[64];
 
                 (void)snprintf(words, sizeof(words), "%s%s%s", option->name,

@@ -26,6 +26,7 @@
 #include "fleetctl/client/http/explain.h"
 #include "fleetctl/client/http/tls.h"
 #include "fleetctl/client/login.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 
@@ -547,9 +548,7 @@ static int slot_check_timers(Slot *slot) {
 
 /* Cancels the requests of a batch that are still in progress, and frees their slots. */
 static void http_abandon(Http *http, const Batch *batch) {
-        for (size_t i = 0; i < ELEMENTSOF(http->slots); i++) {
-                Slot *slot = &http->slots[i];
-
+        FOREACH_IN_ARRAY (Slot, slot, http->slots, ELEMENTSOF(http->slots)) {
                 if (slot->batch != batch || !slot->request)
                         continue;
                 if (slot->retry_us == 0)

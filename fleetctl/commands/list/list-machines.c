@@ -9,6 +9,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 
 /* "missing since 2026-02-03 04:05:06", in local time. */
 static void append_since(Buf *out, uint64_t seconds) {
@@ -130,9 +131,7 @@ static void print_retained(Cli *cli) {
                       "\nMissing, %zu, and keep their units, since more than %" PRIu64
                       " vanished at once (eviction_limit):\n",
                       retained.n_machines + (size_t)retained.n_more, retained.limit);
-        for (size_t i = 0; i < retained.n_machines; i++) {
-                const Machine *machine = &retained.machines[i];
-
+        FOREACH_IN_ARRAY (const Machine, machine, retained.machines, retained.n_machines) {
                 label_append(&text, machine->id, machine->primary_ip, cli->options.full);
                 if (machine_hostname(machine))
                         xbuf_printf(
@@ -176,8 +175,7 @@ static void remark(Client *client, const Page *page, bool full) {
         const char *gap = "\n";
 
         print_drained(&names, page, full);
-        for (size_t i = 0; i < page->n_machines; i++) {
-                const Machine *machine = &page->machines[i];
+        FOREACH_IN_ARRAY (const Machine, machine, page->machines, page->n_machines) {
                 _cleanup_(buf_done) Buf line = xbuf_make();
 
                 if (!machine->unhealthy)

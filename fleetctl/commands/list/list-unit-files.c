@@ -7,6 +7,7 @@
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/rollout/snapshot.h"
 #include "fleetctl/units/found.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/job-state.h"
 
 /* The unit's active state; for a global unit, every distinct state that its machines report. */
@@ -111,13 +112,10 @@ static int explain_globals(Client *client, Page *page, Diag *diag) {
         _cleanup_(page_done) Page states = { 0 };
         int r;
 
-        for (size_t i = 0; i < page->n_units; i++) {
-                const Unit *unit = &page->units[i];
-
+        FOREACH_IN_ARRAY (const Unit, unit, page->units, page->n_units)
                 if (!unit->why && !unit->machine_id && unit_desired(unit) != JOB_STATE_INACTIVE &&
                     found_is_global(unit))
                         xstrlist_add(&names, unit->name);
-        }
         if (names.n_items == 0)
                 return 0;
 

@@ -11,6 +11,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/wait.h"
+#include "lib/base/collections/foreach.h"
 
 enum { ID_BYTES = 32 };
 
@@ -47,13 +48,10 @@ static int wait_for(const Cli *cli, const Page *units, const StrList *ids, const
         _cleanup_(freep) Unit *moving = xcalloc(units->n_units + 1, sizeof(Unit));
         size_t n = 0;
 
-        for (size_t i = 0; i < units->n_units; i++) {
-                const Unit *unit = &units->units[i];
-
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (unit->machine_id && strlist_has(ids, unit->machine_id) &&
                     streq_optional(unit->desired_state, state))
                         moving[n++] = (Unit){ .name = unit->name };
-        }
         return wait_for_units(cli->client, &spec, moving, n, diag);
 }
 

@@ -21,6 +21,7 @@
 #include "fleetctl/maintenance/maintenance.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/wait.h"
+#include "lib/base/collections/foreach.h"
 
 enum { ID_BYTES = 32, LEAVE_MS = 45000, RESTART_MS = 60000, TAKE_OUT_ATTEMPTS = 5 };
 
@@ -390,13 +391,10 @@ static int await_units(Remove *self) {
         size_t n = 0;
         int r;
 
-        for (size_t i = 0; i < self->units.n_units; i++) {
-                const Unit *unit = &self->units.units[i];
-
+        FOREACH_IN_ARRAY (const Unit, unit, self->units.units, self->units.n_units)
                 if (streq_optional(unit->machine_id, self->id) && !unit->why &&
                     streq_optional(unit->desired_state, "launched"))
                         moving[n++] = (Unit){ .name = unit->name };
-        }
         r = wait_for_units(self->client, &spec, moving, n, &self->maintenance.diag);
         return r == WAIT_E_UNITS ? 0 : r;
 }

@@ -8,6 +8,7 @@
 #include <assert.h>
 
 #include "lib/base/address.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/model/health.h"
 #include "lib/model/json/fields.h"
@@ -209,8 +210,7 @@ uint64_t endpoint_record_digest(const EndpointRecord *record) {
         uint64_t digest = digest_text(digest_text(1 + record->is_container, record->address),
                                       record->hostname);
 
-        for (size_t i = 0; i < record->n_ports; i++) {
-                const PortRecord *port = &record->ports[i];
+        FOREACH_IN_ARRAY (const PortRecord, port, record->ports, record->n_ports) {
                 const uint8_t bytes[] = { (uint8_t)(port->number >> 8), (uint8_t)port->number,
                                           port->is_udp };
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/json/fields.h"
 
 /* --- JSON --- */
@@ -97,13 +98,10 @@ ReleaseOutcome releases_outcome(const ReleasesRecord *record, uint64_t now_s) {
 
 void releases_settle(ReleasesRecord *record, uint64_t now_s) {
         record->outcome = releases_outcome(record, now_s);
-        for (size_t i = 0; i < record->n_releases; i++) {
-                Release *release = &record->releases[i];
-
+        FOREACH_IN_ARRAY (Release, release, record->releases, record->n_releases)
                 if (release->outcome == RELEASE_IN_PROGRESS &&
                     (release->number != record->to || record->outcome != RELEASE_IN_PROGRESS))
                         release->outcome = RELEASE_INTERRUPTED;
-        }
 }
 
 Release *releases_find(const ReleasesRecord *record, uint64_t number) {

@@ -23,6 +23,7 @@
 #include <strings.h>
 
 #include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/data.h"
@@ -445,14 +446,12 @@ static int check_booleans(const Requirements *requirements, const UnitFile *file
 
 /* A specifier may become anything. */
 static int check_comparisons(const Requirements *requirements, Diag *diag) {
-        for (size_t i = 0; i < requirements->n_metadata; i++) {
-                const MetadataComparison *wanted = &requirements->metadata[i];
-
+        FOREACH_IN_ARRAY (const MetadataComparison, wanted, requirements->metadata,
+                          requirements->n_metadata)
                 if (comparison_lacks_number(wanted) && !strchr(wanted->value, '%'))
                         return diag_set(
                                 diag, -EINVAL,
                                 "MachineMetadata=: only integers and versions can be compared, as in memory>=8192 or podman>=5.4");
-        }
         return 0;
 }
 
@@ -489,8 +488,7 @@ const char *requirements_spelling(const UnitOption *option) {
 }
 
 int requirements_spell_out(UnitFile *file) {
-        for (size_t i = 0; i < file->n_options; i++) {
-                UnitOption *option = &file->options[i];
+        FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {
                 const char *spelling = requirements_spelling(option);
                 char *value;
 

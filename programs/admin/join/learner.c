@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
@@ -58,8 +59,7 @@ static int refuse_listed(const char *machine, Diag *diag) {
 
 int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrList *addresses,
                   Diag *diag) {
-        for (size_t i = 0; i < cluster->n_members; i++) {
-                const ClusterMember *member = &cluster->members[i];
+        FOREACH_IN_ARRAY (const ClusterMember, member, cluster->members, cluster->n_members) {
                 char host[CLUSTER_HOST_BYTES];
 
                 if (strlist_has(&cluster->removed, member->machine))
@@ -176,8 +176,8 @@ static int check_voters(const Learner *learner, Diag *diag) {
         if (learner->members.n_items >= CLUSTER_MEMBERS_MAX)
                 return diag_set(diag, -ENOBUFS, "the store has %d members, which is the limit",
                                 CLUSTER_MEMBERS_MAX);
-        for (size_t i = 0; i < learner->members.n_items; i++) {
-                const AdminMember *member = &learner->members.items[i];
+        FOREACH_IN_ARRAY (const AdminMember, member, learner->members.items,
+                          learner->members.n_items) {
                 AdminStatus status;
 
                 if (ports_check(learner->setup, member->client_url, diag) < 0 ||

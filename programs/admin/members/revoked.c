@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "api/keys/table.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/pki/sign.h"
 #include "programs/admin/join/setup.h"
@@ -28,8 +29,7 @@ static int read_table(const char *path, KeyTable *ret_table) {
 
 /* Append the keys that are revoked in `table`, and not in `except`. */
 static int list_revoked(const KeyTable *table, const KeyTable *except, StrList *fingerprints) {
-        for (size_t i = 0; i < table->n_items; i++) {
-                const KnownKey *key = &table->items[i];
+        FOREACH_IN_ARRAY (const KnownKey, key, table->items, table->n_items) {
                 const KnownKey *other = key_table_find(except, key->fingerprint);
 
                 if (key->is_revoked && !(other && other->is_revoked) &&

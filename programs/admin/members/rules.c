@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "lib/base/collections/foreach.h"
 #include "programs/admin/members/private.h"
 
 #include "lib/base/macro.h"
@@ -19,14 +20,11 @@ int rules_check_task(const Quorum *quorum, const char *machine, MemberTask task,
                 return diag_set(
                         diag, -EAGAIN,
                         "the store has no quorum without this member until a third one has joined; new connections are refused already");
-        for (size_t i = 0; i < quorum->n_members; i++) {
-                const QuorumMember *other = &quorum->members[i];
-
+        FOREACH_IN_ARRAY (const QuorumMember, other, quorum->members, quorum->n_members)
                 if (!streq_optional(other->machine, machine) && !other->is_learner &&
                     quorum_member_trouble(other))
                         return diag_set(diag, -EAGAIN, "member %s %s", quorum_member_name(other),
                                         quorum_member_trouble(other));
-        }
         return 0;
 }
 

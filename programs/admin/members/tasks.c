@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/model/machine-name.h"
@@ -236,8 +237,7 @@ static int defragment(Keeper *keeper, const char *machine, Diag *diag) {
 /* A full store cannot record a lock, so the members go in the order of the record. Returns -EBUSY while
  * one of the first `n` has yet to. */
 static int await_others(const Keeper *keeper, size_t n, Diag *diag) {
-        for (size_t i = 0; i < n; i++) {
-                const ClusterMember *member = &keeper->cluster.members[i];
+        FOREACH_IN_ARRAY (const ClusterMember, member, keeper->cluster.members, n) {
                 AdminStatus status;
 
                 if (admin_status(member->url, &status, diag) == 0 && rules_is_fragmented(&status))

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/pki/key.h"
 #include "lib/pki/sign.h"
@@ -41,13 +42,10 @@ static void list_peers(Peers *peers, const Setup *setup, const Contents *content
                 add_url(peers, known->members[i].url);
         for (size_t i = 0; i < contents->cluster.n_members; i++)
                 add_url(peers, contents->cluster.members[i].url);
-        for (size_t i = 0; i < contents->n_machines; i++) {
-                const FormerMachine *machine = &contents->machines[i];
-
+        FOREACH_IN_ARRAY (const FormerMachine, machine, contents->machines, contents->n_machines)
                 if (machine->has_store && !streq(machine->id, setup->identity.machine))
                         peers_add(peers, machine->address,
                                   port ? (uint16_t)strtoul(port, NULL, 10) : SETUP_STORE_PORT);
-        }
         for (size_t i = 0; i < contents->n_machines; i++)
                 if (contents_awaits(&contents->machines[i], setup->identity.machine))
                         peers_add(peers, contents->machines[i].address, PKI_PORT);
