@@ -8,6 +8,7 @@
  * FILE exists at every moment: a daemon that found it missing would create an empty one.
  */
 
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -102,10 +103,8 @@ static int restore_raise(SqliteFile *file, int64_t seen, SqliteRestored *restore
 
         restored->from_revision = file->revision;
         restored->is_guess = restored->revision <= 1 || restored->revision < seen;
-        if (restored->revision < seen)
-                restored->revision = seen;
-        if (restored->revision < file->revision)
-                restored->revision = file->revision;
+        restored->revision = MAX(restored->revision, seen);
+        restored->revision = MAX(restored->revision, file->revision);
         restored->revision += restored->is_guess ? LEAP_REVISIONS : 1;
         sql = sqlite3_mprintf("BEGIN IMMEDIATE;"
                               "DELETE FROM change WHERE id NOT IN (SELECT change FROM live);"

@@ -22,6 +22,7 @@
 #include <event2/util.h>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -160,8 +161,7 @@ static ssize_t socket_read(SocketStream *stream) {
 
         if (ioctl(stream->fd, FIONREAD, &n_waiting) < 0 || n_waiting < STREAM_READ_MIN_BYTES)
                 n_waiting = STREAM_READ_MIN_BYTES;
-        if (n_waiting > STREAM_READ_MAX_BYTES)
-                n_waiting = STREAM_READ_MAX_BYTES;
+        n_waiting = MIN(n_waiting, STREAM_READ_MAX_BYTES);
 
         if (evbuffer_reserve_space(stream->head.input, n_waiting, &room, 1) < 1) {
                 errno = ENOMEM;
@@ -296,9 +296,7 @@ static int socket_dial(SocketStream *stream, const AddressList *addresses, uint6
         dial->addresses = *addresses;
         for (size_t i = 0; i < addresses->n_items; i++)
                 dial->attempts[i] = (DialAttempt){ .dial = dial, .io.fn = attempt_on_io };
-        dial->silence_us = timeout_us / 2 / addresses->n_items;
-        if (dial->silence_us > SILENCE_MAX_US)
-                dial->silence_us = SILENCE_MAX_US;
+        dial->silence_us = MIN(timeout_us / 2 / addresses->n_items, SILENCE_MAX_US);
         dial->next.fn = dial_on_next;
         timer_set_in(stream->head.loop, &dial->next, 0);
         return 0;

@@ -7,6 +7,7 @@
 
 #include <stdalign.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
         ARENA_BLOCK_MIN_BYTES = 4 << 10,
@@ -55,10 +56,7 @@ void *arena_allocate(void *allocator_data, size_t n_bytes) {
         if (!block || block->n_bytes - block->n_used < n_bytes) {
                 size_t n = block ? 2 * block->n_bytes : ARENA_BLOCK_MIN_BYTES;
 
-                if (n > ARENA_BLOCK_MAX_BYTES)
-                        n = ARENA_BLOCK_MAX_BYTES;
-                if (n < n_bytes)
-                        n = n_bytes;
+                n = MAX(MIN(n, ARENA_BLOCK_MAX_BYTES), n_bytes);
                 block = block_new(arena, n, &arena->blocks);
                 if (!block)
                         return NULL;
