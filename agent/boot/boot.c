@@ -184,9 +184,8 @@ static int take_units(Boot *boot, const BootChoice *choice, uint64_t age_s) {
 
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 unit->origin = AGENT_ORIGIN_NONE;
-        for (size_t i = 0; i < choice->n_units; i++)
-                n_used += take_unit(boot, agent_unit(agent, choice->units[i].name),
-                                    &choice->units[i]);
+        FOREACH_IN_ARRAY (const BootUnit, chosen, choice->units, choice->n_units)
+                n_used += take_unit(boot, agent_unit(agent, chosen->name), chosen);
         log_line(
                 LOG_WARNING,
                 "The store %s: starting %zu of %zu units from the schedule on disk, which was current %" PRIu64

@@ -282,16 +282,14 @@ static int write_begin(WriteCall *write) {
 
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < write->n_changes; i++) {
-                const bool is_indexed = write->changes[i].changes_set &&
-                                        write->call.api->has_set_index;
+        FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes) {
+                const bool is_indexed = change->changes_set && write->call.api->has_set_index;
 
-                n_ops += 1 + write->changes[i].puts_versions +
-                         (write->has_claims || write->changes[i].record.has_domains) +
-                         (is_indexed ? 2 : 0);
+                n_ops += 1 + change->puts_versions +
+                         (write->has_claims || change->record.has_domains) + (is_indexed ? 2 : 0);
                 n_bytes += PUT_OVERHEAD_BYTES + ACCESS_USER_BYTES +
                            (is_indexed ? PUT_OVERHEAD_BYTES : 0) +
-                           write->changes[i].domains.n_items * PUT_OVERHEAD_BYTES;
+                           change->domains.n_items * PUT_OVERHEAD_BYTES;
         }
         for (size_t i = 0; i < write_n_texts(write); i++) {
                 const WriteText text = write_text(write, i);

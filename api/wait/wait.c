@@ -66,9 +66,8 @@ static const char *name_of(const WaitUnit *unit, const char *id, MachineName *ro
                 hostname = unit->placement.hostname;
         if (!id || !hostname)
                 return NULL;
-        for (size_t i = 0; i < unit->n_assignments; i++)
-                is_shared |= unit->assignments[i].shares_hostname &&
-                             streq(unit->assignments[i].machine, id);
+        FOREACH_IN_ARRAY (const WaitAssignment, assignment, unit->assignments, unit->n_assignments)
+                is_shared |= assignment->shares_hostname && streq(assignment->machine, id);
         *room = machine_name(id, hostname, is_shared);
         return room->text;
 }

@@ -120,13 +120,12 @@ static void on_versions(RegistryFollow *follow, const Record *record) {
         else if (record->key.kind == RECORD_UPDATE)
                 mark_content_used(blobs, record->update.description, &record->update.files);
         else if (record->key.kind == RECORD_RELEASE)
-                for (size_t i = 0; i < release->n_contents; i++)
-                        mark_content_used(blobs, release->contents[i].file,
-                                          &release->contents[i].files);
+                FOREACH_IN_ARRAY (const ReleaseContent, content, release->contents,
+                                  release->n_contents)
+                        mark_content_used(blobs, content->file, &content->files);
         else
-                for (size_t i = 0; i < versions->n_versions; i++)
-                        mark_content_used(blobs, versions->versions[i].file,
-                                          &versions->versions[i].files);
+                FOREACH_IN_ARRAY (const Version, version, versions->versions, versions->n_versions)
+                        mark_content_used(blobs, version->file, &version->files);
 }
 
 static void on_versions_listed(RegistryFollow *follow) {

@@ -98,9 +98,9 @@ const char *group_why_pinned(const ClusterUnit *unit) {
                 return "it ran on this machine when the store was restored: apply or restart it first";
         if (requirements->machine_id)
                 return "MachineID= names this machine";
-        for (size_t i = 0; i < requirements->n_metadata; i++)
-                n_hostnames += requirements->metadata[i].kind == COMPARISON_EQUAL &&
-                               streq(requirements->metadata[i].key, "hostname");
+        FOREACH_IN_ARRAY (const MetadataComparison, wanted, requirements->metadata,
+                          requirements->n_metadata)
+                n_hostnames += wanted->kind == COMPARISON_EQUAL && streq(wanted->key, "hostname");
         return n_hostnames == 1 ? "MachineMetadata= names this host" : NULL;
 }
 

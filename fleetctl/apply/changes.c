@@ -270,9 +270,8 @@ static bool is_member(const char *set, const Unit *unit) {
 size_t changes_count_strays(const Changes *changes, const Snapshot *cluster, const char *set) {
         size_t n = 0;
 
-        for (size_t i = 0; i < cluster->units.n_units; i++)
-                n += is_member(set, &cluster->units.units[i]) &&
-                     !changes_get(changes, cluster->units.units[i].name);
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
+                n += is_member(set, unit) && !changes_get(changes, unit->name);
         return n;
 }
 

@@ -509,9 +509,8 @@ static int find_present(Edit *edit, const Folder *present) {
 
 /* A global unit that has two contents matches no release. */
 static bool has_split_unit(const Snapshot *cluster, const char *set) {
-        for (size_t i = 0; i < cluster->units.n_units; i++)
-                if (cluster->units.units[i].former &&
-                    streq_optional(cluster->units.units[i].set, set))
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
+                if (unit->former && streq_optional(unit->set, set))
                         return true;
         return false;
 }

@@ -9,9 +9,8 @@
 static size_t count_wanted(const Folder *folder, const char *template) {
         size_t n = 0;
 
-        for (size_t i = 0; i < folder->n_units; i++)
-                n += !folder->units[i].keeps_set &&
-                     instances_number(template, folder->units[i].name) > 0;
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units)
+                n += !unit->keeps_set && instances_number(template, unit->name) > 0;
         return n;
 }
 

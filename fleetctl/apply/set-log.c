@@ -16,10 +16,9 @@ static void digest_folder(const Changes *changes, char ret_digest[UNIT_HASH_BYTE
         _cleanup_(buf_done) Buf text = xbuf_make();
 
         xbuf_append_string(&text, "\n");
-        for (size_t i = 0; i < changes->n_items; i++)
-                if (changes->items[i].file)
-                        xbuf_printf(&text, "%s %s\n", changes->items[i].name,
-                                    changes->items[i].becomes);
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
+                if (change->file)
+                        xbuf_printf(&text, "%s %s\n", change->name, change->becomes);
         unit_text_hash(text.data, text.n_bytes, ret_digest);
 }
 

@@ -146,10 +146,9 @@ static void find_shared(const HistoryPage *page, const Page *known, StrList *sha
                 if (event->from_hostname && event->from)
                         all[n++] = (Named){ event->from_hostname, event->from };
         }
-        for (size_t i = 0; i < known->n_machines; i++)
-                if (machine_hostname(&known->machines[i]))
-                        all[n++] = (Named){ machine_hostname(&known->machines[i]),
-                                            known->machines[i].id };
+        FOREACH_IN_ARRAY (const Machine, machine, known->machines, known->n_machines)
+                if (machine_hostname(machine))
+                        all[n++] = (Named){ machine_hostname(machine), machine->id };
 
         ARRAY_SORT(all, n, compare_named);
         for (size_t i = 1; i < n; i++)

@@ -112,10 +112,9 @@ static int read_cluster(Client *client, Scale *scale, Diag *diag) {
 
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < cluster->units.n_units; i++)
-                if (cluster->units.units[i].options)
-                        must(unit_needs_after(cluster->units.units[i].options,
-                                              cluster->units.units[i].name, &after));
+        FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
+                if (unit->options)
+                        must(unit_needs_after(unit->options, unit->name, &after));
         if (after.n_items == 0)
                 return 0;
 

@@ -77,9 +77,8 @@ static void count(Rollout *rollout) {
                 if (rollout->later[i].is_down)
                         count_down(rollout->later[i].service->group, rollout->later[i].change);
         /* Replicas that stay as they are have no steps. */
-        for (size_t i = 0; i < rollout->n_services; i++)
-                rollout->services[i].n_up += rollout->services[i].had_replicas &&
-                                             !rollout->services[i].is_replaced;
+        FOREACH_IN_ARRAY (Service, service, rollout->services, rollout->n_services)
+                service->n_up += service->had_replicas && !service->is_replaced;
 }
 
 static bool any_step(const Rollout *rollout, bool (*is)(const Step *step)) {

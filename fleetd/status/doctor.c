@@ -18,10 +18,9 @@ static const char *certificate_remedy(Daemon *daemon) {
         size_t n = daemon_certificates(daemon, US_PER_S, certificates);
         uint64_t now_s = env_wall_us(loop_env(daemon->loop)) / US_PER_S;
 
-        for (size_t i = 0; i < n; i++)
-                if (streq(certificates[i].path, daemon->config->etcd_certfile) &&
-                    certificates[i].expires_s <= now_s &&
-                    !daemon_renews(daemon, certificates[i].path))
+        FOREACH_IN_ARRAY (const Certificate, certificate, certificates, n)
+                if (streq(certificate->path, daemon->config->etcd_certfile) &&
+                    certificate->expires_s <= now_s && !daemon_renews(daemon, certificate->path))
                         return "its certificate has expired: renew it, and replace the file of etcd_certfile";
         return NULL;
 }

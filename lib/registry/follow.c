@@ -180,10 +180,9 @@ static void on_watch(StoreWatch *watch, const StoreWatchReport *report) {
                 follow_notice(part, report);
                 return;
         }
-        for (size_t i = 0; i < report->n_events; i++)
-                if (!part_is_marked_by(part, &report->events[i]) &&
-                    !follow_report(follow, &report->events[i].kv,
-                                   report->events[i].kind == STORE_EVENT_DELETE))
+        FOREACH_IN_ARRAY (const StoreEvent, event, report->events, report->n_events)
+                if (!part_is_marked_by(part, event) &&
+                    !follow_report(follow, &event->kv, event->kind == STORE_EVENT_DELETE))
                         return;
 }
 

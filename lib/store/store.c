@@ -36,9 +36,8 @@ bool store_txn_is_too_large(const StoreTxn *txn) {
 
         for (size_t i = 0; i < txn->n_compares; i++)
                 n_bytes += txn->compares[i].key.n_bytes + txn->compares[i].end.n_bytes;
-        for (size_t i = 0; i < txn->n_ops; i++)
-                n_bytes += txn->ops[i].key.n_bytes + txn->ops[i].end.n_bytes +
-                           txn->ops[i].value.n_bytes;
+        FOREACH_IN_ARRAY (const StoreOp, op, txn->ops, txn->n_ops)
+                n_bytes += op->key.n_bytes + op->end.n_bytes + op->value.n_bytes;
         return n_bytes > STORE_REQUEST_MAX_BYTES;
 }
 

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
 #include "programs/quadlet/task.h"
@@ -17,12 +18,10 @@ static bool is_dependency(const UnitOption *option) {
 }
 
 static const char *service_of(const Task *task, const char *name, QuadletName *room) {
-        for (size_t i = 0; i < task->n_sources; i++)
-                if (quadlet_is_same_service(task->sources[i].name, name) ||
-                    streq_optional(
-                            quadlet_alias(task->sources[i].file, task->sources[i].name, room),
-                            name))
-                        return task->sources[i].service.text;
+        FOREACH_IN_ARRAY (const Source, source, task->sources, task->n_sources)
+                if (quadlet_is_same_service(source->name, name) ||
+                    streq_optional(quadlet_alias(source->file, source->name, room), name))
+                        return source->service.text;
         return quadlet_service(name, room);
 }
 

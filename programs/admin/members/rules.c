@@ -29,10 +29,10 @@ int rules_check_task(const Quorum *quorum, const char *machine, MemberTask task,
 }
 
 const ClusterMember *rules_next_to_take_out(const ClusterRecord *cluster, const char *self) {
-        for (size_t i = 0; i < cluster->n_members; i++)
-                if (!streq(cluster->members[i].machine, self) &&
-                    strlist_has(&cluster->removed, cluster->members[i].machine))
-                        return &cluster->members[i];
+        FOREACH_IN_ARRAY (const ClusterMember, member, cluster->members, cluster->n_members)
+                if (!streq(member->machine, self) &&
+                    strlist_has(&cluster->removed, member->machine))
+                        return member;
         return NULL;
 }
 

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "lib/base/collections/foreach.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/model/machine-name.h"
@@ -252,9 +253,8 @@ static const char *word_for(const Contents *contents, const FormerMachine *machi
         const char *hostname = machine->hostname;
         bool is_shared = machine_hostnames_equal(hostname, own->hostname);
 
-        for (size_t i = 0; i < contents->n_machines; i++)
-                is_shared |= &contents->machines[i] != machine &&
-                             machine_hostnames_equal(hostname, contents->machines[i].hostname);
+        FOREACH_IN_ARRAY (const FormerMachine, other, contents->machines, contents->n_machines)
+                is_shared |= other != machine && machine_hostnames_equal(hostname, other->hostname);
         return hostname && hostname[0] != '-' && hostname[strspn(hostname, safe)] == '\0' &&
                                streq(machine_name(machine->id, hostname, is_shared).text, hostname)
                        ? hostname
@@ -279,11 +279,9 @@ static void make_plan(const Setup *setup, Restore *restore) {
                                 !(*restore->pin && contents->has_own_key));
         edit_set(plan, "etcd_key_prefix", contents->head.prefix);
         configure_copy_shared(plan, contents->files[FILE_JOIN_CONF], &setup->edit);
-        for (size_t i = 0; i < contents->n_machines; i++)
-                if (contents->machines[i].has_store &&
-                    contents_awaits(&contents->machines[i], setup->identity.machine))
-                        edit_set(plan, "lost",
-                                 word_for(contents, &contents->machines[i], &setup->identity));
+        FOREACH_IN_ARRAY (const FormerMachine, former, contents->machines, contents->n_machines)
+                if (former->has_store && contents_awaits(former, setup->identity.machine))
+                        edit_set(plan, "lost", word_for(contents, former, &setup->identity));
 }
 
 static int build_store(const Setup *setup, Restore *restore, Diag *diag) {
