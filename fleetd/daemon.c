@@ -236,7 +236,7 @@ static int daemon_make(Daemon *daemon) {
         int r;
 
         daemon->status.started_us = env_wall_us(env_system());
-        daemon->heartbeat_us = env_now_us(env_system());
+        daemon->heartbeat_us = env_system_us();
         r = loop_new(&daemon->loop, env_system());
         r = r ?: daemon_make_store(daemon);
         if (r == 0)

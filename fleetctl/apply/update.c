@@ -26,7 +26,7 @@ static bool is_run_by_leader(const Update *update) {
 }
 
 int update_save(Update *update, Diag *diag) {
-        update->written_us = env_now_us(env_system());
+        update->written_us = env_system_us();
         return is_stored(update) ? updates_put(update->cli->client, &update->record, diag) : 0;
 }
 
@@ -57,7 +57,7 @@ static int store(Update *update, const Intent *intent, const char *secret, Diag 
         free_text(record->by);
         record->by = xstrdup(update->cli->options.by ?: client_author(client));
         r = update_describe(update, intent, secret, diag) ?: updates_begin(client, record, diag);
-        update->written_us = env_now_us(env_system());
+        update->written_us = env_system_us();
         update->was_joined |= r == 0 && !was_stored && record->term > 1;
         if (r == 0 || was_stored || is_transient(r) || r == -ESTALE)
                 return r;
@@ -164,7 +164,7 @@ static int on_wait(void *userdata, Diag *diag) {
 
         if (interrupt_is_pending())
                 on_signal(update);
-        if (env_now_us(env_system()) - update->written_us < (uint64_t)UPDATE_HEARTBEAT_S * US_PER_S)
+        if (env_system_us() - update->written_us < (uint64_t)UPDATE_HEARTBEAT_S * US_PER_S)
                 return 0;
         if (update_save(update, &why) == -ECANCELED)
                 return diag_set(diag, -ECANCELED, "%s", why.message);

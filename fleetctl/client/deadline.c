@@ -10,11 +10,11 @@
 enum { PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 1000, PAUSE_SHARE = 10 /* of the time so far */ };
 
 static uint64_t passed_ms(const Deadline *deadline) {
-        return (env_now_us(env_system()) - deadline->begin_us) / US_PER_MS;
+        return (env_system_us() - deadline->begin_us) / US_PER_MS;
 }
 
 Deadline deadline_begin(uint64_t span_ms) {
-        return (Deadline){ env_now_us(env_system()), span_ms };
+        return (Deadline){ env_system_us(), span_ms };
 }
 
 bool deadline_has_passed(const Deadline *deadline) {

@@ -39,7 +39,7 @@ static int on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
         EventsReply *reply = container_of(stream, EventsReply, stream);
         int r = lines_split(&reply->line, bytes, n_bytes, on_line);
 
-        reply->heard_us = env_now_us(env_system());
+        reply->heard_us = env_system_us();
         return r;
 }
 
@@ -47,7 +47,7 @@ static int on_tick(HttpStream *stream) {
         EventsReply *reply = container_of(stream, EventsReply, stream);
 
         if (reply->heard_us > 0 &&
-            env_now_us(env_system()) - reply->heard_us > (uint64_t)SILENCE_S * US_PER_S)
+            env_system_us() - reply->heard_us > (uint64_t)SILENCE_S * US_PER_S)
                 return diag_set(reply->diag, -EHOSTUNREACH, "fleetd has been silent for %d s",
                                 SILENCE_S);
         return reply->listener->on_tick(reply->listener);

@@ -131,7 +131,7 @@ static int renew(const Login *login) {
 }
 
 static bool is_due(const Login *login) {
-        return date_now_s() >= pki_certificate_due_s(&login->certificate);
+        return env_system_wall_s() >= pki_certificate_due_s(&login->certificate);
 }
 
 /* A time in the future, as after the clock was set back, does not count. */
@@ -139,14 +139,14 @@ static bool is_time(const Login *login) {
         _cleanup_(freep) char *text = NULL;
 
         return pki_file_read(login->directory, LOGIN_REFRESHED, &text, NULL) < 0 ||
-               date_now_s() - strtoull(text, NULL, 10) >=
+               env_system_wall_s() - strtoull(text, NULL, 10) >=
                        (is_due(login) ? DUE_INTERVAL_S : INTERVAL_S);
 }
 
 /* The lock is released when this process ends. The login is read again under the lock, because
  * another process may have renewed or replaced it. */
 static void refresh(const Options *options) {
-        _cleanup_(freep) char *stamp = xformat("%llu\n", (unsigned long long)date_now_s());
+        _cleanup_(freep) char *stamp = xformat("%llu\n", (unsigned long long)env_system_wall_s());
         _cleanup_(login_freep) Login *login = NULL;
 
         if (lock(options->login->directory, LOCK_NB) < 0 ||
@@ -208,10 +208,10 @@ static void start(const Options *options) {
 void login_refresh(const Options *options) {
         Login *login = options->login;
 
-        if (!login || !login->is_ours || date_now_s() < login->next_check_s ||
+        if (!login || !login->is_ours || env_system_wall_s() < login->next_check_s ||
             login->pid != getpid())
                 return;
-        login->next_check_s = date_now_s() + DUE_INTERVAL_S;
+        login->next_check_s = env_system_wall_s() + DUE_INTERVAL_S;
         if (is_time(login))
                 start(options);
 }

@@ -11,6 +11,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/buf.h"
+#include "lib/base/env.h"
 #include "lib/base/system/file.h"
 #include "lib/pki/key.h"
 
@@ -288,7 +289,7 @@ int login_set_default(const char *name, Diag *diag) {
 int login_check_expiry(const Login *login, Diag *diag) {
         char date[DATE_BYTES];
 
-        if (date_now_s() < login->certificate.expires_s)
+        if (env_system_wall_s() < login->certificate.expires_s)
                 return 0;
         return diag_set(
                 diag, -EKEYEXPIRED,

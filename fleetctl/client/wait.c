@@ -108,7 +108,7 @@ static int wait_ask(ApiWait *wait) {
         WaitRequest request = *wait->request;
         int r;
 
-        wait->asked_us = env_now_us(env_system());
+        wait->asked_us = env_system_us();
         wait->has_heard = false;
         buf_clear(&wait->line);
         request.timeout_ms = wait_left_ms(wait);
@@ -137,7 +137,7 @@ static int wait_ask(ApiWait *wait) {
 
 /* Is it worth asking again? Calls on_break at the first break. */
 static bool wait_may_resume(ApiWait *wait, int error, uint64_t resume_ms) {
-        uint64_t now_us = env_now_us(env_system()), resume_us = resume_ms * US_PER_MS;
+        uint64_t now_us = env_system_us(), resume_us = resume_ms * US_PER_MS;
 
         /* A user is waiting, so a wrong certificate or endpoint is reported at once. */
         if (!is_transient(error) || error == -EPROTO)
@@ -161,7 +161,7 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
                 .waiter = waiter,
                 .n_open = request->n_units,
                 .line = buf_make(LINE_MAX_BYTES),
-                .begin_us = env_now_us(env_system()),
+                .begin_us = env_system_us(),
                 .diag = diag,
         };
         int r;

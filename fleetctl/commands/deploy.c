@@ -22,13 +22,13 @@ static void warn_of_expiry(const Login *login) {
         char date[DATE_BYTES];
 
         if (login && !login->directory &&
-            login->certificate.expires_s < date_now_s() + KEY_WARNING_S)
+            login->certificate.expires_s < env_system_wall_s() + KEY_WARNING_S)
                 cli_warn("the login in FLEETCTL_LOGIN expires on %s: ask an admin for a new one",
                          date_format(login->certificate.expires_s, date));
 }
 
 static int deploy(Update *update) {
-        const uint64_t began_us = env_now_us(env_system());
+        const uint64_t began_us = env_system_us();
         UpdateRecord *record = &update->record;
         Cli *cli = update->cli;
         Diag diag = { 0 };

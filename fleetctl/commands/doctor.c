@@ -66,7 +66,7 @@ static void warn_if_overdue(const Login *used) {
         if (!used || !used->directory || login_load(used->name, &login, &(Diag){ 0 }) < 0 || !login)
                 return;
         due_s = pki_certificate_due_s(&login->certificate);
-        if (date_now_s() < (due_s + login->certificate.expires_s) / 2)
+        if (env_system_wall_s() < (due_s + login->certificate.expires_s) / 2)
                 return;
         (void)fprintf(
                 stderr,

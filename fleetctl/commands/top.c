@@ -38,14 +38,14 @@ static void top_draw(Top *top) {
         if (!top->was_current)
                 terminal_forget(&top->terminal);
         terminal_show(&top->terminal, &lines);
-        top->drawn_us = env_now_us(env_system());
+        top->drawn_us = env_system_us();
         top->n_drawn_changes = top->live.n_changes;
         top->was_store_full = top->live.feed.is_store_full;
         top->was_current = top->live.feed.state == FEED_CURRENT;
 }
 
 static bool top_is_due(const Top *top) {
-        uint64_t age_us = env_now_us(env_system()) - top->drawn_us;
+        uint64_t age_us = env_system_us() - top->drawn_us;
         bool is_current = top->live.feed.state == FEED_CURRENT;
 
         if (is_current != top->was_current || top->live.feed.is_store_full != top->was_store_full)

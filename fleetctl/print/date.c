@@ -26,7 +26,7 @@ const char *date_format_exact(uint64_t at_s, char text[static DATE_BYTES]) {
 
 const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]) {
         static const char *const days[] = { "today", "yesterday" };
-        const uint64_t now_s = date_now_s();
+        const uint64_t now_s = env_system_wall_s();
         char at[DATE_BYTES], day[DATE_BYTES];
         const size_t n = strcspn(date_format(at_s, at), " ");
 
@@ -40,8 +40,4 @@ const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]) {
 
 uint64_t date_now_ms(void) {
         return env_wall_us(env_system()) / US_PER_MS;
-}
-
-uint64_t date_now_s(void) {
-        return env_wall_us(env_system()) / US_PER_S;
 }

@@ -21,7 +21,7 @@ Progress progress_begin(const char *done, size_t n_total) {
         return (Progress){
                 .done = done,
                 .n_total = n_total,
-                .begin_us = env_now_us(env_system()),
+                .begin_us = env_system_us(),
                 .is_terminal = isatty(STDERR_FILENO),
         };
 }
@@ -36,7 +36,7 @@ static void report_once(Progress *progress, size_t n_done, uint64_t waited_us) {
 }
 
 void progress_show(Progress *progress, size_t n_done) {
-        uint64_t waited_us = env_now_us(env_system()) - progress->begin_us;
+        uint64_t waited_us = env_system_us() - progress->begin_us;
 
         if (!progress->is_terminal) {
                 report_once(progress, n_done, waited_us);
@@ -56,7 +56,7 @@ void progress_show(Progress *progress, size_t n_done) {
 
 void progress_show_text(Progress *progress, const char *text) {
         _cleanup_(buf_done) Buf plain = xbuf_make();
-        const uint64_t now_us = env_now_us(env_system());
+        const uint64_t now_us = env_system_us();
 
         text_append_flat(&plain, text);
         if (progress->is_terminal) {

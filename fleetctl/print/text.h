@@ -27,9 +27,8 @@ void text_append_cell(Buf *out, const char *text, size_t n_columns);
 
 enum { DATE_BYTES = 32 /* with the NUL */ };
 
-/* The present, in milliseconds or seconds since the epoch. */
+/* The present, in milliseconds since the epoch. */
 uint64_t date_now_ms(void);
-uint64_t date_now_s(void);
 
 /* Write seconds since the epoch as local time, "2026-03-01 14:05". Returns `text`, which is empty
  * for 0. */

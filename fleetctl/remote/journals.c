@@ -221,8 +221,7 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
         Journals *journals = container_of(fan, Journals, fan);
         _cleanup_(journal_entry_done) JournalEntry entry = { 0 };
         _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
-        uint64_t due_us = journals->logs.follows ? env_now_us(env_system()) + TIMEOUT_US
-                                                 : UINT64_MAX;
+        uint64_t due_us = journals->logs.follows ? env_system_us() + TIMEOUT_US : UINT64_MAX;
         Source *source = &journals->sources[job];
         const LogsRequest logs = request_of(journals, source);
         int r = journal_entry_decode(line->data, line->n_bytes, &source->units, &entry, NULL);
@@ -265,7 +264,7 @@ static bool is_held(Fan *fan, size_t job) {
 
 static int on_tick(Fan *fan) {
         Journals *journals = container_of(fan, Journals, fan);
-        uint64_t now_us = env_now_us(env_system());
+        uint64_t now_us = env_system_us();
 
         for (MergeLine *line; (line = merge_take(journals->queues, fan->n_jobs, now_us));
              free(line))

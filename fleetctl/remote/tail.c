@@ -94,7 +94,7 @@ static void on_end(Fan *fan, size_t job, int code) {
 
 static int on_tick(Fan *fan) {
         Tail *tail = container_of(fan, Tail, fan);
-        const uint64_t now_us = env_now_us(env_system());
+        const uint64_t now_us = env_system_us();
 
         if (tail->began_us == 0 || ssh_ask(tail->cli->ssh)->is_put)
                 tail->began_us = now_us;
@@ -231,8 +231,7 @@ bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id
         want_entries(&tail);
         r = fetch(&tail, unit, SEARCHED_LINES, &(Diag){ 0 });
         if (r == 0)
-                append_last(&tail.own, count_recent(&tail, env_now_us(env_system()) - since_us),
-                            &text);
+                append_last(&tail.own, count_recent(&tail, env_system_us() - since_us), &text);
         if (!cli->ssh)
                 ssh_free(quiet.ssh);
         place = places_get(&tail.places, machine_id);

@@ -34,10 +34,6 @@ enum {
         SILENCE_US = 6 * US_PER_S,
 };
 
-static uint64_t now_us(void) {
-        return env_now_us(env_system());
-}
-
 /* The copies that the step is waiting for are among these. */
 static const Copies *awaited_copies(const Step *step) {
         static const Copies none;
@@ -90,7 +86,7 @@ static void report_copy(const Step *step, const Copy *copy, const Page *states,
         _cleanup_(buf_done) Buf name = xbuf_make();
         const Unit *unit = &copy->wait.unit;
         const UnitState *state = states_find(states, unit->name, unit->machine_id);
-        const uint64_t left_s = left_ms(step, copy, now_us()) / 1000;
+        const uint64_t left_s = left_ms(step, copy, env_system_us()) / 1000;
         const char *what;
 
         if (copy->wait.voice == WAIT_SAYS_TIMEOUTS)
@@ -126,8 +122,8 @@ static bool report(const Run *run, const Page *states) {
                 FOREACH_IN_ARRAY (const Copy, copy, copies->items, copies->n_items)
                         if ((copy->stage == STAGE_AWAITED || copy->stage == STAGE_POLLED) &&
                             copy->wait.end == WAIT_END_NONE && copy->since_us > 0 &&
-                            now_us() - copy->since_us >= FIRST_REPORT_US && n++ < REPORTED_MAX &&
-                            states)
+                            env_system_us() - copy->since_us >= FIRST_REPORT_US &&
+                            n++ < REPORTED_MAX && states)
                                 report_copy(step, copy, states, &names);
         }
         if (states && n > REPORTED_MAX)
@@ -156,7 +152,7 @@ static int read_states(const Run *run, const StrList *prefixes, Page *ret_states
 
 /* Returns 1 if the rollout has news, 0, or a negative errno with a message. `progress` may be NULL. */
 static int poll_states(Run *run, Progress *progress, Diag *diag) {
-        const uint64_t begin_us = now_us();
+        const uint64_t begin_us = env_system_us();
         const bool reports = run->rollout.policy->is_update && begin_us >= run->next_report_us &&
                              report(run, NULL);
         _cleanup_(strlist_done) StrList prefixes = { 0 };
@@ -167,7 +163,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
         rollout_list_observed(&run->rollout, reports, &prefixes);
         if (prefixes.n_items > 0)
                 r = read_states(run, &prefixes, &states, diag);
-        end_us = now_us();
+        end_us = env_system_us();
         run->next_poll_us = end_us + MAX((end_us - begin_us) * POLL_SHARE, POLL_US);
         if (r < 0 || prefixes.n_items == 0)
                 return r;
@@ -175,7 +171,7 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
         if (progress)
                 progress_clear(progress);
         if (reports && report(run, &states))
-                run->next_report_us = now_us() + REPORT_US;
+                run->next_report_us = env_system_us() + REPORT_US;
         return rollout_observe(&run->rollout, &states, on_failure, run);
 }
 
@@ -281,7 +277,7 @@ static void group_gather(Group *group, JobState goal) {
 
 /* The wait lasts until the first deadline. Returns that time, or 0 if there is none. */
 static uint64_t group_set_deadlines(const Group *group) {
-        const uint64_t at_us = now_us();
+        const uint64_t at_us = env_system_us();
         uint64_t first_ms = UINT64_MAX;
 
         FOREACH_IN_ARRAY (const GroupEntry, entry, group->entries, group->n_copies) {
@@ -310,9 +306,10 @@ static bool on_tick(Progress *progress, void *userdata) {
         Diag diag = { 0 };
 
         /* After an error, the wait itself finds out what is wrong. */
-        if (now_us() >= group->run->next_poll_us && poll_states(group->run, progress, &diag) > 0)
+        if (env_system_us() >= group->run->next_poll_us &&
+            poll_states(group->run, progress, &diag) > 0)
                 group->has_news = true;
-        return group->has_news || (group->end_us > 0 && now_us() >= group->end_us);
+        return group->has_news || (group->end_us > 0 && env_system_us() >= group->end_us);
 }
 
 static void on_failed(const char *unit, const char *machine_id, void *userdata) {
@@ -382,7 +379,7 @@ static int await_goal(Run *run, JobState goal, bool is_alone, Diag *diag) {
         spec.on_tick = on_tick;
         spec.on_failed = on_failed;
         spec.userdata = &group;
-        group.end_us = is_alone ? 0 : now_us() + group_share_us(&group);
+        group.end_us = is_alone ? 0 : env_system_us() + group_share_us(&group);
         r = wait_for_items(run->cli->client, &spec, group.items, group.n_copies, diag);
         group_conclude(&group, goal);
         return r < 0 ? r : 1;
@@ -400,8 +397,8 @@ static bool check_polled(Run *run) {
                 if (!copy)
                         continue;
                 any = true;
-                copy->since_us = copy->since_us ?: now_us();
-                if (left_ms(step, copy, now_us()) > 0)
+                copy->since_us = copy->since_us ?: env_system_us();
+                if (left_ms(step, copy, env_system_us()) > 0)
                         continue;
                 (void)cli_fail(
                         "Error waiting for units: timed out waiting for the run of %s to end",
@@ -436,7 +433,7 @@ int run_await(Run *run, Diag *diag) {
 
         for (size_t i = 0; i < ELEMENTSOF(goals); i++)
                 n_kinds += count_awaited(&run->rollout, goals[i], true) > 0;
-        run->next_poll_us = now_us() + POLL_US;
+        run->next_poll_us = env_system_us() + POLL_US;
         for (size_t i = 0; i < ELEMENTSOF(goals); i++) {
                 int r = await_goal(run, goals[i], n_kinds == 1, diag);
 

@@ -451,7 +451,7 @@ static int conclude(Run *run) {
 
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result) {
-        Run run = { .cli = cli, .snapshot = snapshot, .began_us = env_now_us(env_system()) };
+        Run run = { .cli = cli, .snapshot = snapshot, .began_us = env_system_us() };
         int r = rollout_make(changes, policy, &run.rollout), code;
 
         trace_begin(cli);

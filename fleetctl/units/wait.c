@@ -164,7 +164,7 @@ static void settle(Wait *wait, Awaited *unit, WaitEnd end) {
         set_state(wait, unit, AWAITED_OVER);
         unit->item->end = end;
         if (wait->n_done++ == 0)
-                wait->done_us = env_now_us(env_system());
+                wait->done_us = env_system_us();
         wait->n_failed += end != WAIT_END_REACHED;
 }
 
@@ -341,7 +341,7 @@ static bool has_news(const Wait *wait, uint64_t now_us) {
 
 static int wait_on_tick(ClientWaiter *waiter) {
         Wait *wait = container_of(waiter, Wait, waiter);
-        uint64_t now_us = env_now_us(env_system());
+        uint64_t now_us = env_system_us();
 
         progress_show(&wait->progress, wait->spec->n_before + wait->n_done);
         wait->is_cut_short = has_news(wait, now_us) ||

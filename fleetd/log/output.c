@@ -43,7 +43,7 @@ bool nonblock_wait(int fd, uint64_t until_us) {
         int r;
 
         do {
-                uint64_t now_us = env_now_us(env_system());
+                uint64_t now_us = env_system_us();
 
                 r = poll(&room, 1, now_us < until_us ? (int)((until_us - now_us) / 1000) + 1 : 0);
         } while (r < 0 && errno == EINTR);

@@ -23,7 +23,7 @@ int nonblock_open(Nonblock *ret_nonblock, int fd);
 /* Like write(2), but returns -1 with EAGAIN instead of blocking. Files are written at once. */
 ssize_t nonblock_write(const Nonblock *nonblock, const void *data, size_t n_bytes);
 
-/* Wait until `fd` is writable, but not beyond `until_us` (env_now_us(env_system())); a time in the
+/* Wait until `fd` is writable, but not beyond `until_us` (env_system_us()); a time in the
  * past only checks. Returns whether it is writable or has failed; the next write tells which. */
 bool nonblock_wait(int fd, uint64_t until_us);
 

@@ -306,7 +306,7 @@ static int append_certificates(Daemon *daemon, Buf *out) {
         enum { READ_AGAIN_US = 60 * US_PER_S };
         MetricsFamily family = { "fleet_certificate_left_seconds", "key", "gauge",
                                  "Time until a certificate expires, by its key in fleet.conf." };
-        uint64_t now_s = env_wall_us(env_system()) / US_PER_S;
+        uint64_t now_s = env_system_wall_s();
         Certificate files[CERTIFICATES_MAX];
         size_t n_files = daemon_certificates(daemon, READ_AGAIN_US, files);
         int r = 0;

@@ -46,3 +46,13 @@ uint64_t env_monotonic_us(void);
 /* The real environment: the kernel's clocks and random numbers. Never NULL, shared, not to be
  * freed. */
 Env *env_system(void);
+
+/* Its env_now_us(), for programs that have no loop. */
+static inline uint64_t env_system_us(void) {
+        return env_now_us(env_system());
+}
+
+/* Its wall clock, in seconds since the epoch. */
+static inline uint64_t env_system_wall_s(void) {
+        return env_wall_us(env_system()) / US_PER_S;
+}

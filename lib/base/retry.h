@@ -18,12 +18,12 @@ typedef struct Retry {
 
 /* Begin now. */
 static inline Retry retry_for(uint64_t timeout_us, int pause_ms) {
-        return (Retry){ env_now_us(env_system()) + timeout_us, pause_ms };
+        return (Retry){ env_system_us() + timeout_us, pause_ms };
 }
 
 /* Return false if the deadline has passed; otherwise pause, and return true. */
 static inline bool retry_pause(const Retry *retry) {
-        if (env_now_us(env_system()) >= retry->until_us)
+        if (env_system_us() >= retry->until_us)
                 return false;
         (void)poll(NULL, 0, retry->pause_ms);
         return true;

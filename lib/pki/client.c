@@ -82,7 +82,7 @@ void pki_grant_done(PkiGrant *grant) {
 static int await(int fd, int events, uint64_t deadline_us) {
         for (;;) {
                 struct pollfd item = { .fd = fd, .events = (short)events };
-                uint64_t now_us = env_now_us(env_system());
+                uint64_t now_us = env_system_us();
                 int n;
 
                 if (now_us >= deadline_us)
@@ -110,7 +110,7 @@ static int connect_by(int fd, const struct addrinfo *to, uint64_t deadline_us) {
 static int exchange(const Client *client, const struct addrinfo *to, PkiMessage *reply) {
         _cleanup_(pki_channel_freep) PkiChannel *channel = NULL;
         uint64_t limit_us = client->request->attempt_us ? client->request->attempt_us : ATTEMPT_US;
-        uint64_t began_us = env_now_us(env_system());
+        uint64_t began_us = env_system_us();
         int r, fd = address_socket(to->ai_family, SOCK_STREAM);
 
         r = fd < 0 ? -errno : pki_channel_new(&channel, client->side, fd);
@@ -200,7 +200,7 @@ static int refusal_error(const char *code, const char *message) {
 static int read_reply(const Client *client, const Server *server, PkiGrant *grant, Diag *diag) {
         const char *refused = pki_message_get(&grant->reply, "refused");
         const char *busy = pki_message_get(&grant->reply, "busy");
-        uint64_t now_s = env_wall_us(env_system()) / US_PER_S, then_s;
+        uint64_t now_s = env_system_wall_s(), then_s;
 
         if (refused)
                 return pass_on(server,
@@ -337,7 +337,7 @@ static int client_prepare(Client *client) {
 
 int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag) {
         _cleanup_(client_done) Client client = { .request = request };
-        uint64_t until_us = env_now_us(env_system()) + request->retry_for_us;
+        uint64_t until_us = env_system_us() + request->retry_for_us;
         struct sigaction former;
         int r;
 
@@ -353,7 +353,7 @@ int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag) {
 
         (void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, &former);
         while (((r = ask_all(&client, ret_grant, diag)) == -EAGAIN || r == -ETIME) &&
-               env_now_us(env_system()) < until_us)
+               env_system_us() < until_us)
                 (void)poll(NULL, 0, PAUSE_MS + (int)env_random_below(env_system(), PAUSE_MS));
         (void)sigaction(SIGPIPE, &former, NULL);
         if (r < 0)

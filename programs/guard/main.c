@@ -42,7 +42,7 @@ static void end_in(long us) {
 
 /* Waits until the time in the file has passed, which fleetd keeps renewing. */
 static void stand_guard(const char *path, uint64_t until_us) {
-        while (env_now_us(env_system()) < until_us) {
+        while (env_system_us() < until_us) {
                 sleep_until(until_us);
                 if (guard_read(path, &until_us) < 0)
                         break;
@@ -59,7 +59,7 @@ int main(int argc, char *argv[]) {
         }
 
         r = guard_read(argv[1], &until_us);
-        if (r < 0 || env_now_us(env_system()) >= until_us) {
+        if (r < 0 || env_system_us() >= until_us) {
                 (void)fprintf(
                         stderr,
                         "Exclusive units cannot run here: this machine is not, or may not be, a member of the cluster%s%s\n",

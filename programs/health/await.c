@@ -30,7 +30,7 @@ static void on_terminate(int number, siginfo_t *info, void *context) {
 }
 
 static bool pause_is_over(const char *path, uint64_t began_us) {
-        const uint64_t now_us = env_now_us(env_system());
+        const uint64_t now_us = env_system_us();
         _cleanup_(freep) char *text = NULL;
         char *rest;
 
@@ -57,7 +57,7 @@ static bool main_has_ended(const char *path) {
 }
 
 static int await(const char *what, const char *path) {
-        const uint64_t began_us = env_now_us(env_system());
+        const uint64_t began_us = env_system_us();
 
         for (int ms = POLL_MIN_MS;; ms += ms < POLL_MAX_MS) {
                 if (streq(what, "pause") ? pause_is_over(path, began_us) : file_says(path, ""))

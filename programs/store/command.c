@@ -205,7 +205,7 @@ static int run_restore(const StoreArguments *arguments, Diag *diag) {
 
 static void describe_copier(char *text, size_t n_bytes) {
         char host[256] = "?", now[64] = "";
-        time_t seconds = (time_t)(env_wall_us(env_system()) / US_PER_S);
+        time_t seconds = (time_t)(env_system_wall_s());
         struct tm parts;
 
         (void)gethostname(host, sizeof(host) - 1);

@@ -171,7 +171,7 @@ static int slot_on_progress(void *userdata, curl_off_t down_total, curl_off_t do
         slot->n_moved = down + up;
         if (slot_status(slot) > 0 ? slot_status(slot) != HTTP_STATUS_UNAVAILABLE
                                   : !slot->request->was_turned_away)
-                slot->batch->life_us = env_now_us(env_system());
+                slot->batch->life_us = env_system_us();
         return 0;
 }
 
@@ -337,7 +337,7 @@ static int slot_explain(const Slot *slot, const HttpFailure *failure) {
 }
 
 static uint64_t batch_silence_us(const Batch *batch) {
-        return env_now_us(env_system()) - batch->life_us;
+        return env_system_us() - batch->life_us;
 }
 
 /* On a terminal, reports once that requests are being retried. */
@@ -365,7 +365,7 @@ static bool slot_may_retry(const Slot *slot, const HttpFailure *failure, uint64_
         /* Each part of a reply is a sign of life, so the limit on silence would never end this.
          * Half of the time is left for the last attempt. */
         if (failure && slot->request->status > 0 &&
-            env_now_us(env_system()) - slot->cut_us + delay_us > slot->http->timeout_us / 2)
+            env_system_us() - slot->cut_us + delay_us > slot->http->timeout_us / 2)
                 return false;
         if (failure) /* a relay reports its own failures */
                 return !slot->http->relay && http_failure_is_transient(failure) &&
@@ -385,7 +385,7 @@ static bool slot_retry(Slot *slot, const HttpFailure *failure) {
         uint64_t delay_us = (uint64_t)(RETRY_FIRST_MS << shift) * US_PER_MS;
 
         if (failure && slot->request->status > 0 && slot->cut_us == 0)
-                slot->cut_us = env_now_us(env_system());
+                slot->cut_us = env_system_us();
         if (!slot_may_retry(slot, failure, delay_us))
                 return false;
 
@@ -395,7 +395,7 @@ static bool slot_retry(Slot *slot, const HttpFailure *failure) {
                 buf_done(&slot->request->reply);
         else
                 slot_keep_refusal(slot);
-        slot->retry_us = env_now_us(env_system()) + delay_us;
+        slot->retry_us = env_system_us() + delay_us;
         return true;
 }
 
@@ -415,7 +415,7 @@ static bool slot_fail_over(Slot *slot, const HttpFailure *failure) {
                 (void)http_next_endpoint(http);
         }
         slot->n_tries = 0;
-        slot->retry_us = slot->batch->life_us = env_now_us(env_system());
+        slot->retry_us = slot->batch->life_us = env_system_us();
         return true;
 }
 
@@ -451,7 +451,7 @@ static bool slot_ask_another(Slot *slot) {
                 (void)http_next_endpoint(http);
         slot_keep_refusal(slot);
         slot->n_tries = 0;
-        slot->retry_us = slot->batch->life_us = env_now_us(env_system());
+        slot->retry_us = slot->batch->life_us = env_system_us();
         return true;
 }
 
@@ -476,7 +476,7 @@ static void slot_finish(Slot *slot, CURLcode code) {
         request->was_turned_away = request->status == HTTP_STATUS_UNAVAILABLE && retry_after_s > 0;
         /* A reply is a sign of life even if it has no body, like that to a DELETE. */
         if (request->status > 0 && request->status != HTTP_STATUS_UNAVAILABLE)
-                slot->batch->life_us = env_now_us(env_system());
+                slot->batch->life_us = env_system_us();
         log_line(LOG_DEBUG, "HTTP %s %s%s %ld", request->method, slot->http->endpoint.base_url,
                  request->path, request->status);
 
@@ -530,7 +530,7 @@ static int slot_check_timers(Slot *slot) {
         uint64_t silence_us = batch_silence_us(slot->batch), limit_us;
 
         if (slot->retry_us > 0)
-                return env_now_us(env_system()) < slot->retry_us ? 0 : slot_send(slot);
+                return env_system_us() < slot->retry_us ? 0 : slot_send(slot);
 
         limit_us = slot_limit_us(slot);
         if (silence_us > limit_us) {
@@ -593,7 +593,7 @@ static int http_turn(Http *http, Diag *diag) {
 /* With a `stream`, there is one request. */
 static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, HttpStream *stream,
                           Diag *diag) {
-        Batch batch = { .life_us = env_now_us(env_system()), .diag = diag };
+        Batch batch = { .life_us = env_system_us(), .diag = diag };
         size_t n_started = 0;
         Slot *slot;
         int r = 0;
@@ -605,7 +605,7 @@ static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, 
                         r = http_turn(http, diag);
                 if (r == 0 && requests->meanwhile) {
                         r = TAKE(requests->meanwhile)(requests);
-                        batch.life_us = env_now_us(env_system());
+                        batch.life_us = env_system_us();
                 }
                 if (r == 0 && stream && stream->on_tick && batch.n_open > 0)
                         r = stream->on_tick(stream);

@@ -61,7 +61,7 @@ static int perform(CURL *easy, uint64_t timeout_ms, Diag *diag) {
 }
 
 static int repeat(CURL *easy, uint64_t timeout_ms, Buf *answer, Diag *diag) {
-        const uint64_t end_ms = env_now_us(env_system()) / US_PER_MS + timeout_ms;
+        const uint64_t end_ms = env_system_us() / US_PER_MS + timeout_ms;
 
         for (uint64_t step_ms = FIRST_PAUSE_MS;; step_ms = MIN(2 * step_ms, PAUSE_MAX_MS)) {
                 const int r = perform(easy, timeout_ms, diag);
@@ -75,7 +75,7 @@ static int repeat(CURL *easy, uint64_t timeout_ms, Buf *answer, Diag *diag) {
                 (void)curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &after_s);
                 pause_ms = after_s > 0 ? (uint64_t)MIN(after_s, INT32_MAX / 1000) * 1000
                                        : step_ms + jitter % (step_ms / 2);
-                again_ms = env_now_us(env_system()) / US_PER_MS + pause_ms;
+                again_ms = env_system_us() / US_PER_MS + pause_ms;
                 if (again_ms >= end_ms)
                         return -EIO;
                 (void)poll(NULL, 0, (int)pause_ms);

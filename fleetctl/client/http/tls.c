@@ -11,6 +11,7 @@
 
 #include "fleetctl/print/text.h"
 #include "lib/base/buf.h"
+#include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
@@ -96,7 +97,7 @@ int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {
                         "unable to read the CRLs in %s: %s; check --ca-file or FLEETCTL_CA_FILE",
                         options->ca_file, r == -EBADMSG ? "the file is damaged" : strerror(-r));
 
-        if (has_warned || crls->until_s >= (int64_t)date_now_s())
+        if (has_warned || crls->until_s >= (int64_t)env_system_wall_s())
                 return 0;
         has_warned = true;
         if (gmtime_r(&(time_t){ (time_t)crls->until_s }, &utc))

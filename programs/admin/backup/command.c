@@ -118,11 +118,12 @@ static int write_generation(Run *run, Diag *diag) {
         if (r < 0)
                 return r;
         /* Backups in quick succession must not run ahead of the clock: only that is announced. */
-        backup_name_next(&names, machine_now_s(), name);
-        backup_name_next(&(StrList){ 0 }, machine_now_s(), by_clock);
-        if (!streq(name, by_clock) || after_s >= machine_now_s())
+        backup_name_next(&names, env_system_wall_s(), name);
+        backup_name_next(&(StrList){ 0 }, env_system_wall_s(), by_clock);
+        if (!streq(name, by_clock) || after_s >= env_system_wall_s())
                 (void)poll(NULL, 0, 1000);
-        backup_name_next(&names, machine_now_s() > after_s ? machine_now_s() : after_s + 1, name);
+        backup_name_next(&names, env_system_wall_s() > after_s ? env_system_wall_s() : after_s + 1,
+                         name);
         return backup_from_pages(&(BackupSource){ get_page, add_authority },
                                  backup_folder_path(name, run->path), false, &run->head, diag);
 }
@@ -139,7 +140,7 @@ static bool have_keys_changed(const Run *run) {
                 return false;
         for (size_t i = 0; i < ELEMENTSOF(names); i++) {
                 if (stat(state_path(names[i]).text, &key) == 0 && key.st_mtime > backup.st_mtime &&
-                    (uint64_t)key.st_mtime <= machine_now_s())
+                    (uint64_t)key.st_mtime <= env_system_wall_s())
                         return true;
         }
         return false;
@@ -149,7 +150,7 @@ static bool have_keys_changed(const Run *run) {
  * since the admin may have restored the wrong state, even several times. */
 static int make_if_due(Run *run, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
-        const uint64_t due_s = backup_due_in_s(run->head.at_s, machine_now_s());
+        const uint64_t due_s = backup_due_in_s(run->head.at_s, env_system_wall_s());
         const bool is_replaced = state_has(STATE_BACKUP_DUE) ||
                                  (run->head.at_s > 0 && have_keys_changed(run));
         int r = 0;

@@ -64,7 +64,7 @@ int etcd_set_aside(Setup *setup, Diag *diag) {
         (void)unlink(FIRST_START_PATH);
         if (r < 0 || access(DATA_PATH, F_OK) < 0)
                 return r;
-        for (unsigned long long stamp = machine_now_s();; stamp++) {
+        for (unsigned long long stamp = env_system_wall_s();; stamp++) {
                 (void)snprintf(to, sizeof(to), DATA_PATH ".%llu", stamp);
                 if (access(to, F_OK) < 0)
                         break;

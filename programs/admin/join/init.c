@@ -388,7 +388,8 @@ static bool is_good_token(const Setup *setup, const Init *init, const PkiToken *
                 if (streq(list.items[i].id, token->id))
                         return record->kind == HOLDER_MACHINE && !record->is_revoked &&
                                record->is_for_store == setup->options.wants_store &&
-                               record->expires_s > machine_now_s() + setup->options.token_ttl_s / 2;
+                               record->expires_s >
+                                       env_system_wall_s() + setup->options.token_ttl_s / 2;
         }
         return false;
 }

@@ -46,10 +46,6 @@ typedef struct Learner {
         AdminMembers members;
 } Learner;
 
-static uint64_t now_us(void) {
-        return env_now_us(env_system());
-}
-
 static int refuse_listed(const char *machine, Diag *diag) {
         return diag_set(
                 diag, -EEXIST,
@@ -212,9 +208,9 @@ static int await_other(Learner *learner, const AdminMember *other, Diag *diag) {
         if (learner->other_id != other->id ||
             (*other->client_url && admin_status(other->client_url, &status, diag) == 0)) {
                 learner->other_id = other->id;
-                learner->other_since_us = now_us();
+                learner->other_since_us = env_system_us();
         }
-        if (now_us() - learner->other_since_us >= ABANDONED_US &&
+        if (env_system_us() - learner->other_since_us >= ABANDONED_US &&
             admin_remove(learner->url, other->id, diag) == 0)
                 setup_report(learner->setup, "removed the learner at %s, which does not answer",
                              other->peer_url);
@@ -324,15 +320,16 @@ static int step(Learner *learner, Diag *diag) {
 }
 
 static int become_voter(Learner *learner, Diag *diag) {
-        const uint64_t began_us = now_us();
+        const uint64_t began_us = env_system_us();
         bool has_explained = false;
 
         for (;;) {
                 int r = step(learner, diag);
 
-                if (r != -EAGAIN || now_us() - began_us >= learner->setup->options.timeout_us)
+                if (r != -EAGAIN ||
+                    env_system_us() - began_us >= learner->setup->options.timeout_us)
                         return r;
-                if (!has_explained && now_us() - began_us >= QUIET_US) {
+                if (!has_explained && env_system_us() - began_us >= QUIET_US) {
                         (void)fprintf(stderr, "Waiting: %s\n", diag->message);
                         has_explained = true;
                 }

@@ -167,12 +167,12 @@ bool service_has_lost_store(void) {
 }
 
 int service_await_member(const Setup *setup, Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
-        uint64_t explain_us = env_now_us(env_system()) + QUIET_US;
+        const uint64_t deadline_us = env_system_us() + setup->options.timeout_us;
+        uint64_t explain_us = env_system_us() + QUIET_US;
         _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
 
         for (unsigned n = 1; local_call("GET", "machines", NULL, CALL_US, NULL, diag) != 200; n++) {
-                const bool is_late = env_now_us(env_system()) >= deadline_us;
+                const bool is_late = env_system_us() >= deadline_us;
                 const long error = is_late || n % 5 == 0 ? status_errno() : 0;
                 const char *status = is_late || error
                                              ? property(fleet, "--property=StatusText", &out)
@@ -187,7 +187,7 @@ int service_await_member(const Setup *setup, Diag *diag) {
                                 "a member of the cluster has this machine's ID, %s. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
                                 ". Then run this command again",
                                 setup->identity.machine);
-                if (is_late || env_now_us(env_system()) >= explain_us) {
+                if (is_late || env_system_us() >= explain_us) {
                         ports_print_closed(setup, is_late ? "Error" : "Waiting");
                         explain_us = UINT64_MAX;
                 }

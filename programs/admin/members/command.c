@@ -70,9 +70,9 @@ static void check_addresses(int netlink) {
 
 /* Returns whether fleetd has saved one of its two files before the time was up. */
 static bool await_news(int fd, int netlink, unsigned timeout_ms) {
-        const uint64_t deadline_us = env_now_us(env_system()) + (uint64_t)timeout_ms * US_PER_MS;
+        const uint64_t deadline_us = env_system_us() + (uint64_t)timeout_ms * US_PER_MS;
 
-        for (uint64_t now_us; (now_us = env_now_us(env_system())) < deadline_us;) {
+        for (uint64_t now_us; (now_us = env_system_us()) < deadline_us;) {
                 struct pollfd items[] = { { fd, POLLIN }, { netlink, POLLIN } };
 
                 (void)poll(items, ELEMENTSOF(items), (int)((deadline_us - now_us) / US_PER_MS) + 1);

@@ -70,7 +70,7 @@ static bool is_removed(const Keeper *keeper) {
 
 /* Not in every short outage of the store, and not while an admin keeps fleet stopped. */
 static bool is_time_to_ask(Keeper *keeper, bool has_store) {
-        const uint64_t now_us = env_now_us(env_system());
+        const uint64_t now_us = env_system_us();
 
         if (has_store || keeper->ask_after_us == 0)
                 keeper->ask_after_us = has_store ? 0 : now_us + FIRST_ASK_US;

@@ -59,7 +59,7 @@ static int write_crl(const StrList *fingerprints, Diag *diag) {
 
         if (r < 0)
                 return r;
-        r = pki_crl_sign(authority, fingerprints, machine_now_s(), &crl);
+        r = pki_crl_sign(authority, fingerprints, env_system_wall_s(), &crl);
         r = r ?: file_write(CRL_PATH, crl.data, crl.n_bytes, 0644);
         return r < 0 ? diag_set(diag, r, "cannot make " CRL_PATH ": %s", strerror(-r)) : 0;
 }

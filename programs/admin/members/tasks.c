@@ -25,10 +25,6 @@ enum {
 /* fleet-etcd.service writes it at each start. */
 #define QUOTA_PATH "/run/fleet-etcd/quota"
 
-static uint64_t now_us(void) {
-        return env_now_us(env_system());
-}
-
 static const char *own_url(const Keeper *keeper) {
         return cluster_record_member(&keeper->cluster, keeper->machine)->url;
 }
@@ -55,7 +51,7 @@ static int lock_take(ClusterRecord *record, void *userdata, Diag *diag) {
 static bool lock_has_expired(const Keeper *keeper, const ClusterRecord *record) {
         return !cluster_record_member(record, record->busy) ||
                (record->revision == keeper->lock_revision &&
-                now_us() - keeper->lock_since_us >= LOCK_EXPIRY_US);
+                env_system_us() - keeper->lock_since_us >= LOCK_EXPIRY_US);
 }
 
 static int lock_release(ClusterRecord *record, void *userdata, Diag *diag) {
@@ -74,7 +70,7 @@ static int lock_tidy(Keeper *keeper, Diag *diag) {
                 return 0;
         if (keeper->cluster.revision != keeper->lock_revision) {
                 keeper->lock_revision = keeper->cluster.revision;
-                keeper->lock_since_us = now_us();
+                keeper->lock_since_us = env_system_us();
         }
         return cluster_update(lock_release, keeper, 0, diag);
 }

@@ -104,7 +104,7 @@ static int create_key(PkiKind kind, Diag *diag) {
 
         if (state_has(key_files[kind]))
                 return 0;
-        if (pki_authority_new(kind, machine_now_s(), &key) < 0)
+        if (pki_authority_new(kind, env_system_wall_s(), &key) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make a key");
         return state_write(key_files[kind], key, diag);
 }
@@ -151,7 +151,7 @@ static int keep_former_hosts(StrList *hosts) {
         PkiCertificate own;
         int r = 0;
 
-        if (env_now_us(env_system()) < BOOT_US)
+        if (env_system_us() < BOOT_US)
                 (void)machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &former, NULL);
         for (size_t i = 0; r == 0 && i < former.n_items && hosts->n_items < HOSTS_MAX; i++)
                 if (pki_host_is_valid(former.items[i]))
@@ -201,7 +201,7 @@ static int certify(const char *key, const char *machine_id, const char *address,
                 return r;
         subject.least_expiry_s = least_expiry_s;
         subject.lifetime_s = authority.settings.lifetime_s[PKI_MACHINE];
-        r = pki_sign(authority.keys[PKI_MACHINE], &subject, machine_now_s(), &certificate);
+        r = pki_sign(authority.keys[PKI_MACHINE], &subject, env_system_wall_s(), &certificate);
         if (r == 0 && ret_certificate)
                 r = pki_certificate_read(certificate, ret_certificate);
         if (r < 0)

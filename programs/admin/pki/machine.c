@@ -15,10 +15,6 @@
 /* Several attempts fit into what is left of the shortest lifetime. */
 enum { RENEW_ATTEMPT_US = 10 * US_PER_S };
 
-uint64_t machine_now_s(void) {
-        return env_wall_us(env_system()) / US_PER_S;
-}
-
 /* Is this a temporary IPv6 address, which is replaced every day for privacy? getifaddrs(3) does not
  * say, so look in /proc (proc(5)). */
 static bool is_temporary(const struct sockaddr *address) {

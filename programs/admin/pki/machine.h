@@ -9,9 +9,6 @@
 
 enum { MACHINE_ADDRESSES_MAX = 16 }; /* in a certificate */
 
-/* The wall clock, in seconds since 1970. */
-uint64_t machine_now_s(void);
-
 /* Append `first` (may be NULL or ""), then the addresses of this machine's interfaces that others
  * can reach, except temporary ones, until the list has `n_max` items. */
 int machine_addresses(const char *first, size_t n_max, StrList *addresses, Diag *diag);

@@ -46,7 +46,7 @@ bool peer_is_behind_nat(void) {
 int peer_authority_create(Diag *diag) {
         _cleanup_(pki_secret_freep) char *key = NULL;
 
-        if (pki_peer_authority_new(machine_now_s(), &key) < 0)
+        if (pki_peer_authority_new(env_system_wall_s(), &key) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make a key");
         return state_write(STATE_AUTHORITY_PEERS, key, diag);
 }
@@ -59,7 +59,7 @@ int peer_certify(const PkiSubject *subject, Diag *diag) {
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         if (pki_authority_certificate(key, &trusted) < 0 ||
-            pki_sign(key, subject, machine_now_s(), &certificate) < 0)
+            pki_sign(key, subject, env_system_wall_s(), &certificate) < 0)
                 return diag_set(diag, -EBADMSG,
                                 "cannot sign with %s: copy it from another member of the store",
                                 state_path(STATE_AUTHORITY_PEERS).text);

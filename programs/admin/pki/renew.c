@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "lib/base/address.h"
+#include "lib/base/env.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"
@@ -33,7 +34,7 @@ static int look(const char *address, Present *ret_present, Diag *diag) {
         if (r < 0)
                 return r;
         ret_present->has_address = !*address || strlist_has(&hosts, address);
-        ret_present->is_premature = machine_now_s() + PKI_BACKDATE_S < certificate->issued_s;
+        ret_present->is_premature = env_system_wall_s() + PKI_BACKDATE_S < certificate->issued_s;
         /* One that this machine has signed has no start. */
         if (certificate->issued_s <= PKI_BACKDATE_S && authority_load(&authority, NULL) == 0 &&
             certificate->expires_s > authority.settings.lifetime_s[PKI_MACHINE])
@@ -44,7 +45,7 @@ static int look(const char *address, Present *ret_present, Diag *diag) {
 
 static bool is_due(const Present *present) {
         return !present->has_address || present->is_premature ||
-               machine_now_s() >= pki_certificate_due_s(&present->certificate);
+               env_system_wall_s() >= pki_certificate_due_s(&present->certificate);
 }
 
 static int renew(const char *address, Present *present, Diag *diag) {
@@ -83,7 +84,7 @@ int command_renew(int argc, char **argv, Diag *diag) {
         }
 
         due_s = pki_certificate_due_s(&present.certificate);
-        now_s = machine_now_s();
+        now_s = env_system_wall_s();
         (void)printf("%" PRIu64 " %" PRIu64 " %d\n",
                      present.certificate.expires_s - present.certificate.issued_s,
                      due_s > now_s ? due_s - now_s : 0, is_renewed);

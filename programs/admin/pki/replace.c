@@ -125,7 +125,7 @@ static int add_secrets_key(Diag *diag) {
 static int write_successors(const Authority *former, Diag *diag) {
         _cleanup_(pki_secret_freep) char *machines = NULL, *people = NULL;
         _cleanup_(freep) char *cross = NULL;
-        uint64_t now_s = machine_now_s();
+        uint64_t now_s = env_system_wall_s();
         int r;
 
         if (pki_authority_new(PKI_MACHINE, now_s, &machines) < 0 ||

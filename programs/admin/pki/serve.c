@@ -95,7 +95,7 @@ static void load(Server *server) {
         if (r == 0)
                 r = pki_side_new(&server->side, authority->keys[PKI_MACHINE],
                                  authority->certificates[PKI_MACHINE], NULL);
-        if (r < 0 && rate_limit_pass(&server->faults, 1, env_now_us(env_system()), &n_dropped))
+        if (r < 0 && rate_limit_pass(&server->faults, 1, env_system_us(), &n_dropped))
                 log_line(LOG_ERR, "Cannot use the authorities: %s", diag_cause(&diag, r));
 }
 
@@ -139,8 +139,7 @@ static void make_room(Server *server) {
 static void accept_clients(Server *server) {
         load(server);
         for (unsigned i = 0; i < ACCEPTS_MAX; i++) {
-                Client client = { .events = POLLIN,
-                                  .until_us = env_now_us(env_system()) + CLIENT_US };
+                Client client = { .events = POLLIN, .until_us = env_system_us() + CLIENT_US };
                 socklen_t size = sizeof(client.from);
 
                 client.fd = accept4(LISTEN_FD, &client.from.any, &size,
@@ -169,7 +168,7 @@ static void turn(Server *server) {
         for (size_t i = 0; i < server->n_clients; i++)
                 fds[1 + i] = (struct pollfd){ server->clients[i].fd, server->clients[i].events };
         (void)poll(fds, 1 + server->n_clients, TURN_MS);
-        now_us = env_now_us(env_system());
+        now_us = env_system_us();
 
         for (size_t i = 0; i < server->n_clients; i++) {
                 Client *client = &server->clients[i];
@@ -180,7 +179,7 @@ static void turn(Server *server) {
                         client_close(client);
         }
         if (server->n_clients > 0 || fds[0].revents)
-                server->active_us = env_now_us(env_system());
+                server->active_us = env_system_us();
         sweep(server);
         if (fds[0].revents)
                 accept_clients(server);
@@ -208,8 +207,8 @@ int command_serve(int argc, char **argv, Diag *diag) {
                         "fleet-admin serve takes no arguments, and exactly one socket from fleet-authority.socket");
 
         log_set_sink(log_with_prefix);
-        server->active_us = env_now_us(env_system());
-        while (env_now_us(env_system()) - server->active_us < IDLE_US)
+        server->active_us = env_system_us();
+        while (env_system_us() - server->active_us < IDLE_US)
                 turn(server);
         unload(server);
         return 0;

@@ -65,7 +65,7 @@ static int own_read(Own *own, Diag *diag) {
 /* Returns as local_call(). All clients wait while a call runs. So after a failed call, further
  * calls fail at once, for as long as the failed call took. */
 static int call_daemon(Signer *signer, const char *path, const char *json, Buf *body, Diag *diag) {
-        uint64_t began_us = env_now_us(env_system());
+        uint64_t began_us = env_system_us();
         int status;
 
         if (began_us < signer->outage_until_us)
@@ -73,7 +73,7 @@ static int call_daemon(Signer *signer, const char *path, const char *json, Buf *
         status = local_call("POST", path, json, DAEMON_TIMEOUT_US, body, diag);
         if (status < 0 || status >= 500) {
                 signer->outage = *diag;
-                signer->outage_until_us = 2 * env_now_us(env_system()) - began_us;
+                signer->outage_until_us = 2 * env_system_us() - began_us;
         }
         return status;
 }
@@ -111,7 +111,7 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
         int status;
 
         if (applicant->has_token) {
-                if (!guesses_allow(&signer->guesses, source, env_now_us(env_system())))
+                if (!guesses_allow(&signer->guesses, source, env_system_us()))
                         return diag_set(
                                 diag, -EAGAIN,
                                 "too many wrong tokens have come from this address: try again in a minute");
@@ -119,7 +119,7 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
                         return -ENOMEM;
                 status = check_listed(applicant, hash, diag);
                 if (status == -EKEYREJECTED)
-                        guesses_count(&signer->guesses, source, env_now_us(env_system()));
+                        guesses_count(&signer->guesses, source, env_system_us());
                 if (status < 0)
                         return status;
                 request.token = applicant->token.id;
@@ -131,7 +131,7 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
         status = call_daemon(signer, applicant->has_token ? "redemptions" : "renewals", json.data,
                              &body, diag);
         if (status == 404 && applicant->has_token)
-                guesses_count(&signer->guesses, source, env_now_us(env_system()));
+                guesses_count(&signer->guesses, source, env_system_us());
         if (status == 403 && refusal_is_revocation(diag->message))
                 return -EKEYREVOKED;
         if (status != 200)
@@ -176,8 +176,8 @@ static int grant(const Authority *authority, const Applicant *applicant, const K
                 .least_expiry_s = applicant->least_expiry_s,
         };
         _cleanup_(freep) char *certificate = NULL;
-        int r = subject.name ? pki_sign(authority->keys[subject.kind], &subject, machine_now_s(),
-                                        &certificate)
+        int r = subject.name ? pki_sign(authority->keys[subject.kind], &subject,
+                                        env_system_wall_s(), &certificate)
                              : -EINVAL;
 
         if (r < 0)
@@ -230,7 +230,7 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
                                   authority->certificates[PKI_PERSON] },
                 .machine_id = own.certificate.name,
                 .hosts = &own.hosts,
-                .now_s = machine_now_s(),
+                .now_s = env_system_wall_s(),
         };
         const Source source = source_of(from);
         char address[ADDRESS_BYTES];
@@ -287,8 +287,7 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         pki_message_add(reply, code ? "refused" : "busy", diag.message);
         pki_message_add(reply, "code", code);
 
-        if (!rate_limit_pass(&signer->refusals, REFUSALS_LOGGED_MAX, env_now_us(env_system()),
-                             &n_dropped))
+        if (!rate_limit_pass(&signer->refusals, REFUSALS_LOGGED_MAX, env_system_us(), &n_dropped))
                 return;
         if (n_dropped > 0)
                 log_line(LOG_NOTICE, "Refusals that were not logged: %u", n_dropped);

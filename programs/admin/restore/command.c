@@ -263,7 +263,7 @@ static const char *word_for(const Contents *contents, const FormerMachine *machi
 
 static void make_plan(const Setup *setup, Restore *restore) {
         const Contents *contents = &restore->contents;
-        const uint64_t now_s = machine_now_s();
+        const uint64_t now_s = env_system_wall_s();
         uint64_t epoch = contents->head.revision / REGISTRY_EPOCH_REVISIONS;
         Edit *plan = &restore->plan;
 
@@ -291,7 +291,7 @@ static int build_store(const Setup *setup, Restore *restore, Diag *diag) {
                             .store = path.text,
                             .machine = setup->identity.machine,
                             .epoch = plan_number(&restore->plan, "epoch"),
-                            .now_s = machine_now_s(),
+                            .now_s = env_system_wall_s(),
                             .eviction_limit = setup->config.eviction_limit };
         int r = state_remove(STATE_RESTORE_PLAN, diag);
 

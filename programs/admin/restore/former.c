@@ -78,7 +78,7 @@ static int make_certificate(Former *former, const Setup *setup, const char *auth
                 return diag_set(diag, -EIO, "cannot make a folder in /run: %s", strerror(errno));
         r = pki_file_key(folder, state_name(STATE_MACHINE_KEY), &key, diag);
         subject.holder = key;
-        r = r ?: pki_sign(authority, &subject, machine_now_s(), &certificate);
+        r = r ?: pki_sign(authority, &subject, env_system_wall_s(), &certificate);
         r = r ?: pki_authority_certificate(authority, &ca);
         if (r == 0)
                 r = pki_file_write(folder, state_name(STATE_MACHINE_CERTIFICATE), certificate, 0600,

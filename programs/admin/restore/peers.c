@@ -129,7 +129,7 @@ static bool round_turn(Round *round, Peers *peers, uint64_t began_us) {
         uint64_t passed_us;
 
         (void)poll(round->fds, peers->n_items, POLL_MS);
-        passed_us = env_now_us(env_system()) - began_us;
+        passed_us = env_system_us() - began_us;
         for (size_t i = 0; i < peers->n_items; i++) {
                 Call *call = &round->calls[i];
                 struct pollfd *fd = &round->fds[i];
@@ -164,7 +164,7 @@ static int round_prepare(Round *round, const char *pin, const char *machine) {
 
 int peers_ask(Peers *peers, const char *pin) {
         _cleanup_(freep) Round *round = calloc(1, sizeof(*round));
-        const uint64_t began_us = env_now_us(env_system());
+        const uint64_t began_us = env_system_us();
         int r;
 
         if (!round)

@@ -56,7 +56,7 @@ static int verify(const Texts *texts, StateFile certificate, StateFile authority
         if (!texts->of[certificate] || !texts->of[authority])
                 return -EKEYREJECTED;
         return pki_certificate_verify(texts->of[certificate], texts->of[authority],
-                                      machine_now_s());
+                                      env_system_wall_s());
 }
 
 /* Is the list of authorities from another cluster? fleet writes the list just after the certificate. A
