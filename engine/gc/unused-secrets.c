@@ -31,15 +31,6 @@ static void scan_ended(UnusedSecrets *secrets, int status) {
         registry_write_clear(&secrets->write);
 }
 
-static int compare_text(const void *text, const void *item) {
-        return strcmp(text, *(char *const *)item);
-}
-
-static bool sorted_has(const StrList *list, const char *text) {
-        return list->n_items > 0 &&
-               bsearch(text, list->items, list->n_items, sizeof(char *), compare_text);
-}
-
 static void on_removed(RegistryWrite *write, int status, int64_t revision) {
         (void)revision;
         scan_ended(container_of(write, UnusedSecrets, write), status);
@@ -58,11 +49,11 @@ static int decide(UnusedSecrets *secrets, const RegistryPage *page) {
                 bool is_unused;
 
                 (void)snprintf(pin, sizeof(pin), "%s %s", key.machine, key.unit);
-                if (sorted_has(&secrets->current, pin))
+                if (strlist_has_sorted(&secrets->current, pin))
                         continue;
-                is_unused = !sorted_has(&secrets->pinned, pin) &&
-                            !sorted_has(&secrets->current, key.machine);
-                if (is_unused && sorted_has(&before, pin))
+                is_unused = !strlist_has_sorted(&secrets->pinned, pin) &&
+                            !strlist_has_sorted(&secrets->current, key.machine);
+                if (is_unused && strlist_has_sorted(&before, pin))
                         registry_write_delete(&secrets->write, key);
                 else
                         has_others = true;

@@ -41,13 +41,9 @@ static void scope_done(Scope *scope) {
         strlist_done(&scope->awaited);
 }
 
-static int compare_text(const void *text, const void *item) {
-        return strcmp(text, *(char *const *)item);
-}
-
 /* Is it among the first `n_sorted` items? */
 static bool is_among(const StrList *list, size_t n_sorted, const char *text) {
-        return ARRAY_SEARCH(text, list->items, n_sorted, compare_text);
+        return strlist_has_sorted(&(StrList){ list->items, n_sorted }, text);
 }
 
 /* --- names --- */

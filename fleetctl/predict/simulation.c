@@ -148,17 +148,13 @@ static void add_units(Simulation *simulation, const Page *units) {
         }
 }
 
-static bool is_global(const ClusterUnit *unit) {
-        return unit->requirements && unit->requirements->global;
-}
-
 static void add_global_assignments(Cluster *cluster, const Page *states) {
         FOREACH_IN_ARRAY (const UnitState, state, states->states, states->n_states) {
                 const ClusterUnit *unit = state->name ? cluster_find_unit(cluster, state->name)
                                                       : NULL;
 
-                if (unit && is_global(unit) && unit->record.desired != JOB_STATE_INACTIVE &&
-                    state->machine_id)
+                if (unit && cluster_unit_is_global(unit) &&
+                    unit->record.desired != JOB_STATE_INACTIVE && state->machine_id)
                         add_assignment(cluster, unit, state->machine_id);
         }
 }
@@ -168,7 +164,7 @@ static bool is_at_rest(const ClusterUnit *unit) {
 
         if (!first)
                 return unit->record.desired == JOB_STATE_INACTIVE;
-        return !is_global(unit) &&
+        return !cluster_unit_is_global(unit) &&
                container_of(first, ClusterAssignment, unit_node)->machine->is_present;
 }
 

@@ -42,6 +42,10 @@ void strlist_sort(StrList *list) {
         ARRAY_SORT(list->items, list->n_items, compare_strings);
 }
 
+bool strlist_has_sorted(const StrList *list, const char *string) {
+        return ARRAY_SEARCH(&string, list->items, list->n_items, compare_strings);
+}
+
 int strlist_addf(StrList *list, const char *format, ...) {
         _cleanup_(freep) char *string = NULL;
         va_list args;

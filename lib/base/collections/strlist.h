@@ -38,6 +38,9 @@ void strlist_remove(StrList *list, const char *string);
 /* Is `string` in the list? */
 bool strlist_has(const StrList *list, const char *string);
 
+/* The same for a sorted list, by binary search. */
+bool strlist_has_sorted(const StrList *list, const char *string);
+
 /* Do both hold the same strings in the same order? */
 bool strlist_equals(const StrList *a, const StrList *b);
 
