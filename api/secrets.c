@@ -494,9 +494,9 @@ enum {
 
 typedef struct RemoveCall {
         SecretCall secret;
-        char *user;    /* owned: a unit that has one of `files`, or NULL */
-        StrList files; /* hashes of the contents that pin it */
-        bool has_more; /* versions remain after the present transaction */
+        const char *user; /* owned: a unit that has one of `files`, or NULL */
+        StrList files;    /* hashes of the contents that pin it */
+        bool has_more;    /* versions remain after the present transaction */
 } RemoveCall;
 
 static RemoveCall *remove_of(ApiCall *call) {
@@ -504,7 +504,7 @@ static RemoveCall *remove_of(ApiCall *call) {
 }
 
 static void remove_done(ApiCall *call) {
-        free(remove_of(call)->user);
+        free_text(remove_of(call)->user);
         strlist_done(&remove_of(call)->files);
 }
 
@@ -551,8 +551,7 @@ static int remove_take_unit(ApiCall *call, const Record *record) {
             !(unit->rollout && strlist_has(&self->files, unit->rollout->former)))
                 return 0;
         call->scan.is_stopped = true;
-        self->user = strdup(record->key.unit);
-        return self->user ? 0 : -ENOMEM;
+        return text_copy(record->key.unit, &self->user);
 }
 
 static int remove_take_file(ApiCall *call, const Record *record) {

@@ -75,9 +75,9 @@ typedef struct DoctorUnit {
 
 /* The content of a unit file (file/), or a blob (kept/). */
 typedef struct DoctorFile {
-        HashNode node;      /* DoctorView.files or .blobs, by hash */
-        char *lacks;        /* owned: the name of its first File= whose blob is missing; or NULL */
-        char *lacks_secret; /* owned: its first secret whose pinned version is missing; or NULL */
+        HashNode node; /* DoctorView.files or .blobs, by hash */
+        char *lacks;   /* owned: the name of its first File= whose blob is missing; or NULL */
+        const char *lacks_secret; /* owned: first secret whose pinned version is missing; or NULL */
         const char *former_secret;  /* borrowed: one of which it pins a former version; or NULL */
         const DoctorUnit *instance; /* an instance with this content and a placement; or NULL */
         PodmanNeed podman;

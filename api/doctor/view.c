@@ -52,7 +52,7 @@ void doctor_view_done(DoctorView *view) {
         }
         FOREACH_IN_MAP (DoctorFile, file, &view->files, node) {
                 free(file->lacks);
-                free(file->lacks_secret);
+                free_text(file->lacks_secret);
                 requirements_free(file->requirements);
         }
         FOREACH_IN_MAP (DoctorLock, lock, &view->locks, node)
@@ -217,10 +217,8 @@ static int compare_pins(const DoctorView *view, const UnitFile *parsed, DoctorFi
                         continue;
                 secret = secret_list_find(&view->secrets, pin.name);
                 if (!secret ||
-                    !strlist_has(&secret->versions, secret_version_format(pin.version, room))) {
-                        file->lacks_secret = strdup(pin.name);
-                        return file->lacks_secret ? 0 : -ENOMEM;
-                }
+                    !strlist_has(&secret->versions, secret_version_format(pin.version, room)))
+                        return text_copy(pin.name, &file->lacks_secret);
                 if (secret->current.version != 0 && secret->current.version != pin.version)
                         file->former_secret = secret->name;
         }

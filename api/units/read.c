@@ -23,7 +23,7 @@ void units_call_done(ApiCall *call) {
         for (size_t i = 0; i < units->n_items; i++) {
                 free(units->items[i].name);
                 free_text(units->items[i].machine);
-                free(units->items[i].scheduled);
+                free_text(units->items[i].scheduled);
                 strlist_done(&units->items[i].formers);
                 free_text(units->items[i].why);
                 free_text(units->items[i].set);
@@ -321,8 +321,7 @@ static int add_item(UnitsCall *units, const Record *record) {
                 return -ENOMEM;
         if (record->key.kind == RECORD_UNIT)
                 return units_take_record(units, item, record);
-        item->scheduled = strdup(record->key.machine);
-        return item->scheduled ? 0 : -ENOMEM;
+        return text_copy(record->key.machine, &item->scheduled);
 }
 
 static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {

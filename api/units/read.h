@@ -22,7 +22,7 @@ typedef struct UnitsItem {
         UnitsFile *file;      /* borrowed */
         const char *machine;  /* of its placement, or NULL */
         /* The machine whose assignment named it, in a list by machine; else NULL. */
-        char *scheduled;
+        const char *scheduled;
         StrList formers; /* with `then`: other machines on which it may still run */
         const char *why; /* or NULL */
         const char *set; /* or NULL */

@@ -22,14 +22,10 @@ void answers_retry(Answers *answers) {
         answers_work_at(answers, loop_now_us(answers->loop) + RETRY_US);
 }
 
-static Name *find(const Answers *answers, const char *key) {
-        return container_of_optional(hash_map_get(&answers->names, key), Name, node);
-}
-
 static void want(const char *key, void *userdata) {
         Answers *answers = userdata;
 
-        if (find(answers, key))
+        if (hash_map_get(&answers->names, key))
                 return;
         /* If there is no room, the resolver has removed a name, and we are about to hear of it. */
         if (answers->names.n_nodes >= ANSWER_NAMES_MAX || name_add(answers, key) < 0)

@@ -151,8 +151,7 @@ static int read_command(const char *command, HealthCheck *check, Diag *diag) {
         if (r < 0)
                 return r;
         check->kind = HEALTH_CHECK_EXEC;
-        check->argument = strdup(command);
-        return check->argument ? 0 : -ENOMEM;
+        return text_copy(command, &check->argument);
 }
 
 /* Ports */
@@ -228,8 +227,7 @@ static int read_path(const char *path, HealthCheck *check, Diag *diag) {
                 return diag_set(
                         diag, -EINVAL,
                         "HealthCheck=http: a path begins with \"/\", and has only the characters of a URL");
-        check->argument = strdup(path);
-        return check->argument ? 0 : -ENOMEM;
+        return text_copy(path, &check->argument);
 }
 
 static int read_target(const UnitFile *file, const char *name, const char *words,
@@ -336,7 +334,7 @@ bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, 
 }
 
 void health_check_done(HealthCheck *check) {
-        free(check->argument);
+        free_text(check->argument);
         *check = (HealthCheck){ 0 };
 }
 

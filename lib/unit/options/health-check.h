@@ -38,7 +38,7 @@ typedef struct HealthCheck {
         HealthCheckPlace place;
         uint16_t port;
         char address[INET6_ADDRSTRLEN]; /* in place of the machine's, by PublishPort=; or empty */
-        char *argument; /* owned; the path, or the command with its specifiers; NULL for tcp */
+        const char *argument; /* owned; the path, or the command with specifiers; NULL for tcp */
         uint32_t interval_ms;
         uint32_t timeout_ms;
         uint32_t n_failures; /* in a row, after which the check is failing */
