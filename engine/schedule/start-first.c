@@ -69,7 +69,7 @@ int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
             unit->record.desired != JOB_STATE_LAUNCHED)
                 return 0;
 
-        if (cluster_placement(unit)->former)
+        if (cluster_placement_former(cluster_placement(unit)))
                 target.machine = find_return(candidates->cluster, unit);
         else if (unit->record.starts_first && current->is_stored && current->machine->is_present) {
                 former = current->stored->file;

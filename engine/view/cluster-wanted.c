@@ -489,7 +489,7 @@ int cluster_load_placement(Cluster *cluster, ClusterUnit *unit, const ClusterPla
         unwant_placement(cluster, unit);
         store_placement(unit, placement);
         clear_left(unit);
-        if (!unit->stored.left)
+        if (unit->stored.from || !unit->stored.left)
                 return 0;
         return cluster_extend_unit(unit)
                        ?: shared_text_split(unit->stored.left, &unit->extra->left);

@@ -186,7 +186,7 @@ static const char *cause_of(const Cluster *cluster, const ClusterUnit *unit) {
                 return "its machine left the cluster; ";
         if (!before || !before->is_present)
                 return "its machine was lost; ";
-        if (unit->wanted->former)
+        if (cluster_placement_former(unit->wanted))
                 return "its update starts the new copy first; ";
         if (before->is_drained)
                 return "its machine was drained; ";

@@ -154,9 +154,10 @@ int cluster_placement_from_record(HashMap *texts, const PlacementRecord *record,
         if (shared_text_get(texts, record->machine, &ret_placement->machine) < 0 ||
             shared_text_get(texts, record->why, &ret_placement->why) < 0 ||
             shared_text_get(texts, record->home, &ret_placement->home) < 0 ||
-            shared_text_get(texts, record->from, &ret_placement->from) < 0 ||
-            shared_text_get(texts, record->former, &ret_placement->former) < 0)
+            shared_text_get(texts, record->from, &ret_placement->from) < 0)
                 return -ENOMEM;
+        if (record->from)
+                return shared_text_get(texts, record->former, &ret_placement->former);
         return shared_text_join(texts, &record->left, &ret_placement->left);
 }
 
@@ -166,11 +167,11 @@ int cluster_placement_to_record(const ClusterPlacement *placement, PlacementReco
                                          .home = placement->home,
                                          .found = placement->found,
                                          .from = placement->from,
-                                         .former = placement->former,
+                                         .former = cluster_placement_former(placement),
                                          .generation = placement->generation,
                                          .moved_s = placement->moved_s,
                                          .is_return = placement->is_return };
-        return shared_text_split(placement->left, &ret_record->left);
+        return placement->from ? 0 : shared_text_split(placement->left, &ret_record->left);
 }
 
 ClusterPlacement cluster_placement_copy(const ClusterPlacement *placement) {
@@ -178,7 +179,6 @@ ClusterPlacement cluster_placement_copy(const ClusterPlacement *placement) {
         shared_text_ref(placement->why);
         shared_text_ref(placement->home);
         shared_text_ref(placement->from);
-        shared_text_ref(placement->former);
         shared_text_ref(placement->left);
         return *placement;
 }
@@ -187,7 +187,7 @@ bool cluster_placement_equals(const ClusterPlacement *a, const ClusterPlacement 
         return a->machine == b->machine && a->why == b->why && a->home == b->home &&
                a->found == b->found && a->from == b->from && a->left == b->left &&
                a->generation == b->generation && a->moved_s == b->moved_s &&
-               a->is_return == b->is_return && a->former == b->former;
+               a->is_return == b->is_return;
 }
 
 void cluster_placement_done(ClusterPlacement *placement) {
@@ -195,7 +195,6 @@ void cluster_placement_done(ClusterPlacement *placement) {
         shared_text_unref(placement->why);
         shared_text_unref(placement->home);
         shared_text_unref(placement->from);
-        shared_text_unref(placement->former);
         shared_text_unref(placement->left);
         *placement = (ClusterPlacement){ 0 };
 }

@@ -74,13 +74,22 @@ typedef struct ClusterPlacement {
         const char *why;
         const char *home;
         const char *from;
-        const char *former;
-        const char *left; /* shared_text_join() */
+        /* A unit that moves has a machine, and so no `left`. The two share their place, because every
+         * unit of the cluster pays for it. */
+        union {
+                const char *left;   /* without `from`: shared_text_join() */
+                const char *former; /* with `from`; see cluster_placement_former() */
+        };
         uint64_t generation;
         uint64_t moved_s : 35; /* until the year 3058 */
         uint64_t found : 28;
         bool is_return : 1;
 } ClusterPlacement;
+
+/* PlacementRecord.former, or NULL. */
+static inline const char *cluster_placement_former(const ClusterPlacement *placement) {
+        return placement->from ? placement->former : NULL;
+}
 
 /* Convert a record to its compact form, and back. A resulting record owns its lists, and borrows
  * its other strings. These return 0 or -ENOMEM; free the result in either case. */

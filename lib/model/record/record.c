@@ -97,8 +97,6 @@ static int placement_finish(void *value, Diag *diag) {
             check_machine("machine", record->machine, diag) < 0 ||
             check_machine("from", record->from, diag) < 0)
                 return -EBADMSG;
-        if (record->former && !record->from)
-                return diag_set(diag, -EBADMSG, "\"former\" needs \"from\"");
         return check_machine_ids("left", &record->left, diag);
 }
 

@@ -19,9 +19,9 @@ enum {
 typedef struct UpdateOptions {
         uint32_t healthy_ms; /* at most UPDATE_HEALTHY_MAX_MS */
         bool has_healthy;    /* the file sets it */
-        bool starts_first;   /* UpdateOrder=start-first */
         uint32_t n_parallel; /* at least 1 */
         uint64_t timeout_ms; /* for one copy to come up; 0 = no limit */
+        bool starts_first;   /* UpdateOrder=start-first */
 } UpdateOptions;
 
 /* Read the options. The default timeout grows with the unit's own timeouts, and with the time that an

@@ -104,7 +104,8 @@ START_TEST(test_versions_of_a_secret) {
         expect_part(f, SECRETS, "\"by\":\"anna\"", true);
         expect_part(f, SECRETS, "hunter", false);
         expect_part(f, SECRETS, "68756e746572", false);
-        expect(f, "GET", PW, NULL, 405, NULL);
+        expect(f, "GET", PW, NULL, 400, NULL);
+        expect(f, "GET", PW "?version=100000000001", NULL, 404, NULL);
 
         revert(f, 0, second.version, 400);
         revert(f, 7, second.version, 409);
