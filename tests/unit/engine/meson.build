@@ -1,7 +1,7 @@
 view = static_library('engine_view', 'table.c', 'view.c', dependencies: check, link_with: engine, include_directories: root)
 
 foreach name : ['eviction-pause', 'candidates', 'commit', 'eviction-rule', 'locks', 'long-list', 'data-affinity', 'unused-blobs', 'unused-secrets', 'moves', 'placement-conflicts', 'placement-globals', 'placement-layout', 'placement-life', 'placement-memory', 'placement-pairs', 'placement-peers', 'placement-ports',
-                'placement-random', 'placement-reasons', 'placement-replaces', 'placement-requirements', 'placement-comparisons', 'placement-spread', 'operations', 'memory', 'updates', 'view-size']
+                'placement-random', 'placement-reasons', 'placement-replaces', 'placement-requirements', 'placement-comparisons', 'placement-spread', 'operations', 'memory', 'start-first', 'updates', 'view-size']
   test('engine ' + name,
     executable('test-engine-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: [view, rig, engine]),
     suite: 'unit', env: ['CK_FORK=no'])

@@ -68,6 +68,8 @@ static const struct {
           "{\"address\":\"::1\"}" },
         { { RECORD_ENDPOINT, .dns_name = "a" }, "/f/endpoint/a/", NULL },
         { { RECORD_ENDPOINT }, "/f/endpoint/", NULL },
+        { { RECORD_DOMAINS, NULL, "a@1.pod" }, "/f/domains/a@1.pod", "{}" },
+        { { RECORD_DOMAINS }, "/f/domains/", NULL },
         { { RECORD_FILE, NULL, NULL }, "/f/file/", NULL },
         { { RECORD_BLOB, NULL, hash }, "/f/kept/da39a3ee5e6b4b0d3255bfef95601890afd80709", "" },
         { { RECORD_BLOB, NULL, NULL }, "/f/kept/", NULL },

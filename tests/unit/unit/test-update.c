@@ -84,6 +84,7 @@ START_TEST(test_update_rows) {
                 ck_assert_msg(options.healthy_ms == expected->healthy_ms &&
                                       options.has_healthy == expected->has_healthy &&
                                       options.n_parallel == expected->n_parallel &&
+                                      options.starts_first == expected->starts_first &&
                                       options.timeout_ms == expected->timeout_ms,
                               "%s", rows[i].text);
         }

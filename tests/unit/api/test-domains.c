@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET domains, and requests for units with Domain= (docs/api.md). */
+
+#include <stdio.h>
+
+#include "tests/unit/api/fixture.h"
+#include "tests/unit/fault.h"
+
+#define ROUTE "/fleet/v1/domains"
+#define UNITS "/fleet/v1/units/"
+#define OPTION(name, value) \
+        "{\"name\":\"" name "\",\"section\":\"X-Fleet\",\"value\":\"" value "\"}"
+#define WITH(domain) "\"options\":[" OPTION("Port", "80") "," OPTION("Domain", domain) "]"
+#define GLOBAL_WITH(domain)                                                                    \
+        "\"options\":[" OPTION("Global", "true") "," OPTION("Port", "80") "," OPTION("Domain", \
+                                                                                     domain) "]"
+
+static Fixture *set_up(void) {
+        Fixture *f = fixture_new(100);
+
+        put(f, "/fleet/machine/m1", "{\"level\":4}");
+        return f;
+}
+
+static bool lists(Fixture *f, const char *text) {
+        Reply reply = request(f, "GET", ROUTE, NULL, NULL);
+        const bool is_listed = strstr(reply.body, text);
+
+        ck_assert_int_eq(reply.status, 200);
+        reply_free(&reply);
+        return is_listed;
+}
+
+/* The SHA-1 that follows `"member":"` in `json`, which is freed. Static. */
+static const char *hash_in(char *json, const char *member) {
+        static char hash[41];
+
+        ck_assert_int_eq(sscanf(strstr(json, member) + strlen(member), "\":\"%40s", hash), 1);
+        free(json);
+        return hash;
+}
+
+START_TEST(test_a_domain_lasts_as_long_as_its_content) {
+        Fixture *f = set_up();
+
+        expect(f, "PUT", UNITS "a.service", "{" WITH("a.test") "}", 201, NULL);
+        ck_assert(lists(
+                f, "{\"domain\":\"a.test\",\"target\":\"_http._tcp.a\",\"unit\":\"a.service\"}"));
+        expect(f, "PUT", UNITS "a.service", "{\"desiredState\":\"launched\"}", 204, NULL);
+        ck_assert(lists(f, "a.test"));
+
+        expect(f, "PUT", UNITS "a.service", "{\"replace\":true," WITH("b.test") "}", 201, NULL);
+        ck_assert(lists(f, "b.test") && !lists(f, "a.test"));
+        expect(f, "PUT", UNITS "a.service",
+               "{\"replace\":true,\"options\":[" OPTION("Port", "80") "]}", 201, NULL);
+        ck_assert(!lists(f, "b.test"));
+
+        expect(f, "PUT", UNITS "c.service", "{" WITH("c.test") "}", 201, NULL);
+        expect(f, "DELETE", UNITS "c.service", NULL, 204, NULL);
+        ck_assert(!lists(f, "c.test"));
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_two_services_share_a_domain_only_in_one_set) {
+        Fixture *f = set_up();
+
+        expect(f, "PUT", UNITS "a@1.service", "{\"set\":\"one\"," WITH("a.test") "}", 201, NULL);
+        expect(f, "PUT", UNITS "b.service", "{" WITH("A.test/") "}", 409, NULL);
+        expect(f, "PUT", UNITS "b.service", "{\"set\":\"two\"," WITH("a.test") "}", 409, NULL);
+        ck_assert(!lists(f, "b.service"));
+
+        expect(f, "PUT", UNITS "b.service", "{" WITH("a.test/b") "}", 201, NULL);
+        expect(f, "PUT", UNITS "a@2.service", "{" WITH("a.test") "}", 201, NULL);
+        expect(f, "DELETE", UNITS "a@2.service", NULL, 204, NULL);
+        expect(f, "PUT", UNITS "c.service", "{\"set\":\"one\"," WITH("a.test") "}", 201, NULL);
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_a_rollout_that_is_taken_back_has_its_domain_again) {
+        Fixture *f = set_up();
+        const char *former;
+        char body[512];
+
+        expect(f, "PUT", UNITS "a.service", "{" GLOBAL_WITH("old.test") "}", 201, NULL);
+        former = hash_in(get(f, "/fleet/unit/a.service"), "\"file");
+        (void)snprintf(body, sizeof(body),
+                       "{\"former\":\"%s\",\"upto\":\"m1\"," GLOBAL_WITH("new.test") "}", former);
+        expect(f, "PUT", UNITS "a.service", body, 201, NULL);
+        ck_assert(lists(f, "new.test"));
+
+        (void)snprintf(body, sizeof(body), "{\"former\":\"%s\"}", former);
+        expect(f, "PUT", UNITS "a.service", body, 204, NULL);
+        ck_assert(lists(f, "old.test") && !lists(f, "new.test"));
+        fixture_free(f);
+}
+END_TEST
+
+static Client wait_for_change(Fixture *f) {
+        Reply reply = request(f, "GET", ROUTE, NULL, NULL);
+        Client client = client_open(f);
+        char text[256];
+
+        (void)snprintf(text, sizeof(text), "GET " ROUTE "?after=%s HTTP/1.1\r\nHost: a\r\n\r\n",
+                       hash_in(TAKE(reply.body), "digest"));
+        reply_free(&reply);
+        client_send(f, &client, text, strlen(text));
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert_uint_eq(client.n_bytes, 0);
+        return client;
+}
+
+START_TEST(test_a_wait_ends_with_a_change_that_concerns_the_entry) {
+        Fixture *f = set_up();
+        Client client = wait_for_change(f);
+
+        put(f, "/fleet/current/password", "{\"version\":100000000001}");
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert_uint_eq(client.n_bytes, 0);
+        put(f, "/fleet/current/entry.account", "{\"version\":100000000002}");
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert(strstr(client.text, "\"secrets\":[\"entry.account 100000000002\"]"));
+        client_close(&client);
+
+        client = wait_for_change(f);
+        expect(f, "PUT", UNITS "a.service", "{" WITH("a.test") "}", 201, NULL);
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert(strstr(client.text, "a.test"));
+        client_close(&client);
+
+        client = wait_for_change(f);
+        fixture_advance(f, &client, 60 * US_PER_S);
+        ck_assert(strstr(client.text, "HTTP/1.1 204"));
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_a_domain_needs_new_daemons) {
+        Fixture *f = set_up();
+
+        put(f, "/fleet/machine/m2", "{\"level\":3}");
+        expect(f, "PUT", UNITS "a.service", "{" WITH("a.test") "}", 409, NULL);
+        /* The highest level that a batch needs counts, wherever its unit stands. */
+        expect(f, "POST", "/fleet/v1/units",
+               "{\"units\":[{\"name\":\"a.service\"," WITH(
+                       "a.test") "},{\"name\":\"b.service\",\"options\":[" OPTION("Port",
+                                                                                  "81") "]}]}",
+               409, NULL);
+        expect(f, "POST", "/fleet/v1/units",
+               "{\"units\":[{\"name\":\"b.service\",\"options\":[" OPTION(
+                       "Port", "81") "]},{\"name\":\"a.service\"," WITH("a.test") "}]}",
+               409, NULL);
+        ck_assert(!lists(f, "a.test"));
+        fixture_free(f);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = { test_a_domain_lasts_as_long_as_its_content,
+                                       test_two_services_share_a_domain_only_in_one_set,
+                                       test_a_rollout_that_is_taken_back_has_its_domain_again,
+                                       test_a_wait_ends_with_a_change_that_concerns_the_entry,
+                                       test_a_domain_needs_new_daemons };
+
+        return tests_run("api domains", tests, ELEMENTSOF(tests));
+}
