@@ -55,7 +55,7 @@ static const char *wait_why_left_out(const WaitUnit *unit) {
                         continue;
                 if (assignment->is_outgoing && assignment->generation < unit->hint_generation)
                         return "the new content does not fit the machine";
-                if (unit->wait->target == WAIT_LAUNCHED &&
+                if (unit->wait->target == JOB_STATE_LAUNCHED &&
                     assignment->desired < unit->record.desired &&
                     assignment->generation >= unit_record_generation_on(&unit->record, unit->hint))
                         return "the former content does not fit the machine";
@@ -86,14 +86,15 @@ static bool wait_assignments_are_complete(const WaitUnit *unit) {
 
 /* States */
 
-static bool is_overruled(const WaitUnit *unit, JobState wanted, const char **ret_why) {
+static bool is_overruled(const WaitUnit *unit, const char **ret_why) {
         static const char *const reasons[_JOB_STATE_MAX] = {
                 [JOB_STATE_INACTIVE] = "another request set its desired state to inactive",
                 [JOB_STATE_LOADED] = "another request set its desired state to loaded",
                 [JOB_STATE_LAUNCHED] = "another request set its desired state to launched",
         };
 
-        if (unit->record.generation <= unit->generation || unit->record.desired == wanted)
+        if (unit->record.generation <= unit->generation ||
+            unit->record.desired == unit->wait->target)
                 return false;
         *ret_why = reasons[unit->record.desired];
         return true;
@@ -102,18 +103,17 @@ static bool is_overruled(const WaitUnit *unit, JobState wanted, const char **ret
 /* The generation that a state must have reached. If somebody has asked for the same in the
  * meantime, it is the generation of that request: a state between the two may answer a third one,
  * which asked for something else. */
-static uint64_t awaited_generation(const WaitUnit *unit, WaitTarget target) {
-        const JobState wanted = target == WAIT_LOADED ? JOB_STATE_LOADED : JOB_STATE_LAUNCHED;
-
+static uint64_t awaited_generation(const WaitUnit *unit) {
         if (is_global(unit))
                 return unit->hint_generation;
-        return unit->record.desired == wanted && unit->record.generation > unit->generation
+        return unit->record.desired == unit->wait->target &&
+                               unit->record.generation > unit->generation
                        ? unit->record.generation
                        : unit->generation;
 }
 
 static Expectation expectation_of(const WaitUnit *unit) {
-        if (unit->wait->target == WAIT_LOADED)
+        if (unit->wait->target == JOB_STATE_LOADED)
                 return EXPECT_STABLE;
         if (unit->must_run)
                 return EXPECT_RUNNING;
@@ -140,9 +140,9 @@ static WaitOutcome judge_started(const WaitUnit *unit, const StateRecord *state,
         return verdict.health == HEALTH_ENDED ? WAIT_REACHED : WAIT_PENDING;
 }
 
-static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state, WaitTarget target,
+static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state,
                                const char **ret_why) {
-        if (state->generation < awaited_generation(unit, target)) {
+        if (state->generation < awaited_generation(unit)) {
                 *ret_why = state->is_stale ? why_stale : state->waits;
                 return *ret_why ? WAIT_HELD_UP : WAIT_PENDING;
         }
@@ -156,9 +156,9 @@ static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state, W
                 return WAIT_HELD_UP;
         }
 
-        if (target == WAIT_LOADED && unit->record.starts_once)
+        if (unit->wait->target == JOB_STATE_LOADED && unit->record.starts_once)
                 return judge_started(unit, state, ret_why);
-        if (target == WAIT_LOADED) {
+        if (unit->wait->target == JOB_STATE_LOADED) {
                 bool is_beyond = state->state == JOB_STATE_LAUNCHED &&
                                  unit->record.desired == JOB_STATE_LAUNCHED;
 
@@ -199,7 +199,7 @@ static WaitOutcome judge_absence(const WaitUnit *unit, const char **ret_why) {
 }
 
 /* "loaded" and "launched" */
-static WaitOutcome judge_arrival(const WaitUnit *unit, WaitTarget target, const char **ret_why) {
+static WaitOutcome judge_arrival(const WaitUnit *unit, const char **ret_why) {
         const StateRecord *state = wait_unit_state(unit);
         WaitOutcome outcome = WAIT_PENDING;
 
@@ -222,11 +222,10 @@ static WaitOutcome judge_arrival(const WaitUnit *unit, WaitTarget target, const 
                 return WAIT_UNPLACED;
         }
         if (state)
-                outcome = judge_state(unit, state, target, ret_why);
+                outcome = judge_state(unit, state, ret_why);
         if (outcome != WAIT_PENDING && outcome != WAIT_HELD_UP)
                 return outcome;
-        if (is_overruled(unit, target == WAIT_LOADED ? JOB_STATE_LOADED : JOB_STATE_LAUNCHED,
-                         ret_why))
+        if (is_overruled(unit, ret_why))
                 return WAIT_FAILED;
         return state ? outcome : judge_absence(unit, ret_why);
 }
@@ -239,19 +238,19 @@ static const StateRecord *find_stuck(const WaitUnit *unit) {
 }
 
 /* "inactive" and "gone" */
-static WaitOutcome judge_departure(const WaitUnit *unit, WaitTarget target, const char **ret_why) {
+static WaitOutcome judge_departure(const WaitUnit *unit, const char **ret_why) {
         const StateRecord *state = wait_unit_state(unit), *stuck = find_stuck(unit);
 
         if (!unit->placement.machine && unit->n_states == 0 &&
-            (target == WAIT_INACTIVE || !unit->exists))
+            (!unit->wait->wants_gone || !unit->exists))
                 return WAIT_REACHED;
         if (stuck && !unit->placement.machine) {
                 *ret_why = stuck->why;
                 return WAIT_FAILED;
         }
-        if (target != WAIT_INACTIVE || !unit->exists || unit->is_bad)
+        if (unit->wait->wants_gone || !unit->exists || unit->is_bad)
                 return WAIT_PENDING;
-        if (is_overruled(unit, JOB_STATE_INACTIVE, ret_why))
+        if (is_overruled(unit, ret_why))
                 return WAIT_FAILED;
         if (state && state->why && state->generation >= unit->generation &&
             unit->record.desired == JOB_STATE_INACTIVE) {
@@ -330,15 +329,15 @@ static WaitOutcome time_health(WaitUnit *unit, WaitOutcome outcome, const char *
 }
 
 WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
-        const WaitTarget target = unit->wait->target;
+        const JobState target = unit->wait->target;
         WaitOutcome outcome;
 
         *ret_why = NULL;
-        outcome = wait_is_for_arrival(unit->wait) ? judge_arrival(unit, target, ret_why)
-                                                  : judge_departure(unit, target, ret_why);
+        outcome = wait_is_for_arrival(unit->wait) ? judge_arrival(unit, ret_why)
+                                                  : judge_departure(unit, ret_why);
         outcome = time_health(unit, outcome, ret_why);
         /* The next instance may need the machine that the old copy leaves. */
-        if (outcome == WAIT_REACHED && target == WAIT_LAUNCHED && unit->placement.former) {
+        if (outcome == WAIT_REACHED && target == JOB_STATE_LAUNCHED && unit->placement.former) {
                 *ret_why = "runs, and waits for its old copy to stop";
                 return WAIT_HELD_UP;
         }

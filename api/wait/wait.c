@@ -415,14 +415,6 @@ static int wait_begin(WaitCall *wait, uint64_t timeout_ms) {
         return wait_start(call);
 }
 
-static WaitTarget target_from_string(const char *state) {
-        if (streq(state, "gone"))
-                return WAIT_GONE;
-        if (streq(state, "launched"))
-                return WAIT_LAUNCHED;
-        return streq(state, "loaded") ? WAIT_LOADED : WAIT_INACTIVE;
-}
-
 /* Check the units, and take their names from the request. Returns 0, -EINVAL or -ENOMEM. */
 static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
         const uint32_t healthy_ms = request->healthy_ms < UPDATE_HEALTHY_MAX_MS
@@ -473,7 +465,8 @@ static int wait_on_request(ApiCall *call) {
                 return api_call_error(call, 503, "%u clients are waiting already: try again later",
                                       n_others);
 
-        wait->target = target_from_string(request.state);
+        wait->wants_gone = streq(request.state, "gone");
+        wait->target = wait->wants_gone ? JOB_STATE_INACTIVE : job_state_from_string(request.state);
         wait->wants_machines = request.wants_machines;
         wait->evaluate.fn = on_evaluate;
         wait->timeout.fn = on_timeout;

@@ -20,14 +20,6 @@ typedef struct WaitCall WaitCall;
 
 enum { WAIT_HEARTBEAT_US = 15 * US_PER_S }; /* docs/api.md */
 
-/* What the client waits for. */
-typedef enum WaitTarget {
-        WAIT_INACTIVE,
-        WAIT_LOADED,
-        WAIT_LAUNCHED,
-        WAIT_GONE,
-} WaitTarget;
-
 /* What can be reported about a unit. */
 typedef enum WaitOutcome {
         WAIT_PENDING,  /* nothing yet */
@@ -113,7 +105,8 @@ typedef struct WaitMachine {
 /* A wait. */
 struct WaitCall {
         ApiCall call;
-        WaitTarget target;
+        JobState target;
+        bool wants_gone; /* the target is inactive, and the units must no longer exist */
         WaitUnit *units; /* owned */
         size_t n_units;
         size_t n_open;    /* units without a final outcome */
@@ -146,7 +139,7 @@ static inline Loop *wait_loop(const WaitCall *wait) {
 
 /* Does it wait for "loaded" or "launched"? Otherwise the units are to leave their machines. */
 static inline bool wait_is_for_arrival(const WaitCall *wait) {
-        return wait->target == WAIT_LOADED || wait->target == WAIT_LAUNCHED;
+        return wait->target != JOB_STATE_INACTIVE;
 }
 
 /* marks.c */

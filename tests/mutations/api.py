@@ -31,7 +31,7 @@ MUTATIONS = [
      "        if (state->why) {\n                *ret_why = state->why;\n", "        if (false) {\n                *ret_why = state->why;\n",
      "tests/sim/simulate", "whoever starts a unit that fails at once is told so"),
     ("wait-takes-any-generation", "api/wait/judge.c",
-     "if (state->generation < awaited_generation(unit, target)) {",
+     "if (state->generation < awaited_generation(unit)) {",
      "if (false) {",
      "tests/sim/simulate", "the outcome of a wait is true"),
     ("wait-keeps-a-destroyed-unit", "api/wait/watch.c",
