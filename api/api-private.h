@@ -144,9 +144,9 @@ typedef int (*ApiScanTake)(ApiCall *call, const Record *record);
 /* A step that follows a write: 0, REGISTRY_E_CONFLICT or REGISTRY_E_UNKNOWN. */
 typedef int (*ApiWriteStep)(ApiCall *call, int status);
 
-/* A step that follows a status request to the store: 0, or a STORE_E_* or negative errno. `reply`
- * is borrowed, and set if the status is 0. */
-typedef int (*ApiStatusStep)(ApiCall *call, int status, const StoreStatus *reply);
+/* A step that follows another request to the store: 0, or a STORE_E_* or negative errno. `reply` is
+ * borrowed, and set if the status is 0. */
+typedef int (*ApiStoreStep)(ApiCall *call, int status, const StoreReply *reply);
 
 /* Sets what the i-th item of a fetch reads. It may be asked several times. */
 typedef void (*ApiFetchRange)(ApiCall *call, size_t i, RegistryRange *range);
@@ -217,8 +217,8 @@ struct ApiCall {
         ApiWriteStep write_then;
         ApiStep save_then;
         int64_t written; /* revision of the last write's commit; 0 unless that succeeded */
-        StoreRequest status;
-        ApiStatusStep status_then;
+        StoreRequest request;
+        ApiStoreStep request_then;
         ListNode node;
 };
 
@@ -313,8 +313,8 @@ static inline const Record *api_page_record(const RegistryPage *page) {
  * damaged, or is not a unit file. Returns 0 or -ENOMEM. */
 int api_page_parse(const RegistryPage *page, UnitFile **file);
 
-/* Ask the store for its status. `then` gets every outcome. */
-int api_call_status(ApiCall *call, ApiStatusStep then);
+/* The callback for call->request: runs call->request_then with any outcome. */
+void api_call_on_request(StoreRequest *request, int status, const StoreReply *reply);
 
 /* Changes by compare-and-swap. An attempt reads, decides, and writes on the condition that nothing it
  * has read has changed. After a conflict, or if the outcome of the write is unknown, the next attempt

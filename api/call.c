@@ -15,7 +15,6 @@
 #include "api/maintenance/members.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/entity.h"
-#include "lib/store/load.h"
 #include "lib/store/space.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
@@ -203,10 +202,10 @@ ApiCall *api_call_new(Api *api, HttpExchange *exchange, const ApiHandler *handle
         return call;
 }
 
-/* Does the call have a read, write, fetch or status request in flight? */
+/* Does the call have a read, write, fetch or other request in flight? */
 static bool api_call_is_busy(const ApiCall *call) {
         return registry_read_is_pending(&call->read) || registry_write_is_pending(&call->write) ||
-               store_request_is_pending(&call->status) || call->fetch.n_pending > 0;
+               store_request_is_pending(&call->request) || call->fetch.n_pending > 0;
 }
 
 void api_call_end(ApiCall *call) {
@@ -247,7 +246,7 @@ void api_call_cancel(ApiCall *call) {
                 call->handler->cancel(call);
         registry_read_cancel(&call->read);
         registry_write_cancel(&call->write);
-        store_cancel(&call->status);
+        store_cancel(&call->request);
         api_fetch_cancel(&call->fetch);
         api_call_ended_one(call);
 }
@@ -426,24 +425,13 @@ int api_call_write(ApiCall *call, ApiWriteStep then) {
         return registry_write_commit(&call->write, on_write);
 }
 
-static void on_status(StoreRequest *request, int status, const StoreReply *reply) {
-        ApiCall *call = container_of(request, ApiCall, status);
+void api_call_on_request(StoreRequest *request, int status, const StoreReply *reply) {
+        ApiCall *call = container_of(request, ApiCall, request);
 
         if (call->is_cancelled)
                 api_call_ended_one(call);
         else
-                api_call_proceed(call,
-                                 call->status_then(call, status, reply ? &reply->status : NULL));
-}
-
-int api_call_status(ApiCall *call, ApiStatusStep then) {
-        Store *store = registry_store(call->api->registry);
-        int r;
-
-        call->status_then = then;
-        r = store_status(store, &call->status, store_timeout_us(store, STORE_CALL_TIMEOUT_US),
-                         on_status);
-        return r < 0 ? then(call, r, NULL) : 0;
+                api_call_proceed(call, call->request_then(call, status, reply));
 }
 
 /* Attempts */

@@ -22,6 +22,7 @@
 #include "api/list.h"
 #include "api/maintenance/members.h"
 #include "lib/base/collections/array.h"
+#include "lib/store/load.h"
 
 typedef struct DoctorCall {
         ApiCall call;
@@ -447,7 +448,7 @@ static int reply_alone(ApiCall *call, ReportRecord report, const char *why) {
         return api_call_reply_value(call, &doctor_outcome_schema, &outcome);
 }
 
-static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
+static int on_status(ApiCall *call, int status, const StoreReply *reply) {
         const RegistryRange machines = { .key.kind = RECORD_MACHINE,
                                          .limit = 1,
                                          .keys_only = true };
@@ -455,14 +456,14 @@ static int on_status(ApiCall *call, int status, const StoreStatus *reply) {
 
         view->store_outcome = status;
         if (status >= 0)
-                view->round_trip_us = loop_now_us(api_call_loop(call)) - call->status.started_us;
+                view->round_trip_us = loop_now_us(api_call_loop(call)) - call->request.started_us;
         doctor_of(call)->n_keys_max = view->round_trip_us >= FAR_US ? FAR_PAGE_KEYS : 0;
         if (status == STORE_E_UNREACHABLE)
                 return reply_alone(call, own_report(call->api), store_outcome_to_string(status));
         if (status == 0)
-                view->status = *reply;
-        view->status.version = strdup(status == 0 ? reply->version : "");
-        view->status.troubles = strdup(status == 0 ? reply->troubles : "");
+                view->status = reply->status;
+        view->status.version = strdup(status == 0 ? reply->status.version : "");
+        view->status.troubles = strdup(status == 0 ? reply->status.troubles : "");
         if (!view->status.version || !view->status.troubles)
                 return api_call_give_up(call, -ENOMEM);
         if (view->is_quick)
@@ -488,7 +489,9 @@ static int doctor_start(ApiCall *call) {
         const Api *api = call->api;
         const ReportRecord report = own_report(api);
         const bool is_quick = list_parameter_is(call->exchange, "quick", "true");
+        Store *store = registry_store(api->registry);
         uint64_t seed;
+        int r;
 
         if (!api->is_available)
                 return reply_alone(call, report, NULL);
@@ -506,7 +509,10 @@ static int doctor_start(ApiCall *call) {
         doctor->view.endpoint = report.store ? strdup(report.store) : NULL;
         doctor->view.etcdctl = report.etcdctl;
         doctor->view.prefix = registry_prefix(api->registry);
-        return api_call_status(call, on_status);
+        call->request_then = on_status;
+        r = store_status(store, &call->request, store_timeout_us(store, STORE_CALL_TIMEOUT_US),
+                         api_call_on_request);
+        return r < 0 ? on_status(call, r, NULL) : 0;
 }
 
 const ApiHandler api_doctor = { doctor_start,        sizeof(DoctorCall),  .cancel = doctor_cancel,

@@ -125,9 +125,11 @@ static int add_member(MembersCheck *check, const StoreMember *asked) {
         return text_copy(asked->version, &member->version);
 }
 
-static int take_answers(ApiCall *call, const StoreReply *reply) {
+static int on_answers(ApiCall *call, int status, const StoreReply *reply) {
         MembersCheck *check = call->members;
 
+        if (status != 0)
+                return status == -ENOMEM ? status : REGISTRY_E_UNREACHABLE;
         check->quorum.members = calloc(reply->n_members + 1, sizeof(QuorumMember));
         if (!check->quorum.members)
                 return -ENOMEM;
@@ -135,17 +137,6 @@ static int take_answers(ApiCall *call, const StoreReply *reply) {
                 if (add_member(check, &reply->members[i]) < 0)
                         return -ENOMEM;
         return api_call_fetch(call, reply->n_members, range_of_machine, take_machine, read_reboots);
-}
-
-static void on_answers(StoreRequest *request, int status, const StoreReply *reply) {
-        ApiCall *call = container_of(request, ApiCall, status);
-
-        if (call->is_cancelled)
-                api_call_ended_one(call);
-        else if (status != 0)
-                api_call_proceed(call, status == -ENOMEM ? status : REGISTRY_E_UNREACHABLE);
-        else
-                api_call_proceed(call, take_answers(call, reply));
 }
 
 static int on_cluster(ApiCall *call, const RegistryPage *page) {
@@ -159,10 +150,11 @@ static int on_cluster(ApiCall *call, const RegistryPage *page) {
                 return api_call_error(
                         call, 500,
                         "the record \"cluster\" is damaged, so the members of the store are not known; see: fleetctl doctor");
+        call->request_then = on_answers;
         if (record && record->cluster.n_members > 0)
                 r = cluster_record_copy(&record->cluster, &check->cluster)
-                            ?: store_members(registry_store(call->api->registry), &call->status,
-                                             ANSWER_US, on_answers);
+                            ?: store_members(registry_store(call->api->registry), &call->request,
+                                             ANSWER_US, api_call_on_request);
         return r == -EOPNOTSUPP ? check->then(call) : r;
 }
 
@@ -280,25 +272,20 @@ static int dropped_skip(ApiCall *call) {
         return dropped_next(call);
 }
 
-static void dropped_on_revoked(StoreRequest *request, int status, const StoreReply *reply) {
-        ApiCall *call = container_of(request, ApiCall, status);
-
+static int dropped_on_revoked(ApiCall *call, int status, const StoreReply *reply) {
         (void)reply;
-        if (call->is_cancelled)
-                api_call_ended_one(call);
-        else if (status == 0 || status == STORE_E_NO_LEASE)
-                api_call_proceed(call, dropped_skip(call));
-        else
-                api_call_proceed(call, REGISTRY_E_UNREACHABLE);
+        return status == 0 || status == STORE_E_NO_LEASE ? dropped_skip(call)
+                                                         : REGISTRY_E_UNREACHABLE;
 }
 
 static int dropped_on_locks(ApiCall *call, const RegistryPage *page) {
         MembersCheck *check = call->members;
 
+        call->request_then = dropped_on_revoked;
         if (page->n_records == 0)
-                return store_lease_revoke(registry_store(call->api->registry), &call->status,
+                return store_lease_revoke(registry_store(call->api->registry), &call->request,
                                           check->dropped.lease, STORE_CALL_TIMEOUT_US,
-                                          dropped_on_revoked);
+                                          api_call_on_request);
         api_call_begin_write(call);
         FOREACH_IN_ARRAY (const Record, record, page->records, page->n_records) {
                 LockRecord lock = record->lock;
