@@ -46,51 +46,32 @@ const char *unit_write_beyond_operate(const UnitWrite *change, const Record *mod
 
 /* Logging */
 
-typedef enum Action {
-        ACTION_SUBMIT,
-        ACTION_REPLACE,
-        ACTION_START,
-        ACTION_RESTART,
-        ACTION_LOAD,
-        ACTION_STOP,
-        ACTION_UNLOAD,
-        ACTION_SET,
-        _ACTION_MAX,
-} Action;
-
-static const char *const action_names[_ACTION_MAX] = {
-        [ACTION_SUBMIT] = "submit",   [ACTION_REPLACE] = "replace", [ACTION_START] = "start",
-        [ACTION_RESTART] = "restart", [ACTION_LOAD] = "load",       [ACTION_STOP] = "stop",
-        [ACTION_UNLOAD] = "unload",   [ACTION_SET] = "set",
-};
-
-static Action action_of(const UnitWrite *change) {
-        if (*change->former || unit_rollout_is_asked(&change->asked))
-                return ACTION_REPLACE;
-        if (change->is_no_request && !change->asked.desired_state)
-                return ACTION_SET;
-        if (change->asked.restart)
-                return ACTION_RESTART;
-        if (change->record.desired == JOB_STATE_LAUNCHED)
-                return ACTION_START;
-        if (change->record.desired == JOB_STATE_LOADED)
-                return change->was_launched ? ACTION_STOP : ACTION_LOAD;
-        return change->status == 201 ? ACTION_SUBMIT : ACTION_UNLOAD;
-}
-
 const char *unit_write_action(const UnitWrite *change) {
-        return action_names[action_of(change)];
+        if (*change->former || unit_rollout_is_asked(&change->asked))
+                return "replace";
+        if (change->is_no_request && !change->asked.desired_state)
+                return "set";
+        if (change->asked.restart)
+                return "restart";
+        if (change->record.desired == JOB_STATE_LAUNCHED)
+                return "start";
+        if (change->record.desired == JOB_STATE_LOADED)
+                return change->was_launched ? "stop" : "load";
+        return change->status == 201 ? "submit" : "unload";
 }
 
 void write_log(ApiCall *call) {
+        /* All results of unit_write_action(), in the order of the log. */
+        static const char actions[][8] = { "submit", "replace", "start",  "restart",
+                                           "load",   "stop",    "unload", "set" };
         const WriteCall *write = write_of(call);
         const char *units[LOG_UNITS_MAX];
 
-        for (Action action = 0; action < _ACTION_MAX; action++) {
-                LogSubject subject = { .action = action_names[action], .units = units };
+        for (size_t k = 0; k < ELEMENTSOF(actions); k++) {
+                LogSubject subject = { .action = actions[k], .units = units };
 
                 for (size_t i = 0; i < write->n_changes; i++) {
-                        if (write->changes[i].sent_action == action_names[action])
+                        if (streq_optional(write->changes[i].sent_action, subject.action))
                                 units[subject.n_units++] = write->changes[i].asked.name;
                         if (subject.n_units == LOG_UNITS_MAX ||
                             (subject.n_units > 0 && i + 1 == write->n_changes)) {
