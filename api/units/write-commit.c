@@ -17,6 +17,8 @@
  * The number is large enough to cover a unit's record and its versions, too. */
 enum { PUT_OVERHEAD_BYTES = 512 };
 
+enum { RANGES_MAX = STORE_TXN_OPS_MAX / 2 /* comparisons of units in a transaction */ };
+
 int write_refuse(WriteCall *write, int status, const char *name, const char *message) {
         if (write->is_batch)
                 return api_call_error(&write->call, status, "%s: %s", name, message);
@@ -38,31 +40,21 @@ RecordKey write_conflict_key(WriteCall *write, size_t i) {
 
 /* Comparisons */
 
-/* Compare `n_ranges` ranges of names instead of single units. If somebody else creates a unit within a
- * range, that is a conflict as well. */
-static void compare_ranges(RegistryWrite *txn, const UnitWrite *changes, size_t n_changes,
-                           size_t n_ranges, int64_t revision) {
-        size_t n = (n_changes + n_ranges - 1) / n_ranges;
-
-        for (size_t i = 0; i < n_changes; i += n) {
-                size_t last = i + n < n_changes ? i + n - 1 : n_changes - 1;
-
-                registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_UNIT },
-                                                  changes[i].asked.name, changes[last].asked.name,
-                                                  revision);
-        }
-}
-
+/* A large request compares ranges of `n` names instead of single units. If somebody else creates a unit
+ * within a range, that is a conflict as well. */
 static void compare_units(RegistryWrite *txn, const UnitWrite *changes, size_t n_changes,
                           int64_t revision) {
-        if (n_changes > STORE_TXN_OPS_MAX / 2) {
-                compare_ranges(txn, changes, n_changes, STORE_TXN_OPS_MAX / 2, revision);
-                return;
-        }
-        for (size_t i = 0; i < n_changes; i++) {
-                RecordKey key = { .kind = RECORD_UNIT, .unit = changes[i].asked.name };
+        const size_t n = (n_changes + RANGES_MAX - 1) / RANGES_MAX;
 
-                registry_write_if_modified_at(txn, key, changes[i].mod_revision);
+        for (size_t i = 0; i < n_changes; i += n) {
+                const size_t last = i + n < n_changes ? i + n - 1 : n_changes - 1;
+                const RecordKey key = { .kind = RECORD_UNIT, .unit = changes[i].asked.name };
+
+                if (n == 1)
+                        registry_write_if_modified_at(txn, key, changes[i].mod_revision);
+                else
+                        registry_write_if_unchanged_since(txn, (RecordKey){ RECORD_UNIT }, key.unit,
+                                                          changes[last].asked.name, revision);
         }
 }
 
