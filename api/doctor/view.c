@@ -303,22 +303,16 @@ static int apply_assignment(DoctorView *view, const Record *record) {
                               : schedule_record_copy(&record->schedule, &assignment->record);
 }
 
-static int compare_assignment(const DoctorAssignment *assignment, const RecordKey *key) {
-        return strcmp(assignment->machine->id, key->machine)
-                       ?: strcmp(assignment->unit->name, key->unit);
-}
+static int compare_to_key(const void *wanted, const void *item) {
+        const DoctorAssignment *assignment = item;
+        const RecordKey *key = wanted;
 
-static bool assignment_is_before(const void *assignment, const void *key) {
-        return compare_assignment(assignment, key) < 0;
+        return strcmp(key->machine, assignment->machine->id)
+                       ?: strcmp(key->unit, assignment->unit->name);
 }
 
 DoctorAssignment *doctor_assignment(const DoctorView *view, const RecordKey *key) {
-        const size_t i = sorted_position(key, view->assignments, view->n_assignments,
-                                         sizeof(DoctorAssignment), assignment_is_before);
-
-        if (i == view->n_assignments || compare_assignment(&view->assignments[i], key) != 0)
-                return NULL;
-        return &view->assignments[i];
+        return ARRAY_SEARCH(key, view->assignments, view->n_assignments, compare_to_key);
 }
 
 static int apply_state(DoctorView *view, const Record *record) {

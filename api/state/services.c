@@ -53,12 +53,11 @@ static ServicesCall *services_of(ApiCall *call) {
 }
 
 static void services_done(ApiCall *call) {
-        FOREACH_IN_MAP_SAFE (Sum, sum, &services_of(call)->sums, node) {
+        FOREACH_IN_MAP (Sum, sum, &services_of(call)->sums, node) {
                 service_entry_done(&sum->entry);
                 free(sum->sample);
-                free(sum);
         }
-        hash_map_done(&services_of(call)->sums);
+        hash_map_free_all(&services_of(call)->sums);
         free(services_of(call)->chosen);
 }
 

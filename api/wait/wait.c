@@ -246,10 +246,9 @@ static void wait_done(ApiCall *call) {
         WaitCall *wait = container_of(call, WaitCall, call);
 
         wait_stop(call);
-        FOREACH_IN_MAP_SAFE (WaitMachine, machine, &wait->machines, node) {
+        FOREACH_IN_MAP (WaitMachine, machine, &wait->machines, node) {
                 free(machine->address);
                 free(machine->hostname);
-                free(machine);
         }
         for (size_t i = 0; i < wait->n_units; i++) {
                 free_text(wait->units[i].name);
@@ -257,7 +256,7 @@ static void wait_done(ApiCall *call) {
                 free(wait->units[i].reported);
                 unit_record_done(&wait->units[i].record);
         }
-        hash_map_done(&wait->machines);
+        hash_map_free_all(&wait->machines);
         hash_map_done(&wait->by_name);
         free(wait->kinds);
         free(wait->units);
