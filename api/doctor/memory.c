@@ -28,10 +28,6 @@ static MemoryCall *memory_of(ApiCall *call) {
         return container_of(call, MemoryCall, call);
 }
 
-static void memory_cancel(ApiCall *call) {
-        timer_clear(&memory_of(call)->timer);
-}
-
 static void memory_done(ApiCall *call) {
         MemoryCall *memory = memory_of(call);
 
@@ -131,5 +127,5 @@ static int memory_start(ApiCall *call) {
         return api_call_scan(call, (ApiScan){ machines, take_machine, ask_daemons });
 }
 
-const ApiHandler api_memory = { memory_start, sizeof(MemoryCall), .cancel = memory_cancel,
-                                .done = memory_done, .is_slow = true };
+const ApiHandler api_memory = { memory_start, sizeof(MemoryCall), .done = memory_done,
+                                .is_slow = true };
