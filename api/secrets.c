@@ -83,45 +83,28 @@ static void secrets_done(ApiCall *call) {
         secret_list_done(list_of(call));
 }
 
-/* Returns NULL if out of memory. */
-static SecretEntry *entry_add(SecretList *list, const char *name) {
-        SecretEntry *entry = ARRAY_APPEND(list->items, list->n_items);
+int list_take_secret(SecretList *list, const Record *record) {
+        const bool is_current = record->key.kind == RECORD_CURRENT;
+        const char *name = is_current ? record->key.unit : record->key.machine;
+        SecretEntry *entry = is_current ? NULL : secret_list_find(list, name);
 
-        if (entry)
-                entry->name = strdup(name);
-        return entry && entry->name ? entry : NULL;
-}
-
-static int take_current(SecretList *list, const Record *record) {
-        SecretEntry *entry = entry_add(list, record->key.unit);
-
-        if (!entry)
-                return -ENOMEM;
-        entry->current = record->current;
-        return 0;
-}
-
-static int take_version(SecretList *list, const Record *record) {
-        SecretEntry *entry = secret_list_find(list, record->key.machine)
-                                     ?: entry_add(list, record->key.machine);
-
-        if (!entry)
-                return -ENOMEM;
-        if (record->is_bad)
+        if (!entry) {
+                entry = ARRAY_APPEND(list->items, list->n_items);
+                if (!entry || text_copy(name, &entry->name) < 0)
+                        return -ENOMEM;
+        }
+        if (is_current)
+                entry->current = record->current;
+        if (is_current || record->is_bad)
                 return 0;
         if (secret_version_parse(record->key.unit) == entry->current.version) {
                 entry->at_s = record->secret.at_s;
-                if (record->secret.by && !(entry->by = strdup(record->secret.by)))
+                if (text_copy(record->secret.by, &entry->by) < 0)
                         return -ENOMEM;
         }
         if (strlist_add_once(&list->keys, record->secret.key) < 0)
                 return -ENOMEM;
         return strlist_add(&entry->versions, record->key.unit);
-}
-
-int list_take_secret(SecretList *list, const Record *record) {
-        return record->key.kind == RECORD_CURRENT ? take_current(list, record)
-                                                  : take_version(list, record);
 }
 
 static int list_take(ApiCall *call, const Record *record) {
