@@ -133,7 +133,7 @@ static const Field numbers[] = {
 };
 
 static int facts_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        _cleanup_(freep) const char *word = NULL;
+        const char *word;
         UnitFacts *facts = value;
         bool is_unprepared = false;
         int r = json_in_get_string(object, "result", &word, diag);

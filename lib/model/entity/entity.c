@@ -328,6 +328,7 @@ int error_encode(int code, const char *message, Buf *out) {
 
 int error_decode(const char *json, size_t n_bytes, int *ret_code, const char **ret_message) {
         json_auto_t *root = NULL;
+        const char *message;
         uint64_t code = 0;
         json_t *object;
         int r;
@@ -341,7 +342,8 @@ int error_decode(const char *json, size_t n_bytes, int *ret_code, const char **r
             code > INT32_MAX)
                 return -EBADMSG;
 
-        r = json_in_get_any_string(object, "message", ret_message, NULL);
+        r = json_in_get_string(object, "message", &message, NULL)
+                    ?: text_copy(message, ret_message);
         if (r == 0)
                 *ret_code = (int)code;
         return r;

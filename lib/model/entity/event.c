@@ -61,7 +61,7 @@ EventKind event_kind_from_string(const char *word) {
 }
 
 static int kind_read(const json_t *root, const char *key, void *ret_kind, Diag *diag) {
-        _cleanup_(freep) const char *word = NULL;
+        const char *word;
         EventKind kind;
         int r = json_in_require_string(root, key, &word, diag);
 

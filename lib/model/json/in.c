@@ -95,9 +95,7 @@ int json_in_get_array(const json_t *object, const char *key, json_t **ret_array,
         return 0;
 }
 
-/* Gets the member's string, borrowed; empty if absent or null. */
-static int borrow_string(const json_t *object, const char *key, const char **ret_string,
-                         Diag *diag) {
+int json_in_get_string(const json_t *object, const char *key, const char **ret_string, Diag *diag) {
         json_t *value = json_in_get(object, key);
 
         *ret_string = json_string_value(value) ?: "";
@@ -106,31 +104,13 @@ static int borrow_string(const json_t *object, const char *key, const char **ret
         return 0;
 }
 
-int json_in_get_string(const json_t *object, const char *key, const char **ret_string, Diag *diag) {
-        const char *string;
-        int r = borrow_string(object, key, &string, diag);
-
-        if (r < 0)
-                return r;
-        return text_copy(*string ? string : NULL, ret_string);
-}
-
 int json_in_require_string(const json_t *object, const char *key, const char **ret_string,
                            Diag *diag) {
-        const char *string;
-        int r = borrow_string(object, key, &string, diag);
+        const int r = json_in_get_string(object, key, ret_string, diag);
 
-        if (r == 0 && !*string)
+        if (r == 0 && !**ret_string)
                 return diag_set(diag, -EBADMSG, "\"%s\" is missing or empty", key);
-        return r < 0 ? r : text_copy(string, ret_string);
-}
-
-int json_in_get_any_string(const json_t *object, const char *key, const char **ret_string,
-                           Diag *diag) {
-        const char *string;
-        int r = borrow_string(object, key, &string, diag);
-
-        return r < 0 ? r : text_copy(string, ret_string);
+        return r;
 }
 
 int json_in_get_bool(const json_t *object, const char *key, bool *ret_value, Diag *diag) {
@@ -157,7 +137,7 @@ int json_in_get_number(const json_t *object, const char *key, uint64_t *ret_numb
 int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_HASH_BYTES],
                      Diag *diag) {
         const char *string;
-        int r = borrow_string(object, key, &string, diag);
+        int r = json_in_get_string(object, key, &string, diag);
 
         if (r < 0)
                 return r;
@@ -170,7 +150,7 @@ int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_H
 
 int json_in_require_state(const json_t *object, const char *key, JobState *ret_state, Diag *diag) {
         const char *string;
-        int r = borrow_string(object, key, &string, diag);
+        int r = json_in_get_string(object, key, &string, diag);
         const JobState state = job_state_from_string(string);
 
         if (r < 0)

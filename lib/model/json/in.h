@@ -5,8 +5,8 @@
  *
  * All functions return 0, -ENOMEM, or -EBADMSG with a message in `diag` (may be NULL) that names
  * the member. A null member counts as absent. If no key matches exactly, one that differs only in
- * case does, as in fleet 1.0. Output parameters are written only on success; the caller owns
- * returned strings and metadata.
+ * case does, as in fleet 1.0. Outputs other than strings are written only on success; the caller
+ * owns returned metadata.
  */
 
 #include <jansson.h>
@@ -51,15 +51,11 @@ json_t *json_in_get(const json_t *object, const char *key);
 /* Get the member's array, borrowed; NULL if absent or null. */
 int json_in_get_array(const json_t *object, const char *key, json_t **ret_array, Diag *diag);
 
-/* Get a copy of the member's string; NULL if absent, null or empty. */
+/* Get the member's string, borrowed; empty if absent or null, and after an error. */
 int json_in_get_string(const json_t *object, const char *key, const char **ret_string, Diag *diag);
 
-/* Get a copy of the member's string, which must be present and not empty. */
+/* The same for a string that must be present and not empty. */
 int json_in_require_string(const json_t *object, const char *key, const char **ret_string,
-                           Diag *diag);
-
-/* Get a copy of the member's string; empty if absent or null. */
-int json_in_get_any_string(const json_t *object, const char *key, const char **ret_string,
                            Diag *diag);
 
 /* Get the member's boolean; false if absent or null. */

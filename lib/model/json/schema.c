@@ -308,12 +308,16 @@ static int number32_read(const Field *field, const json_t *object, uint32_t *mem
 }
 
 static int text_read(const Field *field, const json_t *object, const char **member, Diag *diag) {
-        if (field->flags & FIELD_REQUIRED)
-                return json_in_require_string(object, field->key, member, diag);
-        if (field->flags & FIELD_NOT_NULL ||
-            (field->flags & FIELD_NULLABLE && json_in_get(object, field->key)))
-                return json_in_get_any_string(object, field->key, member, diag);
-        return json_in_get_string(object, field->key, member, diag);
+        const bool keeps_empty = field->flags & FIELD_NOT_NULL ||
+                                 (field->flags & FIELD_NULLABLE && json_in_get(object, field->key));
+        const char *text;
+        const int r = field->flags & FIELD_REQUIRED
+                              ? json_in_require_string(object, field->key, &text, diag)
+                              : json_in_get_string(object, field->key, &text, diag);
+
+        if (r < 0)
+                return r;
+        return text_copy(*text || keeps_empty ? text : NULL, member);
 }
 
 static int hash_read(const Field *field, const json_t *object, char *member, Diag *diag) {

@@ -60,7 +60,7 @@ uint64_t unit_record_last_generation(const UnitRecord *record) {
 /* "former", "formerGeneration" and "upto" are the rollout. */
 
 static int rollout_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        _cleanup_(freep) const char *upto = NULL;
+        const char *upto;
         char former[UNIT_HASH_BYTES];
         UnitRollout **rollout = value;
         uint64_t generation;
@@ -153,10 +153,10 @@ const char *unit_edit_to_string(UnitEdit edit) {
 }
 
 static int edit_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        _cleanup_(freep) const char *word = NULL;
+        const char *word;
         int r = json_in_get_string(object, key, &word, diag);
 
-        for (UnitEdit edit = UNIT_EDIT_CREATED; word && edit < _UNIT_EDIT_MAX; edit++)
+        for (UnitEdit edit = UNIT_EDIT_CREATED; edit < _UNIT_EDIT_MAX; edit++)
                 if (streq(word, unit_edit_to_string(edit)))
                         ((UnitRecord *)value)->edit = edit;
         return r;
@@ -176,9 +176,12 @@ static const FieldOps edit_ops = { edit_read, edit_write, .equals = edit_equals 
 
 static int author_read(const json_t *object, const char *key, void *by, Diag *diag) {
         UnitRecord *record = container_of((const char **)by, UnitRecord, by);
+        const char *name;
+        int r;
 
         record->is_claimed = !json_in_get(object, key) && json_in_get(object, "byClaim");
-        return json_in_get_string(object, record->is_claimed ? "byClaim" : key, by, diag);
+        r = json_in_get_string(object, record->is_claimed ? "byClaim" : key, &name, diag);
+        return r < 0 || !*name ? r : text_copy(name, by);
 }
 
 static void author_write(JsonOut *out, const char *key, const void *by) {

@@ -82,24 +82,22 @@ END_TEST
  * required. */
 START_TEST(test_get_string) {
         json_auto_t *root = parse("{\"a\":\"x\",\"e\":\"\",\"n\":null,\"i\":1}");
-        _cleanup_(freep) const char *a = NULL, *any = NULL;
-        const char *none = "untouched";
+        const char *a, *none = "untouched";
         Diag diag = { 0 };
 
         ck_assert_int_eq(json_in_get_string(root, "a", &a, NULL), 0);
         ck_assert_str_eq(a, "x");
         ck_assert_int_eq(json_in_get_string(root, "i", &none, &diag), -EBADMSG);
         ck_assert_str_eq(diag.message, "\"i\" must be a string");
-        ck_assert_str_eq(none, "untouched");
+        ck_assert_str_eq(none, "");
 
         for (const char *const *key = (const char *const[]){ "e", "n", "missing", NULL }; *key;
              key++) {
+                none = "untouched";
                 ck_assert_int_eq(json_in_get_string(root, *key, &none, NULL), 0);
-                ck_assert_ptr_null(none);
+                ck_assert_str_eq(none, "");
                 ck_assert_int_eq(json_in_require_string(root, *key, &none, NULL), -EBADMSG);
         }
-        ck_assert_int_eq(json_in_get_any_string(root, "n", &any, NULL), 0);
-        ck_assert_str_eq(any, "");
 }
 END_TEST
 
