@@ -57,12 +57,11 @@ typedef struct Linker {
 } Linker;
 
 void start_order_done(StartOrder *order) {
-        FOREACH_IN_MAP_SAFE (Node, node, &order->nodes, node) {
+        FOREACH_IN_MAP (Node, node, &order->nodes, node) {
                 free(node->name);
                 free(node->edges);
-                free(node);
         }
-        hash_map_done(&order->nodes);
+        hash_map_free_all(&order->nodes);
         strlist_done(&order->named);
         *order = (StartOrder){ 0 };
 }

@@ -198,9 +198,7 @@ int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata) {
 
         secret_unpin(file);
         n_options = file->n_options;
-        r = add_names(file, fleet_section, &names);
-        if (r == 0)
-                r = add_names(file, container_section, &names);
+        r = secret_names(file, &names);
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
                 const char *name = names.items[i];
                 const uint64_t version = lookup(name, userdata);
