@@ -126,30 +126,27 @@ int address_watch(void) {
 /* An entry of the routing table. */
 typedef struct Route {
         char interface[IF_NAMESIZE];
-        bool is_default;
         unsigned flags, metric;
 } Route;
 
-/* Iface Destination Gateway Flags RefCnt Use Metric Mask ...; the heading does not match. */
+/* These two return false unless the line is a default route.
+ *
+ * Iface Destination Gateway Flags RefCnt Use Metric Mask ...; the heading does not match. */
 static bool parse_route(const char *line, Route *ret_route) {
         unsigned destination, mask;
 
-        if (sscanf(line, "%15s %x %*x %x %*d %*d %u %x", ret_route->interface, &destination,
-                   &ret_route->flags, &ret_route->metric, &mask) != 5)
-                return false;
-        ret_route->is_default = destination == 0 && mask == 0;
-        return true;
+        return sscanf(line, "%15s %x %*x %x %*d %*d %u %x", ret_route->interface, &destination,
+                      &ret_route->flags, &ret_route->metric, &mask) == 5 &&
+               destination == 0 && mask == 0;
 }
 
 /* Destination Length Source Length Gateway Metric RefCnt Use Flags Iface */
 static bool parse_route_v6(const char *line, Route *ret_route) {
         unsigned length, source_length;
 
-        if (sscanf(line, "%*32s %x %*32s %x %*32s %x %*x %*x %x %15s", &length, &source_length,
-                   &ret_route->metric, &ret_route->flags, ret_route->interface) != 5)
-                return false;
-        ret_route->is_default = length == 0 && source_length == 0;
-        return true;
+        return sscanf(line, "%*32s %x %*32s %x %*32s %x %*x %*x %x %15s", &length, &source_length,
+                      &ret_route->metric, &ret_route->flags, ret_route->interface) == 5 &&
+               length == 0 && source_length == 0;
 }
 
 char *default_route_interface(char *routes, int family) {
@@ -162,8 +159,8 @@ char *default_route_interface(char *routes, int family) {
              line = strtok_r(NULL, "\n", &position)) {
                 Route route;
 
-                if (!parse(line, &route) || !route.is_default || !(route.flags & RTF_UP) ||
-                    (route.flags & RTF_REJECT) || route.metric >= best_metric)
+                if (!parse(line, &route) || !(route.flags & RTF_UP) || (route.flags & RTF_REJECT) ||
+                    route.metric >= best_metric)
                         continue;
 
                 free(best);
