@@ -22,7 +22,6 @@
 #include "lib/store/store.h"
 
 enum {
-        VERBOSITY_MAX = 100,
         DAY_S = 86400,
         PREFIX_MAX_BYTES = 255, /* the registry allows 256, and adds a missing slash at the end */
 };
@@ -72,18 +71,13 @@ static int config_value_store(const char *text, void *target, Diag *diag) {
         return diag_set(diag, -EINVAL, "\"%s\" is none of auto, builtin and etcd", text);
 }
 
-/* uint16_t: 0 to 100. */
-static int config_value_verbosity(const char *text, void *target, Diag *diag) {
-        return read_uint16(text, 0, VERBOSITY_MAX, target, diag);
-}
-
 /* uint16_t: 1 to 65535. */
 static int config_value_page_size(const char *text, void *target, Diag *diag) {
         return read_uint16(text, 1, UINT16_MAX, target, diag);
 }
 
 /* uint16_t: 0 to 100. */
-static int config_value_generations(const char *text, void *target, Diag *diag) {
+static int config_value_up_to_100(const char *text, void *target, Diag *diag) {
         return read_uint16(text, 0, 100, target, diag);
 }
 
@@ -407,7 +401,7 @@ const ConfigKey config_keys[] = {
         { KEY("leave_timeout", leave_timeout_us, config_value_duration), .initial = "60s",
           .help = "How long systemctl stop fleet waits for other machines to start the units of\n"
                   "this one. Then it stops them here in any case. 0: do not wait." },
-        { KEY("backup_generations", backup_generations, config_value_generations), .initial = "5",
+        { KEY("backup_generations", backup_generations, config_value_up_to_100), .initial = "5",
           .help = "How many daily backups are kept in /var/lib/fleet/backups, up to 100, on a machine\n"
                   "with the built-in or the replicated store. With 0, none are made." },
         { KEY("keep_schedule", keep_schedule, config_value_bool), .needs_restart = true,
@@ -440,7 +434,7 @@ const ConfigKey config_keys[] = {
                   "up: a share of the machines, rounded and never less than 2, or a number of\n"
                   "them. 0: no unit ever moves without fleetctl evict; 100%: they always move. The\n"
                   "leader's value applies, so every machine of a cluster should have the same." },
-        { KEY("verbosity", verbosity, config_value_verbosity), .initial = "0",
+        { KEY("verbosity", verbosity, config_value_up_to_100), .initial = "0",
           .help = "Above 0, debug lines are logged." },
         { KEY("etcd_request_timeout", etcd_request_timeout, config_value_seconds), .initial = "2.5",
           .help = "After this many seconds without an answer, an ordinary request to etcd times\n"

@@ -95,15 +95,12 @@ int duration_parse(const char *text, uint64_t *ret_us) {
                 *ret_us = 0;
                 return 0;
         }
-        if (*text == '\0')
-                return -EINVAL;
-
-        while (*text) {
+        do {
                 int r = read_term(&text, &sum_ns);
 
                 if (r < 0)
                         return r;
-        }
+        } while (*text);
         if (is_negative && sum_ns > 0)
                 return -ERANGE;
 
