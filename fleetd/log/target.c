@@ -112,29 +112,23 @@ static bool stderr_write(const char *line, size_t n_bytes, uint64_t until_us) {
         return true;
 }
 
-/* A service with its own root directory may not reach the journal's socket. It still has the stream
- * that systemd opened as stderr, with the priority as a prefix (sd-daemon(3)). */
-static bool journal_write(int priority, const LogSubject *subject, const char *text,
-                          uint64_t until_us) {
-        char line[LOG_LINE_BYTES];
-        int r = journal_send(target.journal, priority, subject, text, until_us), n;
-
-        if (r == 0 || r == -EAGAIN)
-                return r == 0;
-
-        n = snprintf(line, sizeof(line), "<%d>%s\n", priority & LOG_PRIMASK, text);
-        return n > 0 && stderr_write(line, (size_t)n, until_us);
-}
-
 static bool target_write(int priority, const LogSubject *subject, const char *text,
                          uint64_t until_us, void *userdata) {
         char line[LOG_LINE_BYTES];
+        int r, n;
 
         (void)userdata;
-        if (target.journal)
-                return journal_write(priority, subject, text, until_us);
-        return stderr_write(line, log_format(line, sizeof(line), priority, subject, text),
-                            until_us);
+        if (!target.journal)
+                return stderr_write(line, log_format(line, sizeof(line), priority, subject, text),
+                                    until_us);
+        r = journal_send(target.journal, priority, subject, text, until_us);
+        if (r == 0 || r == -EAGAIN)
+                return r == 0;
+
+        /* A service with its own root directory may not reach the journal's socket. It still has the
+         * stream that systemd opened as stderr, with the priority as a prefix (sd-daemon(3)). */
+        n = snprintf(line, sizeof(line), "<%d>%s\n", priority & LOG_PRIMASK, text);
+        return n > 0 && stderr_write(line, (size_t)n, until_us);
 }
 
 void log_target_report_lost(void) {
