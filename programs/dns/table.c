@@ -11,7 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/base/system/file.h"
 
-enum { REWATCH_US = US_PER_S, WARNING_INTERVAL_US = 60 * US_PER_S };
+enum { REWATCH_US = US_PER_S };
 
 static TableName *find(const Table *table, const char *key) {
         return container_of_optional(hash_map_get(&table->names, key), TableName, node);
@@ -109,11 +109,10 @@ static TableName *add(Table *table, const char *key) {
 }
 
 static void warn_no_room(Table *table, const char *key) {
-        const uint64_t now_us = loop_now_us(table->loop);
+        unsigned n_dropped;
 
-        if (table->warned_us > 0 && now_us - table->warned_us < WARNING_INTERVAL_US)
+        if (!rate_limit_pass(&table->warnings, 1, loop_now_us(table->loop), &n_dropped))
                 return;
-        table->warned_us = now_us;
         log_line(
                 LOG_WARNING,
                 "No room for %s." ENDPOINT_DOMAIN

@@ -8,6 +8,7 @@
  * that holds its connections for weeks must still find it while the store is away, or after a boot. */
 
 #include "lib/base/collections/hash-map.h"
+#include "lib/base/log.h"
 #include "lib/host/files/directory-watch.h"
 #include "programs/dns/zone.h"
 
@@ -41,7 +42,7 @@ struct Table {
         DirectoryWatch watch;
         LoopTimer expiry;
         LoopTimer rewatch;  /* set while the answers cannot be watched */
-        uint64_t warned_us; /* when the log last said that the table is full; 0 = never */
+        RateLimit warnings; /* that the table is full */
 };
 
 /* Take over the names of the previous run, and follow the answers. */
