@@ -259,7 +259,7 @@ static int prepare(Setup *setup, Init *init, Diag *diag) {
 
 /* ---- the files */
 
-static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings, Diag *diag) {
+static int make_authorities(Setup *setup, Init *init, Diag *diag) {
         const AuthoritySettings changes = { .lifetime_s = { setup->options.lifetime_s,
                                                             setup->options.lifetime_s },
                                             .hosts = setup->options.names };
@@ -285,8 +285,8 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
                 return r;
 
         memcpy(init->pin, certificate.fingerprint, sizeof(init->pin));
-        *ret_has_new_settings = !before || !streq(before, after);
-        if (is_new || *ret_has_new_settings)
+        setup->must_certify |= !streq_optional(before, after);
+        if (is_new || !streq_optional(before, after))
                 setup_report(setup, "%s the authorities in %s", is_new ? "created" : "configured",
                              state_path(STATE_AUTHORITY).text);
         return 0;
@@ -294,8 +294,7 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
 
 static int make_keys(Setup *setup, Init *init, Diag *diag) {
         const StatePath keyring = state_path(STATE_SECRETS_KEY);
-        bool has_new_settings = false;
-        int r = make_authorities(setup, init, &has_new_settings, diag);
+        int r = make_authorities(setup, init, diag);
 
         r = r ?: keyring_create(keyring.text, diag);
         if (r < 0)
@@ -304,7 +303,7 @@ static int make_keys(Setup *setup, Init *init, Diag *diag) {
                 setup_report(setup, "created the key for secrets, %s; " KEYRING_COPY_ADVICE,
                              keyring.text);
         if (setup_credentials(setup, init->pin, &init->certificate) == CREDENTIALS_VALID &&
-            init->store != INIT_STORE_MOVED && init->store != INIT_STORE_NEW && !has_new_settings &&
+            init->store != INIT_STORE_MOVED && init->store != INIT_STORE_NEW &&
             !setup->must_certify && machine_certificate_names(init->address))
                 return 0;
         r = authority_certify_self(setup->identity.machine, init->address, &init->certificate,

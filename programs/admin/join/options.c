@@ -202,8 +202,6 @@ static int ask_for_token(SetupOptions *options, const char *command, Diag *diag)
 }
 
 int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *diag) {
-        const bool is_restore = streq(argv[0], "restore");
-
         *ret_options = (SetupOptions){ .timeout_us = (uint64_t)TIMEOUT_DEFAULT_S * US_PER_S,
                                        .token_ttl_s = TOKEN_TTL_DEFAULT_S };
         if (pki_token_hide(argv) < 0)
@@ -218,7 +216,7 @@ int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *
                 else if (streq(argv[0], "init") || ret_options->token || ret_options->backup ||
                          (streq(argv[0], "follow") && ret_options->authority))
                         r = diag_set(diag, -EINVAL, "there are too many arguments");
-                else if (is_restore)
+                else if (streq(argv[0], "restore"))
                         ret_options->backup = argv[i];
                 else if (ret_options->authority)
                         ret_options->token = argv[i];

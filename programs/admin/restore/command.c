@@ -127,12 +127,10 @@ static void read_own(Restore *restore) {
 }
 
 static int read_pin(const Contents *contents, char ret_pin[static PKI_DIGEST_BYTES]) {
-        _cleanup_(freep) char *certificate = NULL;
         PkiCertificate authority;
 
         if (!contents->files[FILE_MACHINES] || !contents->files[FILE_PEOPLE] ||
-            pki_authority_certificate(contents->files[FILE_MACHINES], &certificate) < 0 ||
-            pki_certificate_read(certificate, &authority) < 0)
+            pki_certificate_read(contents->files[FILE_MACHINES], &authority) < 0)
                 return -EBADMSG;
         memcpy(ret_pin, authority.fingerprint, PKI_DIGEST_BYTES);
         return 0;
