@@ -109,6 +109,10 @@ bool address_is_here(const char *text) {
         return find_source(text, NULL, true, source) && streq(source, text);
 }
 
+bool address_is_elsewhere(const char *text) {
+        return address_is_reachable(text) && !address_is_here(text);
+}
+
 int address_watch(void) {
         const struct sockaddr_nl groups = { .nl_family = AF_NETLINK,
                                             .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR };

@@ -35,6 +35,9 @@ OwnAddress address_choose(const AddressFacts *facts);
 /* Does this machine have this address, so that others can reach it there? */
 bool address_is_here(const char *text);
 
+/* Is it an address that others can reach, and that this machine does not have? */
+bool address_is_elsewhere(const char *text);
+
 /* The address from which this machine reaches `peer`, as the kernel chooses it; nothing is sent.
  * Returns false, and writes "", if there is no route or only the loopback. */
 bool address_towards(const char *peer, char ret_address[static ADDRESS_BYTES]);

@@ -182,8 +182,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .resolver_fault = host_resolver_fault(daemon->host),
                 .entry_faults = entry_faults(),
                 .etcdctl = etcdctl(daemon),
-                .lacks_address = address_is_reachable(daemon->config->public_ip) &&
-                                 !address_is_here(daemon->config->public_ip),
+                .lacks_address = address_is_elsewhere(daemon->config->public_ip),
                 .is_host_lost = !host_is_ready(daemon->host),
                 .n_units = agent_stats(daemon->agent).n_units,
                 .n_late = agent_count_late(daemon->agent),

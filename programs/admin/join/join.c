@@ -565,10 +565,8 @@ static int prepare_store(const Setup *setup, Join *join, Diag *diag) {
 /* Is the given address that of this machine's own authority? If not, the store may have been
  * restored at that address, or this machine is a clone whose certificate names the original. */
 static bool is_own_authority(const Join *join) {
-        const bool is_elsewhere = address_is_reachable(join->host) && !address_is_here(join->host);
-
         return authority_is_here() && machine_certificate_names(join->host) &&
-               !(is_elsewhere && join->credentials == CREDENTIALS_UNUSABLE);
+               !(address_is_elsewhere(join->host) && join->credentials == CREDENTIALS_UNUSABLE);
 }
 
 int command_join(Setup *setup, Diag *diag) {

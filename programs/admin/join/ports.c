@@ -138,8 +138,7 @@ static bool is_from_lost_address(const char *local, bool is_inbound) {
         return !is_inbound &&
                sscanf(local, "%8" SCNx32 "%8" SCNx32 "%8" SCNx32 "%8" SCNx32, &words[0], &words[1],
                       &words[2], &words[3]) == 4 &&
-               address_format(&address.any, text) && address_is_reachable(text) &&
-               !address_is_here(text);
+               address_format(&address.any, text) && address_is_elsewhere(text);
 }
 
 bool ports_has_dead_connection(void) {

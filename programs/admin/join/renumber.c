@@ -19,10 +19,6 @@
 
 enum { POLL_MS = 250, LISTEN_MAX_BYTES = 4096 };
 
-static bool is_gone(const char *host) {
-        return address_is_reachable(host) && !address_is_here(host);
-}
-
 /* Put `address` in place of the host of the first listener for other machines, if that is gone. */
 static int move_listener(Setup *setup, const char *key, char *const *items, size_t n_items,
                          const char *address) {
@@ -38,7 +34,7 @@ static int move_listener(Setup *setup, const char *key, char *const *items, size
                 if (!has_seen && serve_address_parse(item, &listener, NULL) == 0 &&
                     !listener.is_loopback) {
                         has_seen = true;
-                        has_moved = is_gone(listener.host);
+                        has_moved = address_is_elsewhere(listener.host);
                         moved = address_join_port(address, listener.port);
                         item = has_moved ? moved.text : item;
                 }
@@ -65,7 +61,7 @@ int renumber_prepare(Setup *setup, const char *address, Diag *diag) {
         const Config *config = &setup->config;
 
         setup->must_certify |= !shows_address(address);
-        if (!is_gone(address))
+        if (!address_is_elsewhere(address))
                 return move_listener(setup, "store_listen", config->store_listen.items,
                                      config->store_listen.n_items, address)
                                ?: move_listener(setup, "api_listen", &config->api_listen, 1,
@@ -159,7 +155,7 @@ int renumber_member(Setup *setup, const char *address, Diag *diag) {
                 address = former;
         url = etcd_url(address, ETCD_CLIENT_PORT);
         (void)cluster_record_load(&known, NULL);
-        if ((is_gone(address) && !*setup->options.address) ||
+        if ((address_is_elsewhere(address) && !*setup->options.address) ||
             (streq(address, former) && !lists_other_url(&known, &own)))
                 return replicate_resume(setup, address, diag);
         return move_member(setup, former, address, &own, diag);
