@@ -8,6 +8,7 @@
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/unit-name.h"
 
@@ -111,9 +112,9 @@ static int add_word(DomainClaims *claims, const char *word, const char *name,
 }
 
 int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag) {
+        _cleanup_(strlist_done) StrList words = { 0 };
         const EndpointPort *port;
         EndpointPorts ports;
-        size_t n_words = 0;
         int r;
 
         if (!domain_is_used(file))
@@ -128,22 +129,13 @@ int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *cla
                         diag, -EINVAL,
                         "Domain= needs the TCP port on which the unit serves HTTP: add a line such as Port=http:8080");
 
-        FOREACH_OPTION_IN_FORCE (option, file, "X-Fleet", "Domain") {
-                _cleanup_(freep) char *value = strdup(option->value);
-
-                r = value ? 0 : -ENOMEM;
-                for (char *rest = value, *word; r == 0 && (word = strsep(&rest, " \t\""));) {
-                        if (*word && ++n_words > DOMAINS_MAX)
-                                r = diag_set(diag, -EINVAL,
-                                             "Domain= has more than the maximum of %d names",
-                                             DOMAINS_MAX);
-                        else if (*word)
-                                r = add_word(claims, word, name, port, diag);
-                }
-                if (r < 0)
-                        return r;
-        }
-        return 0;
+        r = unit_read_words(file, "X-Fleet", "Domain", NULL, &words);
+        if (words.n_items > DOMAINS_MAX)
+                return diag_set(diag, -EINVAL, "Domain= has more than the maximum of %d names",
+                                DOMAINS_MAX);
+        for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                r = add_word(claims, words.items[i], name, port, diag);
+        return r;
 }
 
 int domain_check(const UnitFile *file, const char *name, Diag *diag) {

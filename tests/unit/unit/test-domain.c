@@ -20,7 +20,7 @@ static int read_claims(const char *name, const char *text, DomainClaims *claims,
 START_TEST(test_claims_and_their_targets) {
         /* The unit, its file, and DOMAIN>TARGET for each claim. */
         static const char *const rows[][3] = {
-                { "a.service", DOMAIN "Shop.Test/API/ \"b.test\"\nDomain=c.test/\n",
+                { "a.service", DOMAIN "Shop.Test/API/ \\\n \"b.test\"\nDomain=c.test/\n",
                   " shop.test/API>_http._tcp.a b.test>_http._tcp.a c.test>_http._tcp.a" },
                 { "a.service", DOMAIN "a.test\nDomain=\n", "" },
                 { "a.service", "[X-Fleet]\nPort=dns:53/udp web:81 82\nDomain=a.test\n",
