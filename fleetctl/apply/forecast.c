@@ -56,13 +56,6 @@ static void sample_done(Sample *sample) {
 
 /* --- choosing machines --- */
 
-static const Machine *find_machine(const Sample *sample, const char *id) {
-        if (!id)
-                return NULL;
-        return ARRAY_SEARCH(&(Machine){ .id = id }, sample->machines->machines,
-                            sample->machines->n_machines, sort_machines);
-}
-
 static void take(Sample *sample, const Machine *machine) {
         bool *is_taken = &sample->is_taken[machine - sample->machines->machines];
 
@@ -80,7 +73,7 @@ static void take_machine_of(Sample *sample, const char *name) {
 
         if (!unit)
                 return;
-        machine = find_machine(sample, unit->machine_id ?: reporter);
+        machine = page_find_machine(sample->machines, unit->machine_id ?: reporter);
         if (machine)
                 take(sample, machine);
 }
@@ -145,7 +138,7 @@ static int grow(Sample *sample, size_t n_first, size_t n_each) {
 
 /* A machine that is not listed is lost, and its units need others in any case. */
 static bool is_outside(const Sample *sample, const char *id) {
-        const Machine *machine = find_machine(sample, id);
+        const Machine *machine = page_find_machine(sample->machines, id);
 
         return machine && !sample->is_taken[machine - sample->machines->machines];
 }

@@ -189,9 +189,7 @@ static bool has_planned_set(const Change *change, const Unit *saved) {
 /* Does the unit still have the content and set that it had when the plan was made, or the planned ones
  * already? */
 static bool is_as_planned(const Intent *intent, const Change *change) {
-        const Unit wanted = { .name = change->name };
-        const Unit *saved = ARRAY_SEARCH(&wanted, intent->saved.units, intent->saved.n_units,
-                                         sort_units);
+        const Unit *saved = page_find_unit(&intent->saved, change->name);
 
         if (!saved)
                 return true;

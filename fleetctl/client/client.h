@@ -175,6 +175,10 @@ int sort_machines(const void *a, const void *b);
 int sort_units(const void *a, const void *b);
 int sort_states(const void *a, const void *b);
 
+/* Search a sorted page. Returns NULL if it has no such entry, or if `id` is NULL. */
+Unit *page_find_unit(const Page *page, const char *name);
+const Machine *page_find_machine(const Page *page, const char *id);
+
 /* Compare two UnitStates by their machines alone. */
 int sort_states_by_machine(const void *a, const void *b);
 

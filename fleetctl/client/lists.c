@@ -69,6 +69,16 @@ void sort_page(Page *page) {
         ARRAY_SORT(page->states, page->n_states, sort_states);
 }
 
+Unit *page_find_unit(const Page *page, const char *name) {
+        return ARRAY_SEARCH(&(Unit){ .name = name }, page->units, page->n_units, sort_units);
+}
+
+const Machine *page_find_machine(const Page *page, const char *id) {
+        const Machine key = { .id = id };
+
+        return id ? ARRAY_SEARCH(&key, page->machines, page->n_machines, sort_machines) : NULL;
+}
+
 int sort_states_by_machine(const void *a, const void *b) {
         return compare_text(((const UnitState *)a)->machine_id, ((const UnitState *)b)->machine_id);
 }
@@ -148,8 +158,7 @@ static void local_list(const Page *local, ListKind kind, const char *unit, Page 
 
 void local_get_units(const Page *local, const StrList *names, Unit *ret_units) {
         for (size_t i = 0; i < names->n_items; i++) {
-                const Unit *unit = ARRAY_SEARCH(&(Unit){ .name = names->items[i] }, local->units,
-                                                local->n_units, sort_units);
+                const Unit *unit = page_find_unit(local, names->items[i]);
 
                 if (unit)
                         must(schema_copy(&unit_schema, unit, &ret_units[i]));
@@ -274,8 +283,7 @@ static bool current_is_missing(const Page *units) {
 
 /* A copy on another machine than the unit's own says nothing about the unit. */
 static int take_state(Page *units, UnitState *state, Diag *diag) {
-        Unit *unit = ARRAY_SEARCH(&(Unit){ .name = state->name }, units->units, units->n_units,
-                                  sort_units);
+        Unit *unit = page_find_unit(units, state->name);
 
         if (!unit || !lacks_state(unit) || !streq_optional(unit->machine_id, state->machine_id))
                 return 0;

@@ -105,15 +105,12 @@ static int lacks_metadata(Client *client, const Requirements *wanted, const char
         _cleanup_(page_done) Page machines = { 0 };
         _cleanup_(metadata_done) Metadata merged = { 0 };
         const int r = machines_read_all(client, &machines, diag);
+        const Machine *machine = r < 0 ? NULL : page_find_machine(&machines, id);
 
-        if (r < 0)
+        if (!machine)
                 return r;
-        FOREACH_IN_ARRAY (const Machine, machine, machines.machines, machines.n_machines)
-                if (streq_optional(machine->id, id)) {
-                        must(metadata_merge(&machine->facts, &machine->metadata, &merged));
-                        return metadata_unmet_key(&merged, wanted) != NULL;
-                }
-        return 0;
+        must(metadata_merge(&machine->facts, &machine->metadata, &merged));
+        return metadata_unmet_key(&merged, wanted) != NULL;
 }
 
 /* Returns 1 if the earlier content does not fit the machine with the unit's data, 0, or a negative

@@ -27,9 +27,7 @@ void snapshot_done(Snapshot *snapshot) {
 }
 
 const Unit *snapshot_unit(const Snapshot *snapshot, const char *name) {
-        const Unit key = { .name = name };
-
-        return ARRAY_SEARCH(&key, snapshot->units.units, snapshot->units.n_units, sort_units);
+        return page_find_unit(&snapshot->units, name);
 }
 
 const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name) {

@@ -149,12 +149,10 @@ void resolved_drop_matches(Resolved *resolved, bool (*is_unwanted)(const char *n
 /* Moves the units out of the list. All are looked up before any is moved, because moving a unit
  * clears the name that the search compares. */
 static void take_listed(Resolved *resolved, Unit *ret_units) {
-        Page *listed = &resolved->listed;
         _cleanup_(freep) Unit **found = xcalloc(resolved->names.n_items, sizeof(*found));
 
         for (size_t i = 0; i < resolved->names.n_items; i++)
-                found[i] = ARRAY_SEARCH(&(Unit){ .name = resolved->names.items[i] }, listed->units,
-                                        listed->n_units, sort_units);
+                found[i] = page_find_unit(&resolved->listed, resolved->names.items[i]);
         for (size_t i = 0; i < resolved->names.n_items; i++)
                 if (found[i]) {
                         ret_units[i] = *found[i];

@@ -27,17 +27,9 @@ enum {
 
 /* --- columns --- */
 
-static const Machine *find_machine(const Page *machines, const char *machine_id) {
-        const Machine key = { .id = machine_id };
-
-        if (!machine_id)
-                return NULL;
-        return ARRAY_SEARCH(&key, machines->machines, machines->n_machines, sort_machines);
-}
-
 void listing_append_machine(Cell *cell, const char *machine_id) {
         const ListContext *context = cell->context;
-        const Machine *machine = find_machine(&context->machines, machine_id);
+        const Machine *machine = page_find_machine(&context->machines, machine_id);
 
         if (machine_id)
                 label_append(&cell->text, machine_id, machine ? machine->primary_ip : NULL,
@@ -50,8 +42,8 @@ void listing_append_place(Cell *cell, const void *row) {
 
 void listing_append_hostname(Cell *cell, const void *row) {
         const ListContext *context = cell->context;
-        const Machine *machine = find_machine(&context->machines,
-                                              ((const UnitState *)row)->machine_id);
+        const Machine *machine = page_find_machine(&context->machines,
+                                                   ((const UnitState *)row)->machine_id);
 
         cell_append(cell, machine ? machine_hostname(machine) : NULL);
 }

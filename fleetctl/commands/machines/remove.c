@@ -284,13 +284,10 @@ static int await_departure(Remove *self) {
                 _cleanup_(page_done) Page machines = { 0 };
                 int r = client_list(self->client, LIST_MACHINES, scope, &machines,
                                     &maintenance->diag);
-                bool is_member = r < 0;
 
                 if (r < 0 && !is_transient(r))
                         return r;
-                for (size_t i = 0; i < machines.n_machines; i++)
-                        is_member |= streq(machines.machines[i].id, self->id);
-                if (!is_member)
+                if (r == 0 && !page_find_machine(&machines, self->id))
                         return read_removal(self);
         } while (maintenance_pause(maintenance, &deadline));
         return diag_set(
