@@ -14,6 +14,7 @@
 #include "fleetctl/units/check.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -94,12 +95,6 @@ static void verify_services(const char *path, const Folder *folder, Report *repo
                 add_lines(text.data, &services, folder, report);
 }
 
-/* Are the two instances of one template? */
-static bool are_siblings(const char *a, const char *b) {
-        return strchr(a, '@') && strncmp(a, b, strcspn(a, "@") + 1) == 0 &&
-               streq(strrchr(a, '.'), strrchr(b, '.'));
-}
-
 /* Units may share a name in DNS on purpose, as in a change from a service to containers. */
 static void check_shared_names(const Folder *folder, StrList *ret_warnings) {
         _cleanup_(strlist_done) StrList seen = { 0 };
@@ -107,14 +102,18 @@ static void check_shared_names(const Folder *folder, StrList *ret_warnings) {
         for (size_t i = 0; i < folder->n_units; i++) {
                 const char *name = folder->units[i].name, *other = NULL;
                 EndpointLabels own, labels;
+                bool is_sibling = false;
 
-                if (!folder->units[i].file || !endpoint_has_ports(folder->units[i].file) ||
-                    !endpoint_labels(name, &own))
+                if (!endpoint_has_ports(folder->units[i].file) || !endpoint_labels(name, &own))
                         continue;
-                for (size_t k = 0; k < seen.n_items && !(other && are_siblings(name, other)); k++)
-                        if (endpoint_labels(seen.items[k], &labels) && streq(labels.name, own.name))
+                for (size_t k = 0; !is_sibling && k < seen.n_items; k++)
+                        if (endpoint_labels(seen.items[k], &labels) &&
+                            streq(labels.name, own.name)) {
                                 other = seen.items[k];
-                if (other && are_siblings(name, other))
+                                is_sibling = streq(service_name(name).text,
+                                                   service_name(other).text);
+                        }
+                if (is_sibling)
                         continue;
                 xstrlist_add(&seen, name);
                 if (other)
@@ -187,17 +186,14 @@ static void report_finding(Report *report, const char *path, const char *finding
 /* Loads the file of a unit: its own or, for an instance, that of the template beside it. */
 static int load(const char *name, const char *path, char **ret_path, UnitFile **ret_file,
                 Diag *diag) {
-        int r;
+        _cleanup_(freep) char *template = NULL;
+        int r = beside_read_unit(path, name, ret_file, diag);
 
-        *ret_path = xstrdup(path);
-
-        r = beside_read_unit(path, name, ret_file, diag);
-        if (r == SOURCE_E_NO_FILE && unit_name_is_instance(name)) {
-                free(TAKE(*ret_path));
-                r = unit_args_template_path(path, ret_path);
-                if (r == 0)
-                        r = beside_read_unit(*ret_path, name, ret_file, diag);
-        }
+        if (r == SOURCE_E_NO_FILE)
+                check_oom(unit_name_template(basename(path), &template));
+        *ret_path = template ? unit_args_path(path, template) : xstrdup(path);
+        if (template)
+                r = beside_read_unit(*ret_path, name, ret_file, diag);
         return r == SOURCE_E_NO_FILE ? diag_set(diag, -ENOENT, "there is no such file") : r;
 }
 

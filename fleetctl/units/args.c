@@ -48,12 +48,3 @@ int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths,
         }
         return 0;
 }
-
-int unit_args_template_path(const char *path, char **ret_path) {
-        _cleanup_(freep) char *name = NULL;
-        int r = unit_name_template(basename(path), &name);
-
-        if (r == 0)
-                *ret_path = unit_args_path(path, name);
-        return r;
-}

@@ -16,7 +16,3 @@ int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths,
 /* The path where the file of unit `name` would be if the user typed `word`: in the same directory.
  * The caller frees it. */
 char *unit_args_path(const char *word, const char *name);
-
-/* The path where the template for the instance at `path` would be: in the same directory. The
- * caller frees it. Returns 0, or -EINVAL if it is not an instance. */
-int unit_args_template_path(const char *path, char **ret_path);

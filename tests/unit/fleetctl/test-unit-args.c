@@ -29,20 +29,8 @@ START_TEST(test_names_and_paths) {
 }
 END_TEST
 
-/* The template is in the same folder as the instance. */
-START_TEST(test_template_path) {
-        _cleanup_(freep) char *path = NULL, *beside = NULL, *none = NULL;
-
-        ck_assert_int_eq(unit_args_template_path("a/web@1.service", &path), 0);
-        ck_assert_str_eq(path, "a/web@.service");
-        ck_assert_int_eq(unit_args_template_path("web@1.service", &beside), 0);
-        ck_assert_str_eq(beside, "web@.service");
-        ck_assert_int_eq(unit_args_template_path("web.service", &none), -EINVAL);
-}
-END_TEST
-
 int main(void) {
-        const TTest *const tests[] = { test_names_and_paths, test_template_path };
+        const TTest *const tests[] = { test_names_and_paths };
 
         return tests_run("unit-args", tests, ELEMENTSOF(tests));
 }

@@ -1133,6 +1133,7 @@ class Verify(CommandTest):
         self.file("d/web@.service", PLAIN)
         self.check("verify d/web@{1..2}", err="d/web@.service: seen\n" * 2, code=1, **env)
         self.check("verify x@1", err="x@.service: there is no such file\n", code=1, **env)
+        self.check("verify a@b/*.service", err="a@b/*.service: there is no such file\n", code=1, **env)
 
     def test_values_are_left_out(self):
         """In any place of a message, also of one that fleet does not know, and on the lines that follow it."""
