@@ -34,7 +34,7 @@ typedef struct Work {
         Found found;
         Snapshot snapshot; /* shows where the copies of global units are */
         Page neighbours;   /* all states of the machines that have several of the units */
-        Filter filter;
+        StrList machines;  /* what --machine means */
         Changes changes;
         size_t n_refused;
 } Work;
@@ -44,7 +44,7 @@ static void work_done(Work *work) {
         found_done(&work->found);
         snapshot_done(&work->snapshot);
         page_done(&work->neighbours);
-        filter_done(&work->filter);
+        strlist_done(&work->machines);
 }
 
 /* Adds a unit or, with `machine`, one copy of a global unit. */
@@ -80,7 +80,7 @@ static void add_copies(Work *work, size_t i) {
         }
 
         for (size_t k = 0; is_launched && k < n_states; k++)
-                if (filter_keeps_state(&work->filter, &states[k]))
+                if (machines_include(&work->machines, states[k].machine_id))
                         add_change(work, unit, states[k].machine_id);
         if (work->changes.n_items > n_before)
                 return;
@@ -101,7 +101,7 @@ static void add_unit(Work *work, size_t i) {
                 refuse(work, i, "in state inactive");
         else if (is_global && (options->machine || !options->no_block))
                 add_copies(work, i);
-        else if (!is_global && !filter_keeps_unit(&work->filter, unit))
+        else if (!is_global && !machines_include(&work->machines, unit->machine_id))
                 refuse(work, i, "on that machine: it is not there");
         else
                 add_change(work, unit, NULL);
@@ -173,16 +173,14 @@ static int restart_all(const Work *work) {
 static int run(Cli *cli) {
         _cleanup_(work_done) Work work = { .cli = cli };
         Diag diag = { 0 };
-        int r;
+        int r = filter_read_list("machine", cli->options.machine, &work.machines, &diag);
 
-        r = filter_init_units(&work.filter, &(Options){ .machine = cli->options.machine },
-                              &(StrList){ 0 }, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
 
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
-        r = machines_look_up(cli->client, &work.filter.machines, &diag);
+        r = machines_look_up(cli->client, &work.machines, &diag);
         if (r < 0)
                 return r == -ENXIO ? cli_fail_usage(cli, r, &diag)
                                    : cli_fail_because("Error restarting units", r, &diag);
