@@ -263,6 +263,8 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
                         return diag_set(diag, -ENOENT, "%s", candidate->why_not.message);
                 rollback_want(intent, unit,
                               candidate->former ? candidate->former->options : unit->options);
+                if (candidate->former && candidate->former->at_s < oldest_s)
+                        oldest_s = candidate->former->at_s;
         }
         if (n == 1 && unit_name_is_template(candidates->unit->name) &&
             intent->cluster.units.n_units > 1)
@@ -270,9 +272,6 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
                         stderr, "That is only the template; for its instances too, write '%.*s*'\n",
                         (int)name_family_bytes(candidates->unit->name), candidates->unit->name);
         print_destinations(candidates, n);
-        FOREACH_IN_ARRAY (const Candidate, candidate, candidates, n)
-                if (candidate->former && candidate->former->at_s < oldest_s)
-                        oldest_s = candidate->former->at_s;
         rollback_warn_of_restore(cli->client, oldest_s);
         return 0;
 }

@@ -4,6 +4,7 @@
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/client.h"
 #include "lib/base/collections/array.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -70,11 +71,9 @@ int client_select(Client *client, Selection selection, Page *units, Page *states
 /* A prefix also selects the template itself and instances of other types, and the 2.0.0 preview ignores
  * it. */
 static bool is_meant(const char *wanted, const char *name) {
-        _cleanup_(freep) char *template = NULL;
-
         if (!name || !unit_name_is_template(wanted))
                 return streq_optional(wanted, name);
-        return unit_name_template(name, &template) == 0 && streq(template, wanted);
+        return unit_name_is_instance(name) && streq(service_name(name).text, wanted);
 }
 
 static void keep_meant(Page *page, const char *unit, const char *machine) {

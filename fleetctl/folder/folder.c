@@ -55,14 +55,10 @@ void folder_sort(Folder *folder) {
         ARRAY_SORT(folder->units, folder->n_units, compare_units);
 }
 
-static FolderUnit *find_unit(const Folder *folder, const char *name) {
+FolderUnit *folder_find(const Folder *folder, const char *name) {
         const FolderUnit key = { .name = (char *)name };
 
         return ARRAY_SEARCH(&key, folder->units, folder->n_units, compare_units);
-}
-
-const FolderUnit *folder_find(const Folder *folder, const char *name) {
-        return find_unit(folder, name);
 }
 
 /* --- units with their drop-ins --- */
@@ -190,7 +186,7 @@ static const char *name_in_folder(const Builder *builder, const char *name, Quad
         const char *other_name;
 
         for (size_t i = 0; (other_name = quadlet_other_name(name, i, room)); i++)
-                if (find_unit(builder->folder, other_name) ||
+                if (folder_find(builder->folder, other_name) ||
                     is_possible(&builder->tree, other_name))
                         return other_name;
         return name;
@@ -205,9 +201,9 @@ void folder_load_activated(Folder *folder, const char *name, const UnitFile *fil
         must(unit_activates(file, name, &service));
         if (!service || unit_name_is_template(service))
                 return;
-        unit = find_unit(folder, service);
+        unit = folder_find(folder, service);
         for (size_t i = 0; !unit && (other_name = quadlet_other_name(service, i, &room)); i++)
-                unit = find_unit(folder, other_name);
+                unit = folder_find(folder, other_name);
         if (unit)
                 unit->desired = JOB_STATE_LOADED;
 }
@@ -229,7 +225,7 @@ static int add_activated(Builder *builder) {
                 if (!service || unit_name_is_template(service))
                         continue;
                 name = name_in_folder(builder, service, &room);
-                if (!find_unit(folder, name) && is_possible(&builder->tree, name))
+                if (!folder_find(folder, name) && is_possible(&builder->tree, name))
                         xstrlist_add_once(&missing, name);
         }
         for (size_t i = 0; r == 0 && i < missing.n_items; i++)
@@ -247,7 +243,8 @@ static void check_name_conflicts(Builder *builder, const FolderUnit *unit) {
         QuadletName room;
 
         for (size_t i = 0; (other_name = quadlet_other_name(unit->name, i, &room)); i++)
-                if (strcmp(unit->name, other_name) < 0 && find_unit(builder->folder, other_name)) {
+                if (strcmp(unit->name, other_name) < 0 &&
+                    folder_find(builder->folder, other_name)) {
                         faults_add(builder->faults, unit->path,
                                    "%s is the same service: rename one of them", other_name);
                         return;
@@ -260,7 +257,7 @@ static void check_name_conflicts(Builder *builder, const FolderUnit *unit) {
 static const char *apply_line(char *line, Folder *folder) {
         const char *name = strsep(&line, " \t");
         const JobState state = line ? job_state_from_string(text_trim(line)) : _JOB_STATE_INVALID;
-        FolderUnit *unit = find_unit(folder, name);
+        FolderUnit *unit = folder_find(folder, name);
 
         if (state < 0)
                 return "write a unit's name, and then inactive, loaded or launched";

@@ -54,7 +54,7 @@ int folder_read_with(const char *path, const StrList *files, const StrList *assi
 void folder_done(Folder *folder);
 
 /* The unit of this name, or NULL. */
-const FolderUnit *folder_find(const Folder *folder, const char *name);
+FolderUnit *folder_find(const Folder *folder, const char *name);
 
 /* Append a unit with a copy of this content; pointers to units become invalid. Call folder_sort()
  * after the last one. */

@@ -430,9 +430,8 @@ static void note_needed(Plan *plan, const PlanEntry *entry) {
 }
 
 static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(strlist_done) StrList findings = { 0 };
-        const UnitFile *file = entry->content ?: entry->current.options;
+        UnitFile *file = entry->content ?: entry->current.options;
         int r;
 
         if (!file)
@@ -448,8 +447,7 @@ static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
         for (size_t i = 0; i < findings.n_items; i++)
                 xstrlist_addf(&plan->spelling, "Unit %s: %s", entry->name, findings.items[i]);
 
-        must(requirements_new(&requirements, file, entry->name));
-        entry->is_global = requirements->global;
+        entry->is_global = found_is_global(&(Unit){ .name = entry->name, .options = file });
         note_needed(plan, entry);
         return 0;
 }

@@ -60,8 +60,6 @@ static void read_history(Client *client, const HistoryQuery *query, Evidence *ev
                 return;
         if (!all->warning)
                 all->warning = TAKE(page.warning);
-        if (page.n_events == 0)
-                return;
         for (size_t i = 0; i < page.n_events; i++)
                 *XARRAY_APPEND(all->events, all->n_events) = page.events[i];
         page.n_events = 0;

@@ -71,18 +71,15 @@ static int read_services(Client *client, const StrList *timers, StrList *service
         _cleanup_(freep) Unit *units = xcalloc(timers->n_items, sizeof(*units));
         int r = client_get_units(client, timers, units, diag);
 
-        if (r == -ENODATA)
-                r = 0;
         for (size_t i = 0; i < timers->n_items; i++) {
                 _cleanup_(freep) char *service = NULL;
 
-                if (r == 0 && units[i].options)
+                if (units[i].options)
                         must(unit_activates(units[i].options, timers->items[i], &service));
-                if (r == 0)
-                        xstrlist_add(services, service ?: "");
+                xstrlist_add(services, service ?: "");
                 unit_done(&units[i]);
         }
-        return r;
+        return r == -ENODATA ? 0 : r;
 }
 
 /* With RemainAfterExit=, systemd calls the timer running for as long as its service stays
