@@ -133,7 +133,7 @@ int plan_file_write(const Intent *intent, const char *path, Diag *diag) {
         return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path, strerror(-r)) : 0;
 }
 
-/* Turns a saved unit into a unit of the folder, and takes its content. */
+/* Turns a saved unit into a unit of the folder. */
 static int take_saved(Unit *unit, Folder *folder, StrList *ret_gone, Diag *diag) {
         const JobState desired = job_state_from_string(unit->desired_state ?: "");
         const bool is_gone = streq_optional(unit->desired_state, gone);
@@ -146,11 +146,8 @@ static int take_saved(Unit *unit, Folder *folder, StrList *ret_gone, Diag *diag)
         }
 
         take_sources(unit->options);
-        *XARRAY_APPEND(folder->units, folder->n_units) = (FolderUnit){ .name = xstrdup(unit->name),
-                                                                       .path = xstrdup(unit->name),
-                                                                       .file = TAKE(unit->options),
-                                                                       .desired = desired,
-                                                                       .keeps_set = !unit->set };
+        folder_add(folder, unit->name, unit->name, unit->options, desired);
+        folder->units[folder->n_units - 1].keeps_set = !unit->set;
         return 0;
 }
 
