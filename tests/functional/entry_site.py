@@ -13,6 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 NAME, VERSION, PORT = sys.argv[1:]
 WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"  # RFC 6455
 released = threading.Event()
+dropped = []
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -48,7 +49,12 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(f"{NAME} {VERSION}", 500 if VERSION == "sick" else 200)
 
     def do_POST(self):
-        self.answer(str(len(self.rfile.read(int(self.headers["Content-Length"])))))
+        n_bytes = len(self.rfile.read(int(self.headers["Content-Length"])))
+        if self.path == "/drop":
+            dropped.append(n_bytes)
+            self.close_connection = True
+        else:
+            self.answer(str(len(dropped) if self.path == "/dropped" else n_bytes))
 
     def log_message(self, *_):
         pass

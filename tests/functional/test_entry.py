@@ -67,7 +67,7 @@ class Serving(JoinedTest, EntryTest):
         for url, page in ("shop.test/api", "chat 1"), ("shop.test/api/x", "chat 1"), ("shop.test/apis", "shop 1"):
             self.assertEqual(self.entry.curl("https://" + url).ok(), page, url)
         self.assertEqual(self.entry.curl("https://shop.test/", "-H", "Host: SHOP.test.:443").ok(), "shop 1")
-        self.assertEqual(self.entry.curl("http://shop.test/a?b", "-w", "%{http_code} %{redirect_url}").ok(), "308 https://shop.test/a?b")
+        self.assertEqual(self.entry.curl("http://shop.test/a?b", "-H", "Host: shop.test:80", "-w", "%{http_code} %{redirect_url}").ok(), "308 https://shop.test/a?b")
         self.assertEqual([self.status("http://other.test/"), self.status("https://other.test/", "--insecure")], ["404", "404"])
         self.assertRegex(self.entry.fleetctl("list-endpoints").ok(), r"DOMAINS\nchat.* chat.test,shop.test/api\n".replace(" ", r"\s"))
         self.assertRegex(self.entry.fleetctl("why", "shop.service").ok(), r"Domain:? +https://shop.test\n")
@@ -80,6 +80,9 @@ class Serving(JoinedTest, EntryTest):
         self.assertEqual([line for line in headers if "forw" in line or "forged" in line], ["x-forwarded-for: " + OUTSIDE, "x-forwarded-proto: https"])
         (entry.folder / "upload").write_bytes(bytes(20_000_000))
         self.assertEqual(entry.curl("https://shop.test/", "--data-binary", f"@{entry.folder}/upload").ok(), "20000000")
+        self.assertEqual(self.status("https://shop.test/drop", "-d", "pay"), "502")
+        self.assertEqual(entry.curl("https://shop.test/dropped", "-d", "").ok(), "1", "the client was not told to repeat it")
+        self.assertEqual(self.status("https://shop.test/", "-H", "Cookie: " + "x" * 25_000), "200")
         with entry.spawn("curl", "-sN", "--max-time", "20", "-k", "-H", "Host: chat.test", f"https://{entry.door}/stream", stdout=subprocess.PIPE) as stream:
             self.assertEqual(stream.stdout.readline(), "first\n")
             entry.curl("https://chat.test/release").ok()
@@ -125,6 +128,7 @@ class Faults(EntryTest):
         self.check_bad_names()
         self.check_own_certificates()
         self.check_own_settings()
+        self.check_renamed_service()
 
         [(home, _)] = entry.processes_of("shop")
         other = first if home is second else second
@@ -189,6 +193,16 @@ class Faults(EntryTest):
         entry.apply(folder="entry").ok()
         wait_for(lambda: "x-own: yes" in entry.curl("https://shop.test/", "-i").out, what="the header is set")
         self.assertEqual(entry.processes_of("entry"), proxies)
+
+    def check_renamed_service(self):
+        """The new one is slower to start than a request is held."""
+        entry = self.entry
+        (entry.admin.root / "root/units/chat/chat.service").unlink()
+        entry.write("talk", 1, 8083, "Domain=chat.test", "[Service]", "ExecStartPre=sleep 15", folder="chat")
+        with entry.visitors(RATE, "chat.test") as outcome:
+            entry.fleetctl("apply", "--prune=all", "chat").ok()
+            entry.wait_for_page("https://chat.test/", "talk 1")
+        self.assertEqual(outcome["failures"], [])
 
 
 class Outages(JoinedTest, EntryTest):

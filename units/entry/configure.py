@@ -8,14 +8,14 @@ import re
 import socket
 import sys
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from pathlib import Path
 
 from common import (ACCOUNT, ORDERED, OWN, PROXY, STATE, Certificate, Failure, Secret, State, decrypt, find_own, hosts_of, is_valid, read_certificate,
                     replace_file, report_faults, run, thumbprint)
 
 FILES = Path("/run/fleet/files/entry.service")
-ROUTE = b"    use_backend %[var(txn.backend)]"
+ROUTE = b"    use_backend once unless METH_GET\n    use_backend %[var(txn.backend)]"
 SECTION = re.compile(rb"^[ \t]*(global|defaults|frontend|backend|listen|userlist|cache|peers|resolvers|ring|http-errors|mailers)\b", re.MULTILINE)
 DECRYPTED = PROXY / "decrypted"
 SERVERS_MIN = 8  # HAProxy needs a slot for each endpoint of a service, also for those that are yet to come
@@ -87,12 +87,20 @@ def has_ipv6() -> bool:
     return True
 
 
-def print_backend(target: str, n_units: int) -> str:
-    n_servers = max(SERVERS_MIN, 1 << n_units.bit_length())
-    return (f"backend {target} from services\n"
-            "    http-request disable-l7-retry unless METH_GET\n"
-            f"    server-template endpoint {n_servers} {target}.fleet.internal check observe layer4\n"
-            "    server hold abns@fleet-entry-hold backup\n")
+def find_routes(state: State) -> dict[str, str]:
+    """Return the backend for each prefix of host and path. Its name lists its targets: two, while a domain moves from one service to another."""
+    targets = defaultdict(set)
+    for claim in state["domains"]:
+        targets[claim["domain"] + "/"].add(claim["target"])
+    return {prefix: ":".join(sorted(names)) for prefix, names in targets.items()}
+
+
+def print_backend(name: str, n_units: Counter[str]) -> str:
+    text = f"backend {name} from services\n    http-request disable-l7-retry unless METH_GET\n"
+    for number, target in enumerate(name.split(":")):
+        n_servers = max(SERVERS_MIN, 1 << n_units[target].bit_length())
+        text += f"    server-template endpoint{number}- {n_servers} {target}.fleet.internal check observe layer4\n"
+    return text + "    server hold abns@fleet-entry-hold backup\n"
 
 
 def split_frontend(local: bytes) -> tuple[bytes, bytes]:
@@ -111,7 +119,8 @@ def print_config(state: State, digest: str, faults: list[str]) -> bytes:
     fixed = (FILES / "haproxy.cfg").read_bytes()
     local = (FILES / "local.cfg").read_bytes().replace(codecs.BOM_UTF8, b"").replace(b"\r\n", b"\n")
     before, after = split_frontend(local)
-    return b"\n".join([head.encode(), fixed, before, ROUTE, after, *(print_backend(*item).encode() for item in sorted(units.items()))])
+    backends = (print_backend(name, units).encode() for name in sorted(set(find_routes(state).values())))
+    return b"\n".join([head.encode(), fixed, before, ROUTE, after, *backends])
 
 
 def write_lines(name: str, lines: list[str]) -> None:
@@ -124,7 +133,7 @@ def main() -> None:
     state["domains"] = list(filter(is_valid, state["domains"]))
     DECRYPTED.mkdir(exist_ok=True)
 
-    routes = {claim["domain"] + "/": claim["target"] for claim in state["domains"]}
+    routes = find_routes(state)
     write_lines("routes", [f"{prefix} {routes[prefix]}" for prefix in sorted(routes, reverse=True)])
     write_lines("hosts", hosts_of(state))
     write_lines("certificates", list(map(str, list_certificates(state, faults))))

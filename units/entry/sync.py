@@ -45,7 +45,7 @@ def find_unreachable() -> list[str]:
     lines = (ask_proxy("show servers state") or "").splitlines()[1:]
     columns = lines[0].lstrip("# ").split() if lines else []
     servers = (dict(zip(columns, line.split())) for line in lines[1:] if line)
-    return [f"it cannot reach {server['srv_addr']} port {server['srv_port']}, an endpoint of {server['be_name'].rpartition('.')[2]}; "
+    return [f"it cannot reach {server['srv_addr']} port {server['srv_port']}, an endpoint of {server['srvrecord'].split('.')[-3]}; "
             "open that port for this machine in the firewalls between them"
             for server in servers if (server["srv_op_state"], server["srv_check_result"]) == FAILS_CHECK and server["srv_addr"] != "-"]
 
