@@ -15,7 +15,7 @@ from common import (ACCOUNT, ORDERED, OWN, PROXY, STATE, Certificate, Failure, S
                     replace_file, report_faults, run, thumbprint)
 
 FILES = Path("/run/fleet/files/entry.service")
-ROUTE = b"    use_backend once unless METH_GET\n    use_backend %[var(txn.backend)]"
+ROUTE = b"    use_backend %[base,concat(/),map_beg(/run/fleet-entry-proxy/routes)] if METH_GET\n    default_backend inner"
 SECTION = re.compile(rb"^[ \t]*(global|defaults|frontend|backend|listen|userlist|cache|peers|resolvers|ring|http-errors|mailers)\b", re.MULTILINE)
 DECRYPTED = PROXY / "decrypted"
 SERVERS_MIN = 8  # HAProxy needs a slot for each endpoint of a service, also for those that are yet to come
@@ -35,12 +35,14 @@ def path_of(name: str, secret: Secret) -> Path:
 
 
 def unpack(name: str, secret: Secret) -> Certificate:
-    """Decrypt and read a certificate, unless an earlier run has."""
+    """Decrypt, read and check a certificate, unless an earlier run has."""
     path = path_of(name, secret)
     facts = path.with_suffix(".json")
     if not facts.exists():
         replace_file(path, decrypt(name, secret).replace(codecs.BOM_UTF8, b""))
-        replace_file(facts, json.dumps(read_certificate(path)).encode())
+        certificate = read_certificate(path)
+        run("haproxy", "-c", "-f", "/dev/stdin", stdin=f"frontend check\n    bind :443 ssl crt {path}\n".encode())
+        replace_file(facts, json.dumps(certificate).encode())
     return Certificate(*json.loads(facts.read_bytes()))
 
 
@@ -96,7 +98,7 @@ def find_routes(state: State) -> dict[str, str]:
 
 
 def print_backend(name: str, n_units: Counter[str]) -> str:
-    text = f"backend {name} from services\n    http-request disable-l7-retry unless METH_GET\n"
+    text = f"backend {name} from services\n"
     for number, target in enumerate(name.split(":")):
         n_servers = max(SERVERS_MIN, 1 << n_units[target].bit_length())
         text += f"    server-template endpoint{number}- {n_servers} {target}.fleet.internal check observe layer4\n"
@@ -114,8 +116,10 @@ def print_config(state: State, digest: str, faults: list[str]) -> bytes:
     # A service counts once for each of its units, whatever the number of its domains.
     units = Counter(target for target, _ in {(claim["target"], claim["unit"]) for claim in state["domains"]})
     head = f"global\n    description {digest}\n    setenv ENTRY_THUMBPRINT {find_thumbprint(state, faults)}\n"
-    if has_ipv6():
-        head += "    setenv ENTRY_IPV6 1\n"
+    head += f"    presetenv ENTRY_CERTIFICATES {PROXY}/certificates\n"
+    # With one `bind` for both kinds of address, HAProxy loads each certificate once.
+    for name, port in ("HTTP", 80), ("HTTPS", 443):
+        head += f"    setenv ENTRY_{name} 0.0.0.0:{port}" + (f",[::]:{port}\n" if has_ipv6() else "\n")
     fixed = (FILES / "haproxy.cfg").read_bytes()
     local = (FILES / "local.cfg").read_bytes().replace(codecs.BOM_UTF8, b"").replace(b"\r\n", b"\n")
     before, after = split_frontend(local)
@@ -139,7 +143,9 @@ def main() -> None:
     write_lines("certificates", list(map(str, list_certificates(state, faults))))
     replace_file(PROXY / "haproxy.cfg", print_config(state, digest, faults))
     report_faults(PROXY, faults)
-    run("haproxy", "-c", "-f", str(PROXY / "haproxy.cfg"))
+    # Each certificate has been checked. Loading hundreds once more would double the time of a reload.
+    write_lines("default-only", [str(make_default())])
+    run("env", f"ENTRY_CERTIFICATES={PROXY}/default-only", "haproxy", "-c", "-f", str(PROXY / "haproxy.cfg"))
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ from common import PROXY, STATE, Failure, Secret, State, replace_file, report_fa
 
 LOOK_S = 5  # between looks at the proxy while nothing changes
 RELOAD_S = 1  # the least time between reloads, each of which leaves a process until its connections have ended
+LOAD_S = 20  # the longest wait for HAProxy to load a configuration; 500 certificates take it a second or two
 FAILS_CHECK = ("0", "2")  # srv_op_state and srv_check_result of such a server
 
 
@@ -65,6 +66,13 @@ def save(state: State) -> str:
     return hashlib.sha256(text).hexdigest()
 
 
+def await_loaded(digest: str) -> None:
+    """Until then the former process answers, and another reload would only begin the work again."""
+    deadline = time.monotonic() + LOAD_S
+    while digest not in (ask_proxy("show info") or "") and time.monotonic() < deadline:
+        time.sleep(0.1)
+
+
 def update_proxy(digest: Optional[str]) -> tuple[list[str], bool]:
     """Return the faults, and whether the proxy was reloaded. HAProxy may miss a reload that comes during another, so it is asked what it has."""
     info = ask_proxy("show info")
@@ -75,6 +83,7 @@ def update_proxy(digest: Optional[str]) -> tuple[list[str], bool]:
             run("systemctl", "reload", "entry.service")
         except Failure:
             return ["HAProxy refuses its new configuration, and keeps the former one; see `fleetctl journal entry.service`"], False
+        await_loaded(digest)
         return [], True
     return (PROXY / "faults").read_text(errors="replace").splitlines() + find_unreachable(), False
 
