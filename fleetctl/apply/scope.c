@@ -25,7 +25,7 @@ enum { ROUNDS_MAX = 64 };
 typedef struct Scope {
         Client *client;
         const Folder *folder;
-        const char *set; /* or NULL */
+        const char *set; /* name of a set whose units are read too; may be NULL or empty */
         Snapshot *snapshot;
         Diag *diag;
         StrList wanted;   /* prefixes for the next round */

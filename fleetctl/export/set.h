@@ -8,7 +8,7 @@
 
 enum {
         _EXPORT_E_OK,
-        EXPORT_E_NO_FORM, /* no file in a folder gives this unit */
+        EXPORT_E_NO_FORM, /* the unit cannot be written as a file that apply reads back unchanged */
 };
 
 /* What all units of an export share. */

@@ -148,7 +148,7 @@ struct Step {
         bool keeps_running; /* change_keeps_running(), if the policy allows */
         bool is_staged;     /* it is new, and only loaded until its turn comes */
         bool is_beginning;  /* its change is to go into the request that is being made */
-        bool has_ties;      /* other steps are tied to it, and may begin with it */
+        bool has_ties; /* later steps on its machine may share its request (Dependency.is_tied) */
         bool has_running_users; /* units of other steps need it, and are up */
         bool went_along;        /* it began together with a step that it is tied to */
         bool is_visited;        /* scratch of a search */

@@ -29,8 +29,8 @@ int pki_channel_new(PkiChannel **ret_channel, const PkiSide *side, int fd);
 PkiChannel *pki_channel_free(PkiChannel *channel);
 DEFINE_CLEANUP(PkiChannel, pki_channel_free)
 
-/* Send or receive a message, after the handshake. They return 0 when done; POLLIN or POLLOUT to be
- * called again when the socket is ready; -ENOKEY if the server does not have the pinned key;
+/* Send or receive a message; the first call also does the handshake. They return 0 when done; POLLIN
+ * or POLLOUT to be called again when the socket is ready; -ENOKEY if the server lacks the pinned key;
  * -EPROTO if the peer does not speak TLS 1.3; -ECONNRESET; or an error of pki_message_feed(). */
 int pki_channel_send(PkiChannel *channel, const PkiMessage *message);
 int pki_channel_receive(PkiChannel *channel, PkiMessage *message, size_t max_bytes);

@@ -63,9 +63,9 @@ void systemd_slices_bind(SystemdOp *op, const UnitFile *file) {
         SystemdUnit *unit = systemd_op_unit(op);
         bool is_fixed, has_one;
 
-        /* A unit that is new to this daemon may still have the drop-in, if its file had vanished. */
         if (!unit || !host->link_directory || !sub_slice_applies(unit->base.unit.name))
                 return;
+        /* Check the disk: the drop-in may be left over from a unit whose unit file had vanished. */
         unit->has_sub_slice = sub_slice_is_joined(host->link_directory, unit->base.unit.name);
         if (!is_concerned(host, unit))
                 return;

@@ -30,7 +30,7 @@ typedef enum ReleaseOutcome {
 /* "in progress", "canary" and so on. Static. */
 const char *release_outcome_to_string(ReleaseOutcome outcome);
 
-/* Does the same command continue it? */
+/* Would running the same apply or rollback again resume this update? */
 static inline bool release_is_unfinished(ReleaseOutcome outcome) {
         return outcome <= RELEASE_INTERRUPTED;
 }

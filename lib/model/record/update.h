@@ -109,9 +109,9 @@ DECLARE_ENTITY(UpdateList, update_list)
 
 /* What an update is to do. It holds no value of a secret, and attached files by their hashes. */
 typedef struct UpdateDescription {
-        /* Sorted by name. Each has its content and its desired state afterwards, and in `replaces` and
-         * `generation` what it was before. A unit without `options` has those of the unit before it. A
-         * unit without `desired_state` is pruned. */
+        /* Sorted by name. `options` and `desired_state` are the new values; `replaces` and `generation`
+         * are the old content's hash and the old generation. Without `options`, a unit has the same
+         * content as the previous array element. Without `desired_state`, it is pruned. */
         Unit *units;
         size_t n_units;
         StrList flags;      /* of the command, as on a command line */
