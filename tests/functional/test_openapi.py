@@ -67,7 +67,7 @@ class OpenApi(JoinedTest):
         return reply
 
     def use_units(self):
-        web = {"desiredState": "launched", "set": "site", "options": options_of(service() + "[X-Fleet]\nPort=http:8080\n")}
+        web = {"desiredState": "launched", "set": "site", "options": options_of(service() + "[X-Fleet]\nPort=http:8080\nDomain=web.test\n")}
         failing = {"name": "bad.service", "desiredState": "launched", "options": options_of("[Service]\nType=exec\nExecStart=/none\n")}
         self.ask("PUT", "/units/web.service", web)
         self.ask("POST", "/units", {"units": [failing]})
@@ -78,7 +78,7 @@ class OpenApi(JoinedTest):
         self.ask("PUT", "/sets/site", {"changed": [{"former": FILE_HASH, "unit": "web.service"}], "created": ["bad.service"]})
         self.ask("PUT", "/releases/site", {"serial": 1, "to": 1, "outcome": "complete", "releases": [{"number": 1, "outcome": "complete"}]})
         for target in ("units?sets=true&generations=true", "units/bad.service", "state", "state?order=machine&terse=true&current=true", "state/bad.service",
-                       "versions/web.service", "sets/site", f"files/{FILE_HASH}", "endpoints?format=prometheus", "events?back=1000&list=true",
+                       "versions/web.service", "sets/site", f"files/{FILE_HASH}", "endpoints?format=prometheus", "domains", "events?back=1000&list=true",
                        "history", "releases/site", "services", "selection?unitPrefix=web.&set=site&globals=true",
                        "journal?units=web.service&lines=3", "status?units=web.service", "local/units", "local/memory", "memory", "doctor", "backup"):
             self.ask("GET", "/" + target)
@@ -119,7 +119,7 @@ class OpenApi(JoinedTest):
         self.ask("POST", "/redemptions", {"fingerprint": FINGERPRINT, "hash": HASH, "kind": "person", "token": "0123"})
         self.ask("POST", "/renewals", {"fingerprint": FINGERPRINT, "kind": "person", "name": "anna"})
         self.ask("PUT", "/users/anna", {"role": "operate"})
-        for target in ("secrets", "tokens", "keys", "whoami"):
+        for target in ("secrets", f"secrets/pw?version={first}", "tokens", "keys", "whoami"):
             self.ask("GET", "/" + target)
         self.ask("POST", "/revocations", {"person": "anna"})
         self.ask("DELETE", "/tokens/0123")

@@ -6,9 +6,10 @@
 #include "lib/unit/options/domain.h"
 #include "tests/unit/fault.h"
 
-#define DOMAIN "[X-Fleet]\nPort=80\nDomain="
-#define TEN    "abcdefghij"
-#define SIXTY  TEN TEN TEN TEN TEN TEN
+#define DOMAIN          "[X-Fleet]\nPort=80\nDomain="
+#define TEN             "abcdefghij"
+#define TEN_TIMES(text) text text text text text text text text text text
+#define SIXTY           TEN TEN TEN TEN TEN TEN
 
 static int read_claims(const char *name, const char *text, DomainClaims *claims, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -61,6 +62,7 @@ START_TEST(test_invalid_domains_are_explained) {
                 { DOMAIN "a.test/a#b\n", "a path has at most" },
                 { DOMAIN "a.test//a\n", "a path has at most" },
                 { DOMAIN "a.test/" SIXTY SIXTY SIXTY SIXTY "\n", "a path has at most" },
+                { DOMAIN TEN_TIMES(TEN_TIMES("a ")) "b\n", "more than the maximum of 100" },
                 { "[X-Fleet]\nDomain=a.test\n", "needs the TCP port" },
                 { "[X-Fleet]\nPort=53/udp\nDomain=a.test\n", "needs the TCP port" },
         };
