@@ -26,6 +26,7 @@
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/unit/active-state.h"
+#include "lib/unit/options/domain.h"
 #include "lib/unit/sandbox.h"
 
 enum {
@@ -68,6 +69,7 @@ typedef struct Announcement {
         char hash[UNIT_HASH_BYTES]; /* of the file that `ports` are from */
         EndpointPorts ports;        /* `address` is also that of a container */
         const char *own_network;    /* static; see sandbox_own_network() */
+        bool has_domain;
         Reach reach;
         unsigned n_polls; /* since the unit last changed */
         char *reason;     /* owned; of `reach`, or NULL */
@@ -150,8 +152,8 @@ static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint
         return true;
 }
 
-static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports,
-                      const char **ret_own_network) {
+static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports, const char **ret_own_network,
+                      bool *ret_has_domain) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         Diag diag;
         int r = agent_unit_read(unit, &file);
@@ -160,6 +162,7 @@ static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports,
         if (r < 0 || !endpoint_has_ports(file))
                 return r == -ENOMEM || r == -EMFILE || r == -ENFILE ? r : 0;
         *ret_own_network = sandbox_own_network(file);
+        *ret_has_domain = domain_is_used(file);
         r = endpoint_check(file, unit->name, &diag);
         if (r != -EINVAL)
                 return r < 0 ? r : endpoint_ports_read(file, unit->name, ret_ports, NULL);
@@ -288,6 +291,7 @@ static Announcement *announcement_new(AgentUnit *unit) {
 static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         Announcement *announcement = announcement_of(unit);
         const char *own_network = NULL;
+        bool has_domain = false;
         EndpointPorts ports;
         int r;
 
@@ -300,7 +304,7 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
                 return;
         }
 
-        r = read_ports(unit, &ports, &own_network);
+        r = read_ports(unit, &ports, &own_network, &has_domain);
         if (!announcement && r == 0 && ports.n_items == 0)
                 return;
         announcement = announcement ?: announcement_new(unit);
@@ -313,6 +317,7 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
                 announcement->ports = ports;
                 memcpy(announcement->hash, host_unit->hash, sizeof(announcement->hash));
                 announcement->own_network = own_network;
+                announcement->has_domain = has_domain;
                 read_address(announcement);
                 poll_ports(announcement);
         }
@@ -378,13 +383,16 @@ static void on_counted(RegistryRead *read, int status, const RegistryPage *page)
         agent_mark_state(announcement->unit);
 }
 
-/* Returns whether on_counted() will run. */
+/* Returns whether on_counted() will run. A unit with a domain is withdrawn even if it is the last:
+ * the entry then holds its requests, which a process that stops would drop. */
 static bool count_endpoints(Announcement *announcement) {
         EndpointLabels labels;
         const RegistryRange range = { .key = { RECORD_ENDPOINT, .dns_name = labels.name },
                                       .limit = 2,
                                       .keys_only = true };
 
+        if (announcement->has_domain)
+                return false;
         (void)endpoint_labels(announcement->unit->name, &labels);
         return registry_read_is_pending(&announcement->read) ||
                registry_read(announcement->unit->agent->registry, &announcement->read, &range,

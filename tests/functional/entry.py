@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 from harness import LAB, TOP, wait_for
@@ -27,9 +28,24 @@ HealthCheck=http /healthz
 
 def make_certificate(path, *names, days=30):
     """Write a self-signed certificate, with its key, for names like DNS:a.test."""
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", path, "-out", path, "-days", str(days),
-                    "-subj", "/CN=own", "-addext", "subjectAltName=" + ",".join(names)], check=True, capture_output=True)
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", path, "-out", path,
+                    "-days", str(days), "-subj", "/CN=own", "-addext", "subjectAltName=" + ",".join(names)], check=True, capture_output=True)
     return path.read_text()
+
+
+def make_brief_certificate(path, name, begins, expires):
+    """The same for one host, with its validity in seconds since the epoch. Only `openssl ca` takes such dates."""
+    folder = path.parent
+    (folder / "index").write_text("")
+    (folder / "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\nrand_serial=yes\nnew_certs_dir=.\npolicy=any\ncopy_extensions=copy\n"
+                                   "default_md=sha256\n[any]\ncommonName=supplied\n")
+    dates = [time.strftime("%Y%m%d%H%M%SZ", time.gmtime(moment)) for moment in (begins, expires)]
+    for command in (["req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "brief.key", "-out", "brief.csr", "-subj", "/CN=brief",
+                     "-addext", "subjectAltName=DNS:" + name],
+                    ["ca", "-batch", "-notext", "-config", "ca.cnf", "-selfsign", "-keyfile", "brief.key", "-in", "brief.csr", "-out", path,
+                     "-startdate", dates[0], "-enddate", dates[1]]):
+        subprocess.run(["openssl", *command], cwd=folder, check=True, capture_output=True)
+    return (folder / "brief.key").read_text() + path.read_text()
 
 
 class Entry:
@@ -137,7 +153,8 @@ class Entry:
     def visitors(self, rate, host, *socket_hosts):
         """The dictionary gets the outcomes of tests/soak/visitors at the end."""
         outcome = {}
-        with self.spawn(TOP / "tests/soak/visitors", self.door, self.authority, rate, host, *socket_hosts, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as one:
+        command = TOP / "tests/soak/visitors", self.door, self.authority, rate, host, *socket_hosts
+        with self.spawn(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as one:
             one.stdout.readline()
             try:
                 yield outcome

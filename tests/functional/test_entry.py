@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import time
 
-from entry import FOLDER, OUTSIDE, Entry, make_certificate
+from entry import FOLDER, OUTSIDE, Entry, make_brief_certificate, make_certificate
 from harness import PREFIX, TOP, ClusterTest, let_pass, needs_etcd, wait_for
 from joined import JoinedTest
 
@@ -67,7 +67,8 @@ class Serving(JoinedTest, EntryTest):
         for url, page in ("shop.test/api", "chat 1"), ("shop.test/api/x", "chat 1"), ("shop.test/apis", "shop 1"):
             self.assertEqual(self.entry.curl("https://" + url).ok(), page, url)
         self.assertEqual(self.entry.curl("https://shop.test/", "-H", "Host: SHOP.test.:443").ok(), "shop 1")
-        self.assertEqual(self.entry.curl("http://shop.test/a?b", "-H", "Host: shop.test:80", "-w", "%{http_code} %{redirect_url}").ok(), "308 https://shop.test/a?b")
+        redirect = self.entry.curl("http://shop.test/a?b", "-H", "Host: shop.test:80", "-w", "%{http_code} %{redirect_url}").ok()
+        self.assertEqual(redirect, "308 https://shop.test/a?b")
         self.assertEqual([self.status("http://other.test/"), self.status("https://other.test/", "--insecure")], ["404", "404"])
         self.assertRegex(self.entry.fleetctl("list-endpoints").ok(), r"DOMAINS\nchat.* chat.test,shop.test/api\n".replace(" ", r"\s"))
         self.assertRegex(self.entry.fleetctl("why", "shop.service").ok(), r"Domain:? +https://shop.test\n")
@@ -77,7 +78,7 @@ class Serving(JoinedTest, EntryTest):
         self.assertEqual(entry.curl("https://shop.test/", "-w", " %{http_version}").ok(), "shop 1 2")
         forged = [word for name in ("X-Forwarded-For", "x_forwarded-for", "X-Forwarded-Proto", "Forwarded", "X-Real-IP") for word in ("-H", name + ": forged")]
         headers = json.loads(entry.curl("https://shop.test/headers", *forged).ok())
-        self.assertEqual([line for line in headers if "forw" in line or "forged" in line], ["x-forwarded-for: " + OUTSIDE, "x-forwarded-proto: https"])
+        self.assertCountEqual([line for line in headers if "forw" in line or "forged" in line], ["x-forwarded-for: " + OUTSIDE, "x-forwarded-proto: https"])
         (entry.folder / "upload").write_bytes(bytes(20_000_000))
         self.assertEqual(entry.curl("https://shop.test/", "--data-binary", f"@{entry.folder}/upload").ok(), "20000000")
         self.assertEqual(self.status("https://shop.test/drop", "-d", "pay"), "502")
@@ -127,6 +128,7 @@ class Faults(EntryTest):
         wait_for(lambda: entry.fleetctl("doctor").rc == 0, 20, "doctor finds nothing")
         self.check_bad_names()
         self.check_own_certificates()
+        self.check_validity()
         self.check_own_settings()
         self.check_renamed_service()
 
@@ -146,6 +148,12 @@ class Faults(EntryTest):
         began = time.monotonic()
         self.assertEqual(self.status("https://shop.test/"), "503")
         self.assertGreater(time.monotonic() - began, 9, "the request was held")
+
+        with entry.spawn("curl", "-sk", "--max-time", "20", "-H", "Host: shop.test", f"https://{entry.door}/", stdout=subprocess.PIPE) as held:
+            wait_for(lambda: "@fleet-entry-hold" in second.exec("ss", "-Hx", "state", "established").out, what="the request is held")
+            second.exec("systemctl", "reload", "entry.service").ok()
+            entry.fleetctl("start", "shop.service").ok()
+            self.assertEqual(held.stdout.read(), "shop 1", "it is answered after a reload")
 
     def check_bad_names(self):
         """One name leads nowhere, one is refused by the authority, and one record was not written by the API. A fourth name is not delayed."""
@@ -176,12 +184,26 @@ class Faults(EntryTest):
         for host in "a.wild.test", "new.test":
             entry.wait_for_page(f"https://{host}/", "more 1", authority=own)
         entry.wait_for_finding("cannot use the secret entry.own.junk: it is not a certificate")
+        entry.admin.exec("fleetctl", "secret", "set", "entry.own.wild", stdin=text[:-100]).ok()
+        entry.wait_for_finding("on m2.*cannot use the secret entry.own.wild")
+        self.assertEqual(entry.curl("https://a.wild.test/", authority=own).ok(), "more 1", "the former value stays")
         for name in "junk", "wild":
             entry.fleetctl("secret", "remove", "entry.own." + name).ok()
         entry.wait_for_page("https://new.test/", "more 1")
         self.assertEqual(entry.processes_of("entry"), proxies)
         entry.fleetctl("destroy", "more.service").ok()
         wait_for(lambda: self.status("http://new.test/") == "404", what="the domain has gone with its unit")
+
+    def check_validity(self):
+        """An own certificate takes precedence only while it is valid, and nothing else changes at these moments."""
+        entry, brief, begins = self.entry, self.entry.folder / "brief.pem", time.time() + 10
+        entry.admin.exec("fleetctl", "secret", "set", "entry.own.brief", stdin=make_brief_certificate(brief, "shop.test", begins, begins + 15)).ok()
+        while time.time() < begins - 1:
+            self.assertEqual(entry.curl("https://shop.test/").ok(), "shop 1")
+        entry.wait_for_page("https://shop.test/", "shop 1", authority=brief)
+        entry.wait_for_page("https://shop.test/", "shop 1")
+        entry.wait_for_finding("entry.own.brief expired at")
+        entry.fleetctl("secret", "remove", "entry.own.brief").ok()
 
     def check_own_settings(self):
         entry, copy = self.entry, self.machines[0].root / "root/units/entry"

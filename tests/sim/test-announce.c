@@ -220,6 +220,22 @@ START_TEST(test_the_last_endpoint_stays_until_it_stops) {
 }
 END_TEST
 
+START_TEST(test_the_last_endpoint_of_a_domain_is_withdrawn_first) {
+        Sim sim;
+
+        set_up(&sim, 1);
+        launch(&sim, one, SERVICE "[X-Fleet]\nPort=80\nDomain=web.test\n");
+        sim_restart(&sim, one, NULL);
+        rig_run_ms(&sim.rig, 2500);
+        ck_assert_ptr_null(endpoint(&sim, 0, one));
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, one), 1);
+        rig_run_ms(&sim.rig, 1500);
+        ck_assert_ptr_nonnull(endpoint(&sim, 0, one));
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, one), 2);
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_two_withdrawals_at_once_do_not_empty_the_name) {
         static const char global[] = "web.service";
         unsigned empty_ms = 0;
@@ -357,6 +373,7 @@ int main(void) {
                 test_a_boot_withdraws_what_ran_before,
                 test_every_planned_stop_gives_notice,
                 test_the_last_endpoint_stays_until_it_stops,
+                test_the_last_endpoint_of_a_domain_is_withdrawn_first,
                 test_two_withdrawals_at_once_do_not_empty_the_name,
                 test_a_stop_that_is_taken_back_announces_again,
                 test_a_silent_store_delays_a_stop_only_briefly,

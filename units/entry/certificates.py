@@ -192,7 +192,7 @@ class Keeper:
             self.collect(self.account)
             self.begin_due(self.account, due)
         self.remove_unused(hosts)
-        return [f"the certificate in the secret {name} is valid only until {date(one.expires)}; replace or remove it"
+        return [f"the certificate in the secret {name} {'expires' if one.expires > time.time() else 'expired'} at {date(one.expires)}; replace or remove it"
                 for name, one in own if one.expires - time.time() < min(OWN_WARNING_S, (one.expires - one.begins) / 3)] + list(map(self.describe, due))
 
 

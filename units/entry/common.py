@@ -58,6 +58,9 @@ class Certificate(NamedTuple):
     def covers(self, host: str) -> bool:
         return host in self.names or "*." + host.partition(".")[2] in self.names
 
+    def is_in_force(self) -> bool:
+        return self.begins <= time.time() < self.expires
+
 
 def run(*command: str, stdin: bytes = b"") -> bytes:
     """Return what the command prints, or raise Failure."""
@@ -116,8 +119,8 @@ def read_certificate(path: Path) -> Certificate:
 
 
 def find_own(certificates: Iterable[tuple[str, Certificate]], host: str) -> Optional[str]:
-    """The name of an admin's certificate that covers the host, and has not expired."""
-    return next((name for name, one in certificates if name.startswith(OWN) and one.covers(host) and one.expires > time.time()), None)
+    """The name of an admin's certificate that covers the host, and is valid now."""
+    return next((name for name, one in certificates if name.startswith(OWN) and one.covers(host) and one.is_in_force()), None)
 
 
 def thumbprint(account_key: bytes) -> str:

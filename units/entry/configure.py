@@ -4,12 +4,14 @@
 import codecs
 import hashlib
 import json
+import math
 import re
 import socket
 import sys
 import time
 from collections import Counter, defaultdict
 from pathlib import Path
+from typing import NamedTuple
 
 from common import (ACCOUNT, ORDERED, OWN, PROXY, STATE, Certificate, Failure, Secret, State, decrypt, find_own, hosts_of, is_valid, read_certificate,
                     replace_file, report_faults, run, thumbprint)
@@ -21,6 +23,12 @@ DECRYPTED = PROXY / "decrypted"
 SERVERS_MIN = 8  # HAProxy needs a slot for each endpoint of a service, also for those that are yet to come
 
 
+class Unpacked(NamedTuple):
+    name: str  # of the secret
+    path: Path
+    certificate: Certificate
+
+
 def load_state() -> tuple[State, str]:
     """Return the state, and its digest."""
     try:
@@ -30,39 +38,55 @@ def load_state() -> tuple[State, str]:
         return State(domains=[], secrets={}), "none"
 
 
-def path_of(name: str, secret: Secret) -> Path:
-    return DECRYPTED / f"{name}.{secret['version']}.pem"
-
-
-def unpack(name: str, secret: Secret) -> Certificate:
+def unpack(name: str, secret: Secret) -> Unpacked:
     """Decrypt, read and check a certificate, unless an earlier run has."""
-    path = path_of(name, secret)
-    facts = path.with_suffix(".json")
-    if not facts.exists():
+    path = DECRYPTED / f"{name}.{secret['version']}.pem"
+    if not path.with_suffix(".json").exists():
         replace_file(path, decrypt(name, secret).replace(codecs.BOM_UTF8, b""))
         certificate = read_certificate(path)
         run("haproxy", "-c", "-f", "/dev/stdin", stdin=f"frontend check\n    bind :443 ssl crt {path}\n".encode())
-        replace_file(facts, json.dumps(certificate).encode())
-    return Certificate(*json.loads(facts.read_bytes()))
+        replace_file(path.with_suffix(".json"), json.dumps(certificate).encode())
+    return load_unpacked(path)
 
 
-def list_certificates(state: State, faults: list[str]) -> list[Path]:
-    """For a name, HAProxy takes the first certificate that has it, else the first wildcard, else the very first."""
-    usable: dict[str, Certificate] = {}
+def load_unpacked(path: Path) -> Unpacked:
+    return Unpacked(path.stem.rpartition(".")[0], path, Certificate(*json.loads(path.with_suffix(".json").read_bytes())))
+
+
+def unpack_all(state: State, faults: list[str]) -> list[Unpacked]:
+    """The former value of a secret stays while the present one is unusable, or is not valid now. All other files are removed."""
+    usable, lacking = [], set()
     for name, secret in state["secrets"].items():
         try:
             if name.startswith((OWN, ORDERED)):
-                usable[name] = unpack(name, secret)
+                usable.append(unpack(name, secret))
+                if not usable[-1].certificate.is_in_force():
+                    lacking.add(name)
         except Failure as error:
             faults.append(f"it cannot use the secret {name}: {error}")
-    own = sorted(((name, one) for name, one in usable.items() if name.startswith(OWN) and one.expires > time.time()), key=lambda item: -item[1].expires)
-    ordered = [name for name, one in usable.items() if name.startswith(ORDERED) and not find_own(own, one.names[0])]
+            lacking.add(name)
+    former = (load_unpacked(path.with_suffix(".pem")) for path in DECRYPTED.glob("*.json") if path.stem.rpartition(".")[0] in lacking)
+    usable = [one for one in former if one.certificate.is_in_force()] + usable
 
-    kept = {path_of(name, state["secrets"][name]).stem for name in usable}
+    kept = {one.path.stem for one in usable}
     for path in DECRYPTED.iterdir():
         if path.stem not in kept:
             path.unlink()
-    return [make_default()] + [path_of(name, state["secrets"][name]) for name in [name for name, _ in own] + ordered]
+    return usable
+
+
+def list_certificates(usable: list[Unpacked]) -> list[Path]:
+    """For a name, HAProxy takes the first certificate that has it, else the first wildcard, else the very first."""
+    own = sorted((one for one in usable if one.name.startswith(OWN) and one.certificate.is_in_force()), key=lambda one: -one.certificate.expires)
+    by_name = [(one.name, one.certificate) for one in own]
+    ordered = [one for one in usable if one.name.startswith(ORDERED) and not find_own(by_name, one.certificate.names[0])]
+    return [make_default()] + [one.path for one in own + ordered]
+
+
+def find_next_change(usable: list[Unpacked]) -> float:
+    """When a certificate next begins or expires, so that the list above may differ."""
+    moments = (moment for one in usable for moment in (one.certificate.begins, one.certificate.expires))
+    return min((moment for moment in moments if moment > time.time()), default=math.inf)
 
 
 def make_default() -> Path:
@@ -140,7 +164,9 @@ def main() -> None:
     routes = find_routes(state)
     write_lines("routes", [f"{prefix} {routes[prefix]}" for prefix in sorted(routes, reverse=True)])
     write_lines("hosts", hosts_of(state))
-    write_lines("certificates", list(map(str, list_certificates(state, faults))))
+    usable = unpack_all(state, faults)
+    write_lines("next-change", [str(find_next_change(usable))])
+    write_lines("certificates", list(map(str, list_certificates(usable))))
     replace_file(PROXY / "haproxy.cfg", print_config(state, digest, faults))
     report_faults(PROXY, faults)
     # Each certificate has been checked. Loading hundreds once more would double the time of a reload.

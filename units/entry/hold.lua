@@ -2,6 +2,7 @@
 -- Holds a request until its backend has a server, or sets txn.is_late after 10 seconds.
 
 local PAUSE_MS, LIMIT_MS = 50, 10000
+local HEADER = "x-fleet-hold-until"
 local seen = {} -- by backend; all requests that wait share one look at its statistics
 
 local function now_ms()
@@ -20,10 +21,17 @@ local function has_server(name)
     return seen[name].has_server
 end
 
+-- A process that a reload has replaced learns of no more endpoints, so it hands the request to the new one, with its deadline.
 core.register_action("hold", { "http-req" }, function(txn)
-    for _ = 1, LIMIT_MS // PAUSE_MS do
+    local deadline_ms = math.min(tonumber(txn.sf:req_hdr(HEADER)) or math.huge, now_ms() + LIMIT_MS)
+    txn.http:req_del_header(HEADER)
+    while now_ms() < deadline_ms do
         core.msleep(PAUSE_MS)
-        if has_server(txn:get_var("txn.backend")) then
+        if txn.sf:stopping() == "1" then
+            txn.http:req_set_header(HEADER, tostring(deadline_ms))
+            txn:set_var("txn.backend", "hold")
+            return
+        elseif has_server(txn:get_var("txn.backend")) then
             return
         end
     end

@@ -78,12 +78,12 @@ def update_proxy(digest: Optional[str]) -> tuple[list[str], bool]:
     info = ask_proxy("show info")
     if not info:
         return find_taken_ports(), False
-    if digest and digest not in info:
+    if (digest and digest not in info) or time.time() >= float((PROXY / "next-change").read_text()):
         try:
             run("systemctl", "reload", "entry.service")
         except Failure:
             return ["HAProxy refuses its new configuration, and keeps the former one; see `fleetctl journal entry.service`"], False
-        await_loaded(digest)
+        await_loaded(digest or "")
         return [], True
     return (PROXY / "faults").read_text(errors="replace").splitlines() + find_unreachable(), False
 
