@@ -80,7 +80,7 @@ def update_proxy(digest: Optional[str]) -> tuple[list[str], bool]:
         return find_taken_ports(), False
     if (digest and digest not in info) or time.time() >= float((PROXY / "next-change").read_text()):
         try:
-            run("systemctl", "reload", "entry.service")
+            run("systemctl", "reload", "--job-mode=fail", "entry.service")  # by default, it would cancel a stop
         except Failure:
             return ["HAProxy refuses its new configuration, and keeps the former one; see `fleetctl journal entry.service`"], False
         await_loaded(digest or "")
