@@ -132,8 +132,12 @@ class Entry:
     def wait_for_page(self, url, page, timeout_s=30, **how):
         wait_for(lambda: self.curl(url, "--max-time", "2", **how).out == page, timeout_s, f"{url} has the page {page!r}")
 
+    def certificate(self, host, flag):
+        """What `openssl x509` prints with this flag."""
+        return self.host("sh", "-c", f"openssl s_client -connect {self.door}:443 -servername {host} </dev/null 2>&- | openssl x509 -noout {flag}").ok()
+
     def serial(self, host):
-        return self.host("sh", "-c", f"openssl s_client -connect {self.door}:443 -servername {host} </dev/null 2>&- | openssl x509 -noout -serial").ok()
+        return self.certificate(host, "-serial")
 
     def findings(self):
         return " ".join(self.fleetctl("doctor").out.split())

@@ -52,6 +52,7 @@ class Serving(JoinedTest, EntryTest):
         self.await_certificates()
         entry.wait_for_page("https://shop.test/", "shop 1", at=self.machines[0].address)
         self.assertEqual(entry.count_orders(), 2)
+        self.assertIn("NIST CURVE: P-256", entry.certificate("shop.test", "-text"))
         self.check_routes()
         self.check_protocols()
         self.check_claims()
