@@ -43,7 +43,7 @@ class Account:
             self._prepare(folder)
             if not self.is_registered:
                 self._register(folder)
-            # The default is P-384, with which OpenSSL 3.0 takes over 40 times as long to sign a handshake.
+            # The default is P-384, with which OpenSSL 3.0 takes about 40 times as long to sign a handshake.
             self._uacme(folder, "--bits", "256", "--hook", "/bin/sh", "issue", host)
             return read_as_nobody(folder / "private" / host / "key.pem") + read_as_nobody(folder / host / "cert.pem")
 

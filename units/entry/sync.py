@@ -13,7 +13,7 @@ from cluster import Follower
 from common import PROXY, STATE, Failure, Secret, State, replace_file, report_faults, run
 
 LOOK_S = 5  # between looks at the proxy while nothing changes
-RELOAD_S = 1  # the least time between reloads, each of which leaves a process until its connections have ended
+RELOAD_S = 1  # the least time between the beginnings of two reloads, each of which leaves a process until its connections have ended
 LOAD_S = 20  # the longest wait for HAProxy to load a configuration; 500 certificates take it a second or two
 FAILS_CHECK = ("0", "2")  # srv_op_state and srv_check_result of such a server
 
@@ -94,6 +94,7 @@ def main() -> None:
     digest, was_reloaded = None, False
     while True:
         state = follower.wait(0 if was_reloaded else LOOK_S)
+        began = time.monotonic()
         try:
             if state and state != saved:
                 digest, saved = save(state), state
@@ -101,7 +102,7 @@ def main() -> None:
         except (OSError, Failure) as error:
             faults, was_reloaded = [f"it cannot be kept up to date: {error}"], False
         if was_reloaded:
-            time.sleep(RELOAD_S)
+            time.sleep(max(0, began + RELOAD_S - time.monotonic()))
         else:
             report_faults(Path("/run/fleet-entry"), faults)
 
