@@ -67,16 +67,22 @@ static const EndpointPort *choose_port(const EndpointPorts *ports) {
 /* A name that is made from the instance leads to that instance alone. In DNS, "_http" also stands for a
  * port without a name. */
 static int add_claim(DomainClaims *claims, const char *domain, bool is_of_instance,
-                     const char *name, const EndpointPort *port) {
-        DomainClaim *claim = ARRAY_APPEND(claims->items, claims->n_items);
+                     const char *name, const EndpointPort *port, Diag *diag) {
         EndpointLabels labels;
+        DomainClaim *claim;
 
+        (void)endpoint_labels(name, &labels);
+        if (is_of_instance && !*labels.instance)
+                return diag_set(
+                        diag, -EINVAL,
+                        "Domain=%.80s leads to one instance, which needs a name in DNS: name the instance with letters, digits and hyphens",
+                        domain);
+        claim = ARRAY_APPEND(claims->items, claims->n_items);
         if (!claim)
                 return -ENOMEM;
-        (void)endpoint_labels(name, &labels);
         *claim = (DomainClaim){
                 strdup(domain),
-                text_format("_%s._tcp.%s%s%s", port && *port->name ? port->name : "http",
+                text_format("_%s._tcp.%s%s%s", *port->name ? port->name : "http",
                             is_of_instance ? labels.instance : "", is_of_instance ? "." : "",
                             labels.name),
                 strdup(name),
@@ -106,9 +112,10 @@ static int add_word(DomainClaims *claims, const char *word, const char *name,
                         diag, -EINVAL,
                         "Domain=%.80s: a path has at most %d letters, digits, single slashes and \"-._~\"",
                         word, PATH_MAX_BYTES);
-        return name ? add_claim(claims, domain, has_instance && unit_name_is_instance(name), name,
-                                port)
-                    : 0;
+        if (!name || unit_name_is_template(name))
+                return 0;
+        return add_claim(claims, domain, has_instance && unit_name_is_instance(name), name, port,
+                         diag);
 }
 
 int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag) {

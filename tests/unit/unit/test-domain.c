@@ -30,7 +30,8 @@ START_TEST(test_claims_and_their_targets) {
                   " a.test>_http._tcp.a" },
                 { "a@blue.service", DOMAIN "%i.test %p.test\n",
                   " blue.test>_http._tcp.blue.a a.test>_http._tcp.a" },
-                { "a@.service", DOMAIN "%i.test a.test\n", " a.test>_http._tcp.a" },
+                { "a@.service", "[X-Fleet]\nPort=http:808%i admin:9000\nDomain=%i.test a.test\n",
+                  "" },
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
@@ -78,6 +79,15 @@ START_TEST(test_invalid_domains_are_explained) {
 }
 END_TEST
 
+START_TEST(test_a_domain_of_one_instance_needs_its_name_in_dns) {
+        _cleanup_(domain_claims_done) DomainClaims claims = { 0 };
+        Diag diag = { 0 };
+
+        ck_assert_int_eq(read_claims("a@_.service", DOMAIN "a.test/%i\n", &claims, &diag), -EINVAL);
+        ck_assert_msg(strstr(diag.message, "needs a name in DNS"), "%s", diag.message);
+}
+END_TEST
+
 START_TEST(test_only_another_service_is_a_rival) {
         _cleanup_(domain_claims_done) DomainClaims claims = { 0 };
 
@@ -90,6 +100,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_claims_and_their_targets,
+                                       test_a_domain_of_one_instance_needs_its_name_in_dns,
                                        test_invalid_domains_are_explained,
                                        test_only_another_service_is_a_rival };
 
