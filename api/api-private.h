@@ -84,6 +84,7 @@ struct Api {
         unsigned n_logs_requests;
         List calls; /* ApiCall.node */
         unsigned n_waits;
+        unsigned n_domain_waits; /* the entry always has one, and needs no news of the store */
         unsigned n_event_streams;
         size_t n_spare; /* how much of API_WAIT_SPARE_MAX is in use */
         const ApiCall

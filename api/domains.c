@@ -30,7 +30,7 @@ static void domains_done(ApiCall *call) {
         timer_clear(&domains->deadline);
         domains_record_done(&domains->list);
         free(domains->after);
-        call->api->n_waits--;
+        call->api->n_domain_waits--;
 }
 
 static void on_reset(RegistryFollow *follow) {
@@ -63,14 +63,13 @@ static void on_synced(RegistryFollow *follow) {
 
         if (r == 0)
                 unit_text_hash(json.data, json.n_bytes, domains->list.digest);
-        if (r == 0 && streq_optional(domains->after, domains->list.digest))
+        if (r == 0 && streq_optional(domains->after, domains->list.digest)) {
                 domains_record_done(&domains->list);
-        else
-                api_call_proceed(&domains->call,
-                                 r
-                                         ?: api_call_reply_value(&domains->call,
-                                                                 &domains_record_schema,
-                                                                 &domains->list));
+                return;
+        }
+        if (r == 0)
+                r = api_call_reply_value(&domains->call, &domains_record_schema, &domains->list);
+        api_call_proceed(&domains->call, r);
 }
 
 static void on_deadline(LoopTimer *timer) {
@@ -90,7 +89,7 @@ static int domains_start(ApiCall *call) {
         RegistryFollowKey keys[] = { { .key.kind = RECORD_DOMAINS },
                                      { .key.kind = RECORD_CURRENT } };
 
-        if (call->api->n_waits++ >= api_share(call->exchange, API_WAITS_MAX))
+        if (call->api->n_domain_waits++ >= api_share(call->exchange, API_WAITS_MAX))
                 return api_call_error(call, 503, "too many clients wait here: ask another machine");
         domains->after = list_parameter(call->exchange, "after");
         keys[0].is_list_only = keys[1].is_list_only = !domains->after;

@@ -100,8 +100,9 @@ static int read_all_claims(WriteCall *write);
 
 static int on_content(ApiCall *call, const RegistryPage *page) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        int r = api_page_parse(page, &file) ?: read_claims(write_of(call), file);
 
-        return api_page_parse(page, &file) ?: read_claims(write_of(call), file) ?: read_all_claims(write_of(call));
+        return r ?: read_all_claims(write_of(call));
 }
 
 static int read_all_claims(WriteCall *write) {

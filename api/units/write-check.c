@@ -299,6 +299,7 @@ static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag
 /* Create a unit that has no record, or a damaged one. Returns 0 or an HTTP status. */
 static int decide_creation(UnitWrite *change, const Record *record, int64_t revision, Diag *diag) {
         change->record.generation = (uint64_t)revision + 1;
+        change->record.has_domains = record != NULL; /* the damaged one may have had some */
         if (change->text.n_bytes > 0)
                 return decide_content(change, JOB_STATE_INACTIVE, diag);
 

@@ -59,6 +59,11 @@ START_TEST(test_a_domain_lasts_as_long_as_its_content) {
         expect(f, "PUT", UNITS "c.service", "{" WITH("c.test") "}", 201, NULL);
         expect(f, "DELETE", UNITS "c.service", NULL, 204, NULL);
         ck_assert(!lists(f, "c.test"));
+
+        expect(f, "PUT", UNITS "d.service", "{" WITH("d.test") "}", 201, NULL);
+        put(f, "/fleet/unit/d.service", "damaged");
+        expect(f, "PUT", UNITS "d.service", "{\"options\":[" OPTION("Port", "80") "]}", 201, NULL);
+        ck_assert(!lists(f, "d.test"));
         fixture_free(f);
 }
 END_TEST
