@@ -65,7 +65,7 @@ int start_first_plan(Candidates *candidates, ClusterAssignment *current) {
         StartFirstTarget target = { 0 };
         const char *former = NULL;
 
-        if (current->wanted.generation == unit->record.generation ||
+        if (current->wanted.generation >= unit->record.generation ||
             unit->record.desired != JOB_STATE_LAUNCHED)
                 return 0;
 
