@@ -299,7 +299,7 @@ static int sample_fits_all(Client *client, const Snapshot *part, Prediction *ite
 static bool needs_machine(const Change *change) {
         if (change->kind <= CHANGE_SET || change->desired == JOB_STATE_INACTIVE)
                 return false;
-        return change->may_move || change->starts_first || !change->has_state ||
+        return change->may_move || !change->has_state ||
                change->desired > unit_desired(change->current);
 }
 
@@ -399,7 +399,7 @@ void forecast_placement(Client *client, Changes *changes, const Snapshot *cluste
         int r;
 
         for (size_t i = 0; i < changes->n_items; i++) {
-                is_needed |= needs_machine(&changes->items[i]);
+                is_needed |= needs_machine(&changes->items[i]) || changes->items[i].starts_first;
                 needs_podman |= need_of(&changes->items[i]).version != NULL;
         }
         r = is_needed || needs_podman ? predict(client, changes, cluster, needs_podman, &diag) : 0;

@@ -15,6 +15,7 @@
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/options/requirements.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
@@ -187,7 +188,17 @@ static int read_global_states(Scope *scope, const StrList *gone) {
 
 /* --- units on the same machines --- */
 
-/* The machines of units that others may activate, or join. Of a global service, one stands for all. */
+static bool may_start_first(const Scope *scope, const Unit *unit) {
+        const FolderUnit *wanted = folder_find(scope->folder, unit->name)
+                                           ?: folder_find(scope->folder,
+                                                          service_name(unit->name).text);
+        UpdateOptions options;
+
+        return update_options_read(wanted->file, &options, NULL) == 0 && options.starts_first;
+}
+
+/* The machines of units that others may activate, join, or keep from starting first. Of a global
+ * service, one stands for all. */
 static int find_machines(const Scope *scope, StrList *ret_machines) {
         const Snapshot *snapshot = scope->snapshot;
 
@@ -203,22 +214,24 @@ static int find_machines(const Scope *scope, StrList *ret_machines) {
                 if (is_pod && !unit->machine_id)
                         return SELECTION_E_WHOLE;
                 if (is_pod || unit_desired(unit) == JOB_STATE_LOADED ||
-                    (wanted && wanted->desired == JOB_STATE_LOADED))
+                    (wanted && wanted->desired == JOB_STATE_LOADED) || may_start_first(scope, unit))
                         xstrlist_add_once(ret_machines, machine);
         }
         return 0;
 }
 
 static void want_if_attached(Scope *scope, const Unit *unit) {
-        _cleanup_(strlist_done) StrList named = { 0 };
+        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
         _cleanup_(freep) char *activated = NULL;
         bool is_attached;
 
         must(unit_activates(unit->options, unit->name, &activated));
-        check_oom(quadlet_named(unit->options, unit->name, &named));
+        must(unit_needs(unit->options, unit->name, &needs));
+        check_oom(quadlet_named(unit->options, unit->name, &needs.to_start));
         is_attached = activated && snapshot_unit_meant(scope->snapshot, activated);
-        for (size_t i = 0; i < named.n_items; i++)
-                is_attached |= snapshot_unit(scope->snapshot, named.items[i]) != NULL;
+        for (size_t i = 0; i < needs.to_start.n_items; i++)
+                is_attached |= snapshot_unit_meant(scope->snapshot, needs.to_start.items[i]) !=
+                               NULL;
         if (is_attached)
                 want_name(scope, unit->name);
 }

@@ -55,6 +55,8 @@ static bool is_alike(const Row *row, const Change *change, const Difference *dif
                 other->workload == change->workload &&
                 streq_optional(other->why_unplaced, change->why_unplaced) &&
                 streq_optional(other->why_waits, change->why_waits) &&
+                other->starts_first == change->starts_first &&
+                other->interrupts_domain == change->interrupts_domain &&
                 other->why_in_place == change->why_in_place &&
                 other->repeated_job == change->repeated_job &&
                 other->is_stopped == change->is_stopped &&
