@@ -60,7 +60,7 @@ static int keep_standard_fds(void) {
 
 /* Log lines begin with the time, as fleet 1.0's did (section 2.4 of tests/compatibility.md). */
 static void log_with_time(int priority, const LogSubject *subject, const char *text) {
-        time_t now = (time_t)(env_system_wall_s());
+        time_t now = (time_t)env_system_wall_s();
         char stamp[32];
         struct tm local;
 

@@ -14,6 +14,9 @@
 
 #define DEFAULT_FIELDS "name,unit,address,ports"
 
+/* Its address tells that --fields was not given. */
+static const char default_fields[] = DEFAULT_FIELDS;
+
 static void append_name(Cell *cell, const void *row) {
         cell_printf(cell, "%s." ENDPOINT_DOMAIN, ((const EndpointEntry *)row)->name);
 }
@@ -129,7 +132,7 @@ static int run(Cli *cli) {
                 r = add_domains(cli->client, &list, &diag);
         if (r < 0)
                 return cli_fail_because("Cannot list the endpoints", r, &diag);
-        if (r > 0 && streq(cli->options.fields, DEFAULT_FIELDS)) {
+        if (r > 0 && cli->options.fields == default_fields) {
                 table_done(&table);
                 must(table_init(&table, columns, ELEMENTSOF(columns), DEFAULT_FIELDS ",domains",
                                 &diag));
@@ -140,7 +143,7 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG(DEFAULT_FIELDS,
+        LISTING_FIELDS_FLAG(default_fields,
                             "address, domains, hostname, machine, name, ports, unit"),
         LISTING_FULL_FLAG("Do not shorten machine IDs"),
         LISTING_NO_LEGEND_FLAG,
