@@ -169,7 +169,9 @@ int client_call(Client *client, ClientCall *call, Diag *diag) {
                                 .body = json.data ?: call->body,
                                 .n_body_bytes = json.n_bytes ?: call->n_body_bytes,
                                 .is_slow = call->is_slow,
-                                .on_reply = call->on_reply };
+                                .on_reply = call->on_reply,
+                                .on_tick = client->on_tick,
+                                .userdata = client->on_tick_userdata };
 
         if (r == 0)
                 r = strlen(path) > PATH_MAX_BYTES ? -ENOBUFS
@@ -474,39 +476,6 @@ int client_memory(Client *client, Usages *ret_usages, Diag *diag) {
         int r = client_call(client, &call, diag);
 
         usages_sort(ret_usages);
-        return r;
-}
-
-typedef struct Reading {
-        HttpStream stream;
-        HttpRequest request;
-        int (*on_tick)(void *userdata);
-        void *userdata;
-} Reading;
-
-static int reading_on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
-        return buf_append(&container_of(stream, Reading, stream)->request.reply, bytes, n_bytes);
-}
-
-static int reading_on_tick(HttpStream *stream) {
-        const Reading *reading = container_of(stream, Reading, stream);
-
-        return reading->on_tick(reading->userdata);
-}
-
-int client_measure(Client *client, int (*on_tick)(void *userdata), void *userdata,
-                   Usages *ret_usages, Diag *diag) {
-        Reading reading = { { reading_on_bytes, reading_on_tick },
-                            { .method = "GET", .path = "/fleet/v1/memory", .is_slow = true },
-                            on_tick,
-                            userdata };
-        ClientCall call = { .feature = FEATURE_MEMORY, .reads = { &usages_schema, ret_usages } };
-        int r = http_stream(client->http, &reading.request, &reading.stream, diag);
-
-        if (r == 0)
-                r = call_take_reply(&call, &reading.request, diag);
-        usages_sort(ret_usages);
-        buf_done(&reading.request.reply);
         return r;
 }
 

@@ -92,6 +92,9 @@ struct Client {
         bool wants_facts;           /* see client_want_facts() */
         ClientOnWait on_wait;       /* see client_set_on_wait() */
         void *on_wait_userdata;
+        /* As in HttpRequest, for the calls that make one request; the caller sets them. */
+        int (*on_tick)(void *userdata);
+        void *on_tick_userdata;
         ClientOwner owner; /* the caller sets and reads it */
         bool lacks_store;  /* see client_lacks_store() */
 };
@@ -194,11 +197,6 @@ int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *di
 /* Have the machines measure their memory (GET /fleet/v1/memory). The list is sorted; the caller calls
  * usages_done(), even after an error. Also returns -EOPNOTSUPP if the server is the 2.0.0 preview. */
 int client_memory(Client *client, Usages *ret_usages, Diag *diag);
-
-/* As client_memory(), but `on_tick` is called several times a second until the reply is complete. If it
- * returns anything but 0, the request ends with that result. */
-int client_measure(Client *client, int (*on_tick)(void *userdata), void *userdata,
-                   Usages *ret_usages, Diag *diag);
 
 /* Read which missing machines keep their units because too many vanished at once (GET
  * /fleet/v1/evictions). A server without that route yields none. The caller calls

@@ -102,7 +102,8 @@ static void print_table(const UnitVersions *versions) {
 
 static int show_unit(const Cli *cli, Diag *diag) {
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
-        int r = versions_read(cli->client, cli->args.items[0], &versions, diag);
+        int r = versions_read(cli->client, service_name_drop_star(cli->args.items[0]), &versions,
+                              diag);
 
         if (r == 0 && cli->options.is_json)
                 json_print(&unit_versions_schema, &versions);

@@ -7,6 +7,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/remote/remote.h"
 #include "fleetctl/ssh/argv.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/quadlet.h"
@@ -63,7 +64,7 @@ static int run(Cli *cli) {
                         &places.states, &diag);
         if (r < 0)
                 return cli_fail_because("Error retrieving states", r, &diag);
-        copy = choose(&places.states, cli->args.items[0]);
+        copy = choose(&places.states, service_name_drop_star(cli->args.items[0]));
         if (!copy)
                 return cli_fail("No service or container %s is running; see: fleetctl list-units",
                                 cli->args.items[0]);

@@ -123,6 +123,7 @@ static int top_print_once(Top *top, Client *client) {
         r = feed_run(&top->live.feed, client);
         if (r < 0)
                 return r;
+        applications_refresh(&top->live.applications, client);
         frame_draw(&top->live, &top->view, &lines);
         for (size_t i = 0; i < lines.n_items; i++)
                 (void)puts(lines.items[i]);
@@ -155,8 +156,8 @@ const Command cmd_top = {
                        "The arrow and page keys select a row. Enter says why it is as it is,\n"
                        "or opens a group of instances. 'l' shows the unit's journal, 'r'\n"
                        "restarts it, and 'd' drains its machine; these two ask first, and need\n"
-                       "the role operate. '/' filters by unit, machine or state, Tab gives the\n"
-                       "screen to one table after the other, '?' lists all keys, and 'q' quits.\n"
+                       "the role operate. '/' filters by unit, set, machine or state, Tab gives\n"
+                       "the screen to each table in turn, '?' lists all keys, and 'q' quits.\n"
                        "\n"
                        "Memory and CPU are measured until 10 minutes after the last key.\n"
                        "NO_COLOR in the environment turns colours off. Without a terminal,\n"

@@ -77,7 +77,7 @@ static int explain(Cli *cli, Why *why, Diag *diag) {
 
         if (cli->args.n_items == 0)
                 return why_machine(cli, machine, why, diag);
-        word = cli->args.items[0];
+        word = service_name_drop_star(cli->args.items[0]);
         must(unit_name_mangle(word, &name));
         if (machine && *machine)
                 return explain_copy(cli, name, why, diag);

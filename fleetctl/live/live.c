@@ -5,6 +5,7 @@
 #include "fleetctl/live/live.h"
 
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 
@@ -12,6 +13,7 @@ enum {
         BACK_REVISIONS = 100,
         PACE_US = 250 * US_PER_MS,
         PACE_PER_STATE_US = 20,
+        READS_PER_INTERVAL = 5, /* of the applications, between two measurements; at most */
         SILENT_MS = (EVENTS_HEARTBEAT_S + 2) * 1000,
 };
 
@@ -100,8 +102,16 @@ static int on_event(Feed *feed, Event *event) {
         return 0;
 }
 
+/* The applications stay, because this may be called while they are being read. */
 static void on_gap(Feed *feed) {
-        live_done(container_of(feed, Live, feed));
+        Live *live = container_of(feed, Live, feed);
+
+        picture_done(&live->picture);
+        meter_done(&live->meter);
+        for (size_t i = 0; i < LIVE_NEWS_MAX; i++)
+                news_done(&live->news[i]);
+        live->n_news = 0;
+        live->n_changes++;
 }
 
 void live_init(Live *live, int (*on_tick)(Feed *feed)) {
@@ -113,12 +123,8 @@ void live_init(Live *live, int (*on_tick)(Feed *feed)) {
 }
 
 void live_done(Live *live) {
-        picture_done(&live->picture);
-        meter_done(&live->meter);
-        for (size_t i = 0; i < LIVE_NEWS_MAX; i++)
-                news_done(&live->news[i]);
-        live->n_news = 0;
-        live->n_changes++;
+        on_gap(&live->feed);
+        applications_done(&live->applications);
 }
 
 void live_look(Live *live, uint64_t span_ms) {
@@ -130,28 +136,53 @@ bool live_is_stale(const Live *live) {
 }
 
 /* It gives up on a silent daemon, so that the feed can ask again. */
-static int on_measuring(void *userdata) {
+static int on_asking(void *userdata) {
         Live *live = userdata;
 
-        live->tick_result = live->feed.on_tick(&live->feed);
+        live->tick_result = live->tick_result ?: live->feed.on_tick(&live->feed);
         return live->tick_result != 0 || live->is_silent ? -ETIMEDOUT : 0;
 }
 
-static int live_measure(Live *live, Client *client) {
+static void measure(Live *live, Client *client) {
         _cleanup_(usages_done) Usages usages = { 0 };
         Diag diag = { 0 };
-        int r;
+        int r = client_memory(client, &usages, &diag);
 
-        live->is_measuring = true;
-        live->tick_result = 0;
-        r = client_measure(client, on_measuring, live, &usages, &diag);
-        live->is_measuring = false;
         if (r == 0)
                 meter_take(&live->meter, &usages, date_now_ms());
         else if (!*diag.message)
                 (void)diag_set(&diag, r, "%s", strerror(-r));
         live->meter.trouble = r == 0 ? (Diag){ 0 } : diag;
         live->meter.tried_ms = date_now_ms();
+}
+
+/* An update can end, or lose its client, without an event. */
+static bool may_applications_differ(const Live *live) {
+        FOREACH_IN_ARRAY (const Application, application, live->applications.items,
+                          live->applications.n_items)
+                if (application->health == GROUP_UNSETTLED)
+                        return true;
+        return live->n_changes != live->n_read_changes;
+}
+
+static void read_applications(Live *live, Client *client) {
+        const uint64_t n_changes = live->n_changes;
+
+        applications_refresh(&live->applications, client);
+        live->read_ms = date_now_ms();
+        live->n_read_changes = n_changes + 1; /* this read counts as one */
+}
+
+/* What the feed's on_tick() asks meanwhile goes through the client itself, and so causes no ticks. */
+static int ask(Live *live, const Client *client, void (*read)(Live *live, Client *client)) {
+        Client ticking = *client;
+
+        ticking.on_tick = on_asking;
+        ticking.on_tick_userdata = live;
+        live->is_asking = true;
+        live->tick_result = 0;
+        read(live, &ticking);
+        live->is_asking = false;
         live->n_changes++;
         return live->tick_result;
 }
@@ -168,10 +199,14 @@ int live_tick(Live *live, Client *client) {
         live->n_changes += is_silent != live->is_silent;
         live->is_silent = is_silent;
         live->n_changes += meter_expire(&live->meter, interval_ms, now_ms);
-        if (live->feed.state != FEED_CURRENT || is_silent || live->feed.is_store_full ||
-            live->is_measuring || !meter_is_due(&live->meter, interval_ms, now_ms))
+        if (live->feed.state != FEED_CURRENT || is_silent || live->is_asking)
                 return 0;
-        return live_measure(live, client);
+        if (now_ms - live->read_ms >= interval_ms / READS_PER_INTERVAL &&
+            may_applications_differ(live))
+                return ask(live, client, read_applications);
+        if (!live->feed.is_store_full && meter_is_due(&live->meter, interval_ms, now_ms))
+                return ask(live, client, measure);
+        return 0;
 }
 
 const News *live_news(const Live *live, size_t i) {

@@ -3,6 +3,7 @@
 
 /* What top and ui know: the picture of the cluster and its latest news, kept current by a feed. */
 
+#include "fleetctl/live/applications.h"
 #include "fleetctl/live/feed.h"
 #include "fleetctl/live/news.h"
 #include "lib/base/diag.h"
@@ -56,11 +57,13 @@ typedef struct Live {
         Picture picture;
         News news[LIVE_NEWS_MAX]; /* a ring */
         size_t n_news;            /* ever put into it */
-        uint64_t n_changes;       /* of the picture, the meter or `is_silent` */
+        uint64_t n_changes;       /* of the picture, the meter, the applications or `is_silent` */
         Meter meter;
-        bool is_silent; /* the daemon's heartbeat is overdue */
-        bool is_measuring;
-        int tick_result; /* of the feed's on_tick() during a measurement */
+        Applications applications;
+        uint64_t read_ms, n_read_changes; /* the time and `n_changes` when those were read */
+        bool is_silent;                   /* the daemon's heartbeat is overdue */
+        bool is_asking;                   /* live_tick() waits for a reply */
+        int tick_result;                  /* of the feed's on_tick() meanwhile */
 } Live;
 
 /* Prepare it; `on_tick` is the feed's. */
@@ -72,9 +75,9 @@ void live_done(Live *live);
 /* Somebody looks, and is assumed to for `span_ms`: measure memory and CPU until then. */
 void live_look(Live *live, uint64_t span_ms);
 
-/* Call this from the feed's on_tick(). It notices a silent daemon, and measures if a measurement is
- * due. During a measurement, events still arrive, and on_tick() is called again. Returns 0, or what
- * on_tick() returned. */
+/* Call this from the feed's on_tick(). It notices a silent daemon. It also measures, or reads the
+ * applications, if that is due. Meanwhile events still arrive, and on_tick() is called again. Returns
+ * 0, or what on_tick() returned. */
 int live_tick(Live *live, Client *client);
 
 /* May the cluster differ from the picture? It was last known to be right at `feed.heard_ms`. */
@@ -105,7 +108,7 @@ typedef struct OverviewUnit {
  * sums are of all of them, whatever matches. */
 typedef struct OverviewGroup {
         char *name;                 /* "worker@.service", or the unit's; owned */
-        char *label;                /* "worker 17/18", with those that are up, and `n_all`; owned */
+        char *label;                /* "worker@* 17/18": 17 of `n_all` are up; owned */
         const OverviewUnit **units; /* those that match, worst first; at least one */
         size_t n_units;
         size_t n_all; /* if 1, show the unit and not the group */
@@ -116,6 +119,8 @@ typedef struct OverviewGroup {
         size_t n_outdated;
         uint64_t n_restarts;
         Use use;
+        const Application *application; /* or NULL */
+        HealthGroup application_rank;   /* private */
 } OverviewGroup;
 
 /* A machine. */
@@ -133,7 +138,7 @@ typedef struct OverviewMachine {
 typedef struct Overview {
         OverviewUnit *units;
         size_t n_units;
-        OverviewGroup *groups; /* of `units`, worst first */
+        OverviewGroup *groups; /* of `units`; by application, and worst first */
         size_t n_groups;
         const OverviewUnit **members; /* private */
         OverviewMachine *machines;
@@ -150,8 +155,8 @@ typedef struct Overview {
         uint64_t measured_ms; /* when memory and CPU were, since the epoch; 0 = they are unknown */
 } Overview;
 
-/* Make the overview of what has `match` in its name, its machine's name or its state, in any case; ""
- * matches all. It is empty while the feed is starting. The caller calls overview_done(). */
+/* Make the overview of what has `match` in its name, set, machine or state, in any case; "" matches
+ * all. It is empty while the feed is starting. The caller calls overview_done(). */
 void overview_make(const Live *live, const char *match, Overview *ret_overview);
 
 /* Would an overview with this `match` have that news? */

@@ -5,9 +5,11 @@
 #include "fleetctl/live/live.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/foreach.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 void overview_done(Overview *overview) {
@@ -68,8 +70,19 @@ static void add_unit(Overview *overview, const Picture *picture, const Event *ev
         };
 }
 
+/* A volume, network or image is never started: fleet sets it up where a unit names it. */
+static Verdict verdict_without_state(const Live *live, const Event *request) {
+        if (!quadlet_is_resource(quadlet_kind(request->unit)) ||
+            !streq(request->desired, "inactive"))
+                return verdict_of_request(&live->picture, request);
+        if (strlist_has_sorted(&live->applications.resources, request->unit))
+                return (Verdict){ GROUP_ACTIVE, "in use" };
+        return (Verdict){ GROUP_INACTIVE, "on demand" };
+}
+
 /* A row for each state, and for each unit that has none where it should be. */
-static void add_units(Overview *overview, const Picture *picture) {
+static void add_units(Overview *overview, const Live *live) {
+        const Picture *picture = &live->picture;
         const Event *event = NULL;
         size_t n_states;
 
@@ -90,7 +103,7 @@ static void add_units(Overview *overview, const Picture *picture) {
                                                  compare_keys);
                 if (!has_state && !unit_name_is_template(event->unit))
                         add_unit(overview, picture, place ?: event,
-                                 verdict_of_request(picture, event));
+                                 verdict_without_state(live, event));
         }
 }
 
@@ -139,12 +152,17 @@ static void count_on_machine(Overview *overview, const OverviewUnit *unit) {
         machine->n_all_units++;
 }
 
+static const char *set_of(const OverviewGroup *group) {
+        return group->application ? group->application->set : "";
+}
+
 static void select_units(Overview *overview, const char *match) {
         size_t n = 0;
 
         FOREACH_IN_ARRAY (const OverviewUnit, unit, overview->units, overview->n_units) {
                 if (!matches(unit->name, &unit->verdict, match) &&
-                    !strcasestr(unit->machine_name ?: "", match))
+                    !strcasestr(unit->machine_name ?: "", match) &&
+                    !strcasestr(set_of(&overview->groups[unit->group]), match))
                         continue;
                 if (unit->machine)
                         count_on_machine(overview, unit);
@@ -290,7 +308,8 @@ static void group_count(OverviewGroup *group, const Picture *picture, const Over
         group->use.has_cpu |= unit->use.has_cpu;
 }
 
-static void group_add(Overview *overview, const Picture *picture, OverviewUnit *units, size_t n) {
+static void group_add(Overview *overview, const Live *live, OverviewUnit *units, size_t n) {
+        const Picture *picture = &live->picture;
         const char *former = former_content(picture, units, n);
         const UnitNameParts parts = parts_of(units->name);
         const bool shows_suffix = *parts.suffix && !streq(parts.suffix, "service");
@@ -303,13 +322,15 @@ static void group_add(Overview *overview, const Picture *picture, OverviewUnit *
         }
         group->units = overview->members + (units - overview->units);
         group->name = xstrdup(service_name(units->name).text);
-        group->label = xformat("%.*s%s%s %zu/%zu", (int)parts.prefix_bytes, parts.prefix,
-                               shows_suffix ? "." : "", shows_suffix ? parts.suffix : "",
-                               (size_t)group->count.n_healthy, group->n_all);
+        group->label = xformat("%.*s%s%s%s %zu/%zu", (int)parts.prefix_bytes, parts.prefix,
+                               parts.instance ? "@*" : "", shows_suffix ? "." : "",
+                               shows_suffix ? parts.suffix : "", (size_t)group->count.n_healthy,
+                               group->n_all);
+        group->application = applications_find(&live->applications, units->name);
 }
 
 /* Make a group for each template and each other unit, from all rows. This reorders the rows. */
-static void groups_make(Overview *overview, const Picture *picture) {
+static void groups_make(Overview *overview, const Live *live) {
         OverviewUnit *units = overview->units;
 
         overview->groups = xcalloc(overview->n_units, sizeof(OverviewGroup));
@@ -319,7 +340,7 @@ static void groups_make(Overview *overview, const Picture *picture) {
                 while (end < overview->n_units &&
                        compare_templates(&units[begin], &units[end]) == 0)
                         end++;
-                group_add(overview, picture, &units[begin], end - begin);
+                group_add(overview, live, &units[begin], end - begin);
         }
 }
 
@@ -333,9 +354,29 @@ static HealthGroup group_rank(const OverviewGroup *group) {
 static int compare_groups(const void *first, const void *second) {
         const OverviewGroup *a = first, *b = second;
 
+        if (a->application_rank != b->application_rank)
+                return a->application_rank < b->application_rank ? -1 : 1;
+        if (!streq(set_of(a), set_of(b)))
+                return !*set_of(a) - !*set_of(b) ?: strverscmp(set_of(a), set_of(b));
         if (group_rank(a) != group_rank(b))
                 return group_rank(a) < group_rank(b) ? -1 : 1;
         return strverscmp(a->name, b->name);
+}
+
+/* Sorts twice. The first time puts the worst group of each application first, to give all its rank. */
+static void groups_sort(OverviewGroup *groups, size_t n_groups) {
+        HealthGroup rank = GROUP_ACTIVE;
+
+        ARRAY_SORT(groups, n_groups, compare_groups);
+        for (size_t i = 0; i < n_groups; i++) {
+                const Application *application = groups[i].application;
+
+                if (i == 0 || !streq(set_of(&groups[i]), set_of(&groups[i - 1])))
+                        rank = MIN(group_rank(&groups[i]),
+                                   application ? application->health : GROUP_ACTIVE);
+                groups[i].application_rank = rank;
+        }
+        ARRAY_SORT(groups, n_groups, compare_groups);
 }
 
 /* Gives each group its rows, which must already be selected and sorted. Drops the groups without
@@ -358,7 +399,7 @@ static void groups_select(Overview *overview) {
                         free(groups[i].label);
                 }
         overview->n_groups = n_kept;
-        ARRAY_SORT(groups, n_kept, compare_groups);
+        groups_sort(groups, n_kept);
 }
 
 /* --- the overview --- */
@@ -373,10 +414,10 @@ void overview_make(const Live *live, const char *match, Overview *ret_overview) 
         ret_overview->units = xcalloc(n_rows, sizeof(OverviewUnit));
         ret_overview->machines = xcalloc(parts[PICTURE_MACHINES].n_nodes, sizeof(OverviewMachine));
 
-        add_units(ret_overview, &live->picture);
+        add_units(ret_overview, live);
         add_machines(ret_overview, &live->picture);
         add_uses(ret_overview, &live->meter);
-        groups_make(ret_overview, &live->picture);
+        groups_make(ret_overview, live);
         select_units(ret_overview, match);
         select_machines(ret_overview, match);
         select_news(ret_overview, live, match);

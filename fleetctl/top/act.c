@@ -103,6 +103,21 @@ static int show_journal(const Acting *acting, const Target *target) {
         return 0;
 }
 
+static int show_application(const Acting *acting, const char *set) {
+        const Application *application = applications_find_set(&acting->live->applications, set);
+        _cleanup_(strlist_done) StrList page = { 0 };
+
+        if (!application)
+                return diag_set(acting->notice, -ENOENT, "The set has no units any more.");
+        add_heading(&page, *set ? "set" : "units without", *set ? set : "a set", NULL);
+        add_line(&page, application->release ?: "no release");
+        add_line(&page, application->update ?: "no update is under way");
+        for (size_t i = 0; i < application->domains.n_items; i++)
+                add_line(&page, application->domains.items[i]);
+        view_read(acting->view, &page, JOURNAL_INDENT, 0);
+        return 0;
+}
+
 /* --- changes */
 
 /* This only spares the user a question in vain: the server decides. So one that cannot say is asked. */
@@ -217,6 +232,10 @@ static int confirm(const Acting *acting, const Question *question) {
 static int act_on(const Acting *acting, Action action, const Target *target) {
         View *view = acting->view;
 
+        if (target->kind == TARGET_APPLICATION)
+                return action == ACTION_ENTER
+                               ? show_application(acting, target->group)
+                               : diag_set(acting->notice, -EINVAL, "Select a unit of the set.");
         if (action == ACTION_OPEN || action == ACTION_CLOSE) {
                 view_set_open(view, action == ACTION_OPEN);
                 return 0;

@@ -251,6 +251,21 @@ static void draw_group(Frame *frame, const OverviewGroup *group) {
         put_last(frame, plain, names_worst && worst->verdict.why ? worst->verdict.why : "");
 }
 
+static void put_after_gap(Frame *frame, const char *style, const char *text) {
+        if (!text)
+                return;
+        put(frame, plain, "", GAP_COLUMNS);
+        put(frame, style, text, strlen(text));
+}
+
+static void put_application(Frame *frame, const Application *application) {
+        put_words(frame, bold, "%s%s", *application->set ? "set " : "no set", application->set);
+        put_after_gap(frame, plain, application->release);
+        put_after_gap(frame, colours[application->health], application->update);
+        for (size_t i = 0; i < application->domains.n_items; i++)
+                put_after_gap(frame, faint, application->domains.items[i]);
+}
+
 static size_t indent_of(const Row *row) {
         return row->group ? 2 * GAP_COLUMNS : 0;
 }
@@ -261,6 +276,11 @@ static void draw_unit(Frame *frame, size_t i) {
         const OverviewUnit *unit = row->unit;
         char since[NEWS_TIME_BYTES];
 
+        if (row->application) {
+                put_application(frame, row->application);
+                put_last(frame, plain, "");
+                return;
+        }
         if (row->is_group) {
                 draw_group(frame, row->group);
                 return;
@@ -457,6 +477,11 @@ static void put_selection(Frame *frame) {
         }
         row = &(frame->view->pane == PANE_MACHINES ? &frame->machines : &frame->units)
                        ->items[cursor->row];
+        if (row->application) {
+                put(frame, colours[row->application->health], row->application->update ?: "",
+                    SIZE_MAX);
+                return;
+        }
         if (row->is_group && !is_troubled(row->unit)) {
                 put_words(frame, bold, "%s", row->group->name);
                 put_words(frame, plain, ": %zu of %zu are up", (size_t)row->group->count.n_healthy,
@@ -486,6 +511,8 @@ static const char *keys_of(const View *view) {
                 return "q quit  ? help  / filter  Tab table  Enter why  d drain  u undrain";
         if (view->pane == PANE_NEWS)
                 return "q quit  ? help  / filter  Tab table  arrows scroll";
+        if (view->units.target.kind == TARGET_APPLICATION)
+                return "q quit  ? help  / filter  Tab table  Enter details";
         if (view->units.target.kind == TARGET_GROUP)
                 return "q quit  ? help  / filter  Tab table  Enter open or close  l journal";
         return "q quit  ? help  / filter  Tab table  Enter why  l journal  r restart  d drain";

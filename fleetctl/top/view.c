@@ -19,12 +19,12 @@ enum {
 static const char *const help[] = {
         "Keys",
         "Up Down k j       select a row; also PgUp b, PgDn Space, Home g, End G",
-        "Right Left + -    open or close a group, such as \"worker 17/18\" (17 are up)",
-        "Enter             why the unit or machine is as it is; opens or closes a group",
+        "Right Left + -    open or close a group, such as \"worker@* 17/18\" (17 are up)",
+        "Enter             explain the unit, set or machine; open or close a group",
         "l                 the unit's journal; again to read on",
         "r                 restart the unit; a global unit, on that row's machine",
         "d  u              drain or undrain the machine, or the unit's machine",
-        "/                 filter by unit, machine or state; Esc shows all again",
+        "/                 filter by unit, set, machine or state; Esc shows all again",
         "Tab               one table after the other: machines, units, events",
         "q                 leave a page, or quit",
         "",
@@ -247,18 +247,37 @@ static void add_group(Rows *rows, const OverviewGroup *group, const View *view) 
                 rows->items[rows->n_items++] = (Row){ NULL, group->units[i], group };
 }
 
+/* A cluster without sets, domains and updates has no such rows. */
+static void add_application(Rows *rows, const OverviewGroup *group, const Overview *overview) {
+        const Application *application = group->application;
+
+        if (!application || (group > overview->groups && group[-1].application == application))
+                return;
+        if (*application->set || application->update || application->domains.n_items > 0 ||
+            overview->groups[0].application != overview->groups[overview->n_groups - 1].application)
+                rows->items[rows->n_items++] = (Row){ .unit = group->units[0],
+                                                      .application = application };
+}
+
 void rows_of_units(const Overview *overview, const View *view, Rows *ret_rows) {
-        *ret_rows = (Rows){ xcalloc(overview->n_units + overview->n_groups, sizeof(Row)) };
+        *ret_rows = (Rows){ xcalloc(overview->n_units + 2 * overview->n_groups, sizeof(Row)) };
         for (size_t i = 0; view->n_lines == 0 && i < overview->n_units; i++)
                 ret_rows->items[ret_rows->n_items++].unit = &overview->units[i];
-        for (size_t i = 0; view->n_lines > 0 && i < overview->n_groups; i++)
+        for (size_t i = 0; view->n_lines > 0 && i < overview->n_groups; i++) {
+                add_application(ret_rows, &overview->groups[i], overview);
                 add_group(ret_rows, &overview->groups[i], view);
+        }
 }
 
 static void target_set(Target *target, const Row *row) {
         *target = (Target){ TARGET_MACHINE };
         if (row->machine) {
                 (void)snprintf(target->machine, sizeof(target->machine), "%s", row->machine->id);
+                return;
+        }
+        if (row->application) {
+                target->kind = TARGET_APPLICATION;
+                (void)snprintf(target->group, sizeof(target->group), "%s", row->application->set);
                 return;
         }
         target->kind = row->is_group ? TARGET_GROUP : TARGET_UNIT;
@@ -279,6 +298,11 @@ typedef enum Likeness {
 static Likeness likeness(const Row *row, const Target *target) {
         if (row->machine)
                 return streq(row->machine->id, target->machine) ? LIKE_SAME : LIKE_NOT;
+        if (row->application || target->kind == TARGET_APPLICATION)
+                return row->application && target->kind == TARGET_APPLICATION &&
+                                       streq(row->application->set, target->group)
+                               ? LIKE_SAME
+                               : LIKE_NOT;
         if (target->kind == TARGET_GROUP)
                 return row->is_group && streq(row->group->name, target->group) ? LIKE_SAME
                                                                                : LIKE_NOT;

@@ -46,6 +46,7 @@ typedef enum TargetKind {
         TARGET_NONE,
         TARGET_UNIT,
         TARGET_GROUP,
+        TARGET_APPLICATION,
         TARGET_MACHINE,
 } TargetKind;
 
@@ -53,7 +54,7 @@ typedef enum TargetKind {
 typedef struct Target {
         TargetKind kind;
         char unit[UNIT_NAME_MAX_BYTES + 1];    /* for a group, its worst unit */
-        char group[UNIT_NAME_MAX_BYTES + 1];   /* that it is, or is in */
+        char group[UNIT_NAME_MAX_BYTES + 1];   /* that it is, or is in; or an application's set */
         char machine[UNIT_NAME_MAX_BYTES + 1]; /* ID; that of `unit`, if there is one */
         bool is_global;
 } Target;
@@ -118,13 +119,14 @@ void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line);
 
 /* --- The rows of the tables that have a selection, and which of them is selected. */
 
-/* A row, borrowed from the overview: a machine, a unit, a group (with its worst unit), or a unit in an
- * open group. */
+/* A row, borrowed from the overview: a machine, a unit, a group or an application (with its worst
+ * unit), or a unit in an open group. */
 typedef struct Row {
         const OverviewMachine *machine;
         const OverviewUnit *unit;
         const OverviewGroup *group;
         bool is_group;
+        const Application *application; /* of the rows below this one */
 } Row;
 
 /* The rows of a table. */

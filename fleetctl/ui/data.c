@@ -79,6 +79,7 @@ static void put_group(JsonOut *json, const void *overview, size_t i) {
         put_text(json, "name", group->name);
         json_out_number(json, "outdated", group->n_outdated);
         json_out_number(json, "restarts", group->n_restarts);
+        put_text(json, "set", group->application ? group->application->set : "");
         json_out_open_member(json, "units", '[');
         for (size_t k = 0; k < group->n_units; k++) {
                 const size_t position = (size_t)(group->units[k] - all->units);
@@ -91,6 +92,17 @@ static void put_group(JsonOut *json, const void *overview, size_t i) {
         }
         json_out_close(json, ']');
         put_use(json, &group->use);
+}
+
+static void put_application(JsonOut *json, const void *applications, size_t i) {
+        const Application *application = (const Application *)applications + i;
+        _cleanup_(freep) char *domains = must_have(strlist_join(&application->domains, " "));
+
+        put_text(json, "domains", domains);
+        json_out_string(json, "health", health_group_to_string(application->health));
+        put_text(json, "release", application->release);
+        put_text(json, "set", application->set);
+        put_text(json, "update", application->update);
 }
 
 static void put_news(JsonOut *json, const void *all, size_t i) {
@@ -190,6 +202,8 @@ int data_append_overview(Buf *out, const Live *live, const char *match) {
         overview_make(live, match, &all);
         json_out_open(&json, '{');
         put_text(&json, "alarm", all.alarm.message);
+        put_objects(&json, "applications", live->applications.items, live->applications.n_items,
+                    put_application);
         put_counts(&json, all.totals);
         json_out_number(&json, "edition", data_edition(live));
         put_objects(&json, "groups", &all, MIN(all.n_groups, DATA_UNITS_MAX), put_group);

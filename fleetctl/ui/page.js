@@ -56,6 +56,28 @@ function problemRows(units) {
   return [...rows.slice(0, ROWS_MAX).map(row => row()), more(rows.length - ROWS_MAX)];
 }
 
+function machineProblemRow({ name, word, why }) {
+  return element("button", { class: "row failing", "data-match": name },
+    element("span", { class: "name mark" }, name),
+    element("span", { class: "word" }, word),
+    element("span", { class: "why" }, why || `It has stopped renewing its lease; see: fleetctl why ${name}`));
+}
+
+function updateProblemRow({ set, update }) {
+  return element("button", { class: "row failing", "data-match": set },
+    element("span", { class: "name mark" }, set ? `set ${set}` : "no set"),
+    element("span", { class: "word" }, "update stopped"),
+    element("span", { class: "why", title: update }, update));
+}
+
+function applicationRow({ set, release, domains, update, health }) {
+  return element("p", { class: `application ${health}` },
+    element("button", { class: "name", "data-match": set }, set ? `set ${set}` : "no set"),
+    release && element("span", {}, release),
+    ...(domains ?? "").split(" ").map(domain => domain && element("span", { class: "domain faint" }, domain)),
+    update && element("span", { class: "word update" }, update));
+}
+
 function memberRow(unit, isMember) {
   return element("button", { class: `row ${unit.health} ${isMember ? "member" : ""}`, title: unit.why, ...opens(unit) },
     element("span", { class: "name mark" }, unit.name),
@@ -108,8 +130,12 @@ function machineCard(machine, units, isDense) {
 
 // The overview
 
-function headline({ counts, lostMachines, alarm, isCurrent }) {
-  const troubles = [counts.failing && `${plural(counts.failing, "unit")} failing`, lostMachines && `${plural(lostMachines, "machine")} lost`];
+const stoppedUpdates = applications => applications.filter(application => application.health === "failing");
+
+function headline({ counts, lostMachines, applications = [], alarm, isCurrent }) {
+  const nStopped = stoppedUpdates(applications).length;
+  const troubles = [counts.failing && `${plural(counts.failing, "unit")} failing`, lostMachines && `${plural(lostMachines, "machine")} lost`,
+    nStopped && `${plural(nStopped, "update")} stopped`];
   if (!isCurrent) return ["inactive", "Out of date"];
   if (troubles.some(Boolean)) return [counts.failing ? "failing" : "unsettled", troubles.filter(Boolean).join(", ")];
   if (alarm) return ["failing", "The cluster needs attention"];
@@ -137,9 +163,12 @@ function measured({ measuredMs, meterTrouble }) {
   return [measuredMs && `Memory and CPU as of ${clock(measuredMs)}.`, meterTrouble && `Memory and CPU cannot be measured: ${meterTrouble}`].filter(Boolean).join(" ");
 }
 
-function drawGroups({ groups }) {
+function drawGroups({ groups, applications }) {
   const listed = groups.filter(group => group.all > 1 || group.members.length);
-  fill($("groups"), [...listed.slice(0, nGroupRows).flatMap(groupRows),
+  const hasHeadings = applications.some(({ set, domains, update }) => set || domains || update);
+  const heading = ({ set = "" }) => applicationRow(applications.find(application => (application.set ?? "") === set) ?? {});
+  const rows = (group, i) => [hasHeadings && (i === 0 || group.set !== listed[i - 1].set) && heading(group), ...groupRows(group)];
+  fill($("groups"), [...listed.slice(0, nGroupRows).flatMap(rows),
     listed.length > nGroupRows && element("button", { id: "more-groups", class: "note" }, `and ${number(listed.length - nGroupRows)} more`)]);
 }
 
@@ -159,7 +188,9 @@ function draw(overview) {
 
   fill($("counts"), HEALTHS.filter(health => counts[health]).map(health =>
     element("button", { class: `chip mark ${health}`, "data-match": health, "aria-pressed": match === health }, `${number(counts[health])} ${health}`)));
-  fill($("problems"), problemRows(units.filter(unit => unit.health === "failing" || (unit.health === "unsettled" && unit.why))));
+  fill($("problems"), [...machines.filter(machine => machine.health === "failing").slice(0, ROWS_MAX).map(machineProblemRow),
+    ...stoppedUpdates(overview.applications).map(updateProblemRow),
+    ...problemRows(units.filter(unit => unit.health === "failing" || (unit.health === "unsettled" && unit.why)))]);
   fill($("hint"), [hint(overview)]);
   fill($("machines-title"), [plural(overview.matchingMachines, "machine")]);
   $("machines").classList.toggle("dense", isDense);

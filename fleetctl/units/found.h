@@ -82,6 +82,9 @@ int former_complete_args(Cli *cli);
  * for other words, and after any error, which the command's own requests will report. */
 char *service_name_template(Client *client, const char *word, bool *ret_exists);
 
+/* For commands that take a template but no pattern: turn "app@*" into "app@", in place. */
+char *service_name_drop_star(char *word);
+
 /* What service_name_expand() does with a word that stands for a template. */
 typedef enum ServiceNameUse {
         SERVICE_NAME_PRESENT, /* replace it by the pattern, if the cluster has the service */

@@ -63,6 +63,14 @@ char *service_name_template(Client *client, const char *word, bool *ret_exists) 
         return find_template(client, name, ret_exists ?: &(bool){ false });
 }
 
+char *service_name_drop_star(char *word) {
+        char *at = strstr(word, "@*");
+
+        if (at && (at[2] == '\0' || at[2] == '.'))
+                memmove(at + 1, at + 2, strlen(at + 1));
+        return word;
+}
+
 int service_name_expand(Client *client, ServiceNameUse use, StrList *words) {
         const size_t n_words = words->n_items;
         int n_patterns = 0;

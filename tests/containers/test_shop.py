@@ -48,6 +48,7 @@ class Shop(ShopTest):
         other.exec("sed", "-i", "s/shop:1/shop:2/", "/root/units/shop/web.container").ok()
         other.fleetctl("apply", "shop").ok()
         self.assertEqual(self.get(home, ""), "shop:2")
+        self.assertRegex(other.fleetctl("top").ok(), r"\.volume +- +in use")
 
         other.fleetctl("drain", "--wait", other.name).ok()
         self.cluster.start({"cache.container": f"[Container]\nImage={image}\nVolume=cache:/cache\n[X-Fleet]\nData=disposable\n"}).ok()

@@ -130,7 +130,7 @@ class Overviews(Watching):
         self.cluster.put_unit("worker@.service", service())
         self.cluster.fleetctl("start", "worker@{1..3}").ok()
         self.crash("worker@2.service")
-        browser.wait_text("#groups", "worker 2/3")
+        browser.wait_text("#groups", "worker@* 2/3")
         self.assertNotIn("worker@1", browser.text("#groups"))
         browser.click("#groups .group")
         wait_match(lambda: browser.text("#groups"), r"worker@2.service\s+failed on m1[^@]+worker@1.service\s+running on m1")
@@ -154,6 +154,37 @@ class Overviews(Watching):
             home.exec("systemctl", "kill", "--signal=KILL", "ui").ok()
         browser.wait_text("#alarm", "fleetctl ui has ended")
         self.assertEqual([browser.text("#headline"), browser.exceptions], ["Out of date", []])
+
+    def test_both_show_a_set_with_its_release_and_its_failed_update(self):
+        home = self.machines[0]
+        browser, _ = self.open_page()
+        home.exec("tmux", "-L", "sets", "new-session", "-d", "-x", 160, "-y", 24, "fleetctl top").ok()
+        self.addCleanup(home.exec, "tmux", "-L", "sets", "kill-server")
+        folder = home.root / "root/units/shop"
+        folder.mkdir(parents=True)
+        (folder / "fleet.set").write_text("shop\nPROGRAM=\n")
+        (folder / "web@.service").write_text(service("{{PROGRAM}} infinity", fleet_lines=["Instances=2", "Port=800%i", "Domain=shop.test"]))
+
+        def screen():
+            return home.exec("tmux", "-L", "sets", "capture-pane", "-p").ok()
+
+        self.cluster.start({"other.service": service()}).ok()
+        home.fleetctl("apply", "--var", "PROGRAM=/bin/sleep", "shop").ok()
+        wait_match(lambda: browser.text("#groups"), r"\Aset shop\s+release 1: PROGRAM=/bin/sleep\s+shop.test\s+web@\* 2/2[^@]+no set\s+other.service")
+        wait_match(screen, r"^set shop +release 1: PROGRAM=/bin/sleep +shop.test\n\+ web@\* 2/2 .*\nno set\nother.service")
+
+        self.assertEqual(home.fleetctl("apply", "--var", "PROGRAM=/bin/false", "shop").rc, 1)
+        wait_match(lambda: browser.text("#problems"), r"\Aset shop\s+update stopped\s+update \d+ \(fleetctl apply .*\) has failed; last error: web@")
+        browser.wait_text("#headline", "1 update stopped")
+        wait_match(screen, r"^set shop +release 1: PROGRAM=/bin/sleep +update \d+ .* has failed")
+
+        home.fleetctl("apply", "--var", "PROGRAM=/usr/bin/sleep", "shop").ok()
+        browser.wait_text("#headline", "All is well")
+        wait_match(screen, r"^set shop +release 3: PROGRAM=/usr/bin/sleep +shop.test$")
+        for command in "status", "journal", "why", "events", "list-services", "list-units", "cat":
+            self.assertIn("web@", home.fleetctl(command, "web@*").ok(), command)
+        self.assertEqual(home.fleetctl("history", "web@*").ok(), home.fleetctl("history", "web@.service").ok())
+        self.assertEqual(browser.exceptions, [])
 
     def test_the_page_serves_no_stranger(self):
         def status(url, *words):

@@ -36,13 +36,13 @@ class Driving(LockedTest):
         pids = {unit: machine.show(unit, "MainPID") for unit in ("web@1.service", "web@2.service")}
 
         self.open_top("otto")
-        self.press(until=r"^>a.service +m1 +running.*\n \+ web 2/2 +running")
+        self.press(until=r"^>a.service +m1 +running.*\n \+ web@\* 2/2 +running")
         self.press("Down", "Enter", "Down", "Down", until=r"^> +web@2.service +m1 +running")
         self.press("Enter", until=r"^why web@2.service, as of (.*\n)+.*running")
         self.press("l", until=r"^journal web@2.service on m1(.*\n)+.*hello from 2")
         self.press("q", "r", until=r"^Restart web@2.service\?")
         machine.exec("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "web@1.service").ok()
-        self.press(until=r"^ - web 1/2 +failed.*\n +web@1.service +m1 +failed.*\n> +web@2.service.*\n a.service")
+        self.press(until=r"^ - web@\* 1/2 +failed.*\n +web@1.service +m1 +failed.*\n> +web@2.service.*\n a.service")
         self.press("y", until=r"^Triggered the restart of web@2.service")
         wait_for(lambda: machine.show("web@2.service", "MainPID") not in ("0", pids["web@2.service"]))
         self.assertFalse(machine.is_active("web@1.service"))
@@ -54,5 +54,5 @@ class Driving(LockedTest):
         self.press("y", until=r"^ m1 +\S+ +leader")
 
         self.open_top("vera")
-        self.press(until=r"^>\+ web 1/2")
+        self.press(until=r"^>\+ web@\* 1/2")
         self.press("G", "r", until=r"^Restarting needs the role operate, but cert:vera has the role view")

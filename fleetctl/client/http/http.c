@@ -609,6 +609,8 @@ static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, 
                 }
                 if (r == 0 && stream && stream->on_tick && batch.n_open > 0)
                         r = stream->on_tick(stream);
+                if (r == 0 && requests->on_tick && batch.n_open > 0)
+                        r = requests->on_tick(requests->userdata);
                 if (r == 0 && batch.result == 0 && batch.n_open > 0)
                         (void)curl_multi_poll(http->multi, NULL, 0, HTTP_TICK_MS, NULL);
         }

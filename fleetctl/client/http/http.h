@@ -67,6 +67,9 @@ struct HttpRequest {
         int (*meanwhile)(HttpRequest *request);
         /* Called when `reply` has grown, from which it may remove what it has read; or NULL. */
         void (*on_reply)(Buf *reply);
+        /* For a request that runs alone: as in HttpStream; or NULL. */
+        int (*on_tick)(void *userdata);
+        void *userdata;
 
         long status;          /* HTTP status of the reply; 0 until there is one */
         bool was_turned_away; /* a 503 with Retry-After: the server did nothing */

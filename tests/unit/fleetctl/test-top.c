@@ -10,6 +10,8 @@
 #include "lib/base/env.h"
 #include "tests/unit/fault.h"
 
+#define HASH "0123456789012345678901234567890123456789"
+
 static Live live;
 static View view;
 static char screen[32 * 1024], changes[1024];
@@ -122,11 +124,11 @@ START_TEST(test_keys_of_top) {
                 { "", ">a.service ash running" },
                 { "\033[B\033OB", ">+ log 2/2 running" },
                 { "\033[5~k", ">a.service" },
-                { "G\n", ">- web 3/3 running - - 0\n web@1.service ash" },
+                { "G\n", ">- web@* 3/3 running - - 0\n web@1.service ash" },
                 { "jjjj", "> web@3.service" },
-                { "\033[D", ">+ web 3/3" },
+                { "\033[D", ">+ web@* 3/3" },
                 { "/EB@2q\177\n",
-                  ">- web 3/3 running - - 0\n web@2.service elm running - - 0\n\n" },
+                  ">- web@* 3/3 running - - 0\n web@2.service elm running - - 0\n\n" },
                 { "j", "> web@2.service" },
                 { "\033", " web@1.service ash running - - 0\n> web@2.service" },
                 { "?", "drain or undrain" },
@@ -150,7 +152,7 @@ START_TEST(test_the_selection_stays_on_its_unit) {
         (void)draw();
         press("j");
         report("web@2.service", "2", false, 1);
-        assert_shown(" + web 2/3 elm failed - - 14 @2: ");
+        assert_shown(" + web@* 2/3 elm failed - - 14 @2: ");
         assert_shown(">b.service elm");
 
         happen((Event){ EVENT_PLACED, .unit = "b.service", .machine = "1" });
@@ -227,7 +229,7 @@ START_TEST(test_top_shows_the_progress_of_rollouts) {
         request("web@1.service", "new", 2);
         assert_shown("0/3 updated");
         report("web@1.service", "1", true, 2);
-        assert_shown("web 3/3 updating - - 0 1/3 updated [##....]");
+        assert_shown("web@* 3/3 updating - - 0 1/3 updated [##....]");
         request("web@1.service", "old", 3);
         report("web@1.service", "1", true, 3);
         assert_hidden("updated");
@@ -257,12 +259,12 @@ static void measure(uint64_t uptime_ms, uint64_t cpu_ms) {
 START_TEST(test_top_shows_memory_and_cpu) {
         set_up();
         measure(1000, 100);
-        assert_shown("web 3/3 running 120M - 0");
+        assert_shown("web@* 3/3 running 120M - 0");
         measure(3000, 900);
-        assert_shown("web 3/3 running 120M 80% 0");
+        assert_shown("web@* 3/3 running 120M 80% 0");
         assert_shown("leader 1.5G/16G 20% ");
         measure(5000, 10); /* they were restarted */
-        assert_shown("web 3/3 running 120M - 0");
+        assert_shown("web@* 3/3 running 120M - 0");
 
         ck_assert(!meter_expire(&live.meter, 1000, 7000));
         ck_assert(meter_expire(&live.meter, 1000, 9000));
@@ -288,6 +290,7 @@ END_TEST
 START_TEST(test_a_silent_daemon_makes_the_screen_stale) {
         set_up();
         live.feed.heard_ms = env_wall_us(env_system()) / US_PER_MS + 1000000;
+        live.n_read_changes = live.n_changes;
         ck_assert_int_eq(live_tick(&live, NULL), 0);
         assert_hidden("Out of date");
         live.feed.heard_ms -= 1008000;
@@ -296,6 +299,60 @@ START_TEST(test_a_silent_daemon_makes_the_screen_stale) {
         assert_shown("Out of date since ");
         press("?");
         assert_shown("fleetd is silent");
+        tear_down();
+}
+END_TEST
+
+/* The set shop has web, whose release uses a volume, and an update that is paused. */
+static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
+        static const char *const bodies[][2] = {
+                { "services", "{'services':[{'name':'a.service'},{'name':'b.service'},"
+                              "{'name':'data.volume','set':'shop'},{'name':'log.service'},"
+                              "{'name':'spare.volume','set':'shop'},"
+                              "{'name':'web@.container','set':'shop','running':1},"
+                              "{'name':'web@.service','set':'shop'}]}" },
+                { "releases",
+                  "{'serial':3,'to':7,'outcome':'interrupted',"
+                  "'releases':[{'number':7,'outcome':'interrupted'}],"
+                  "'contents':[{'file':'" HASH "','units':['web@1.container'],'options':["
+                  "{'section':'Container','name':'Image','value':'r.test/shop:1.4'},"
+                  "{'section':'Container','name':'Volume','value':'data.volume:/d'}]}]}" },
+                { "domains",
+                  "{'domains':[{'domain':'shop.test','target':'t','unit':'web@1.service'}]}" },
+                { "updates", "{}" },
+        };
+
+        (void)client;
+        (void)diag;
+        http->reply = buf_make(1024);
+        http->status = 200;
+        for (size_t i = 0; i < ELEMENTSOF(bodies); i++)
+                if (strstr(http->path, bodies[i][0]))
+                        ck_assert_int_eq(buf_append_string(&http->reply, bodies[i][1]), 0);
+        for (char *quote = http->reply.data; (quote = strchr(quote, '\''));)
+                *quote = '"';
+        return 0;
+}
+
+START_TEST(test_top_groups_units_by_set_and_puts_a_stopped_update_first) {
+        static const ClientVtable vtable = { .send = answer_about_shop };
+
+        set_up();
+        happen((Event){ EVENT_REQUESTED, .unit = "data.volume", .desired = "inactive" });
+        happen((Event){ EVENT_REQUESTED, .unit = "spare.volume", .desired = "inactive" });
+        live.feed.heard_ms = UINT64_MAX / 2;
+        ck_assert_int_eq(live_tick(&live, &(Client){ &vtable }), 0);
+        assert_shown(
+                ">set shop release 7: shop:1.4 release 7: interrupted shop.test\n data.volume - in use");
+        assert_shown(" spare.volume - on demand - - 0\n no set\n a.service");
+
+        press("r");
+        assert_shown("Select a unit of the set.");
+        press("\n");
+        assert_shown("\nrelease 7: shop:1.4\nrelease 7: interrupted\nshop.test\n");
+        press("q/sho\n");
+        assert_shown("web@* 3/3");
+        assert_hidden("log 2/2");
         tear_down();
 }
 END_TEST
@@ -336,6 +393,7 @@ int main(void) {
                                        test_top_shows_memory_and_cpu,
                                        test_measurements_are_rare_and_on_demand,
                                        test_a_silent_daemon_makes_the_screen_stale,
+                                       test_top_groups_units_by_set_and_puts_a_stopped_update_first,
                                        test_top_tells_machines_with_one_host_name_apart,
                                        test_top_fits_every_terminal };
 

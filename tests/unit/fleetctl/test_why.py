@@ -110,7 +110,7 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.place("d.service", "f" * 32)
         self.says("d", "d.service: stranded on ffffffff, which is missing")
         self.check("why e", err="Error: neither the cluster nor its history has a unit or a machine e\n", code=1)
-        self.assertIn("template", self.run_raw("why", "web@*").stderr)
+        self.assertIn("template", self.run_raw("why", "web*").stderr)
 
     def test_why_a_unit_waits(self):
         self.place("a.service", M1, PLAIN + "[X-Fleet]\nExclusive=true\nWaitFor=cache.service db.service\n")
