@@ -83,7 +83,7 @@ static bool make_authority(X509 *certificate) {
                extend(certificate, NULL, NID_key_usage, "critical,keyCertSign,digitalSignature");
 }
 
-static int authority_new(const char *holders, uint64_t now_s, char **ret_authority) {
+int pki_authority_new(const char *holders, uint64_t now_s, char **ret_authority) {
         _cleanup_(EVP_PKEY_freep) EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
         _cleanup_(X509_freep) X509 *certificate = NULL;
         char fingerprint[PKI_DIGEST_BYTES], name[PKI_NAME_BYTES];
@@ -96,14 +96,6 @@ static int authority_new(const char *holders, uint64_t now_s, char **ret_authori
         if (!certificate || !make_authority(certificate) || !seal(certificate, certificate, key))
                 return -ENOMEM;
         return pki_print(key, certificate, ret_authority);
-}
-
-int pki_authority_new(PkiKind kind, uint64_t now_s, char **ret_authority) {
-        return authority_new(kind == PKI_MACHINE ? "machines" : "people", now_s, ret_authority);
-}
-
-int pki_peer_authority_new(uint64_t now_s, char **ret_authority) {
-        return authority_new("peers", now_s, ret_authority);
 }
 
 int pki_authority_certificate(const char *authority, char **ret_certificate) {

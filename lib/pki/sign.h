@@ -12,11 +12,9 @@
  * that makes it does not matter. */
 #define PKI_AUTHORITY_LIFETIME_S (UINT64_C(100) * PKI_YEAR_S)
 
-/* Make an authority for machines or for people. Returns 0 or -ENOMEM. */
-int pki_authority_new(PkiKind kind, uint64_t now_s, char **ret_authority);
-
-/* Make the authority for the peer port of the replicated store. Returns 0 or -ENOMEM. */
-int pki_peer_authority_new(uint64_t now_s, char **ret_authority);
+/* Make an authority, named after its `holders`: "machines", "people" or "peers". Returns 0 or
+ * -ENOMEM. */
+int pki_authority_new(const char *holders, uint64_t now_s, char **ret_authority);
 
 /* Its certificate alone, which anybody may see. Returns 0, -EBADMSG or -ENOMEM. */
 int pki_authority_certificate(const char *authority, char **ret_certificate);

@@ -204,7 +204,7 @@ int replicate_begin(Setup *setup, const char *address, Diag *diag) {
 
         r = r ?: etcd_set_aside(setup, diag);
         r = r ?: etcd_configure(setup, address, diag);
-        return r ?: peer_authority_create(diag);
+        return r ?: authority_create_peers(diag);
 }
 
 int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag) {

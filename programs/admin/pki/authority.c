@@ -99,21 +99,26 @@ int authority_configure(const AuthoritySettings *changes, Diag *diag) {
 
 /* ---- keys */
 
-static int create_key(PkiKind kind, Diag *diag) {
+static int create_key(StateFile file, const char *holders, Diag *diag) {
         _cleanup_(pki_secret_freep) char *key = NULL;
 
-        if (state_has(key_files[kind]))
-                return 0;
-        if (pki_authority_new(kind, env_system_wall_s(), &key) < 0)
+        if (pki_authority_new(holders, env_system_wall_s(), &key) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make a key");
-        return state_write(key_files[kind], key, diag);
+        return state_write(file, key, diag);
 }
 
 int authority_create(const AuthoritySettings *changes, Diag *diag) {
         int r = authority_configure(changes, diag);
 
-        r = r ?: create_key(PKI_PERSON, diag);
-        return r < 0 ? r : create_key(PKI_MACHINE, diag);
+        if (r == 0 && !state_has(STATE_AUTHORITY_PEOPLE))
+                r = create_key(STATE_AUTHORITY_PEOPLE, "people", diag);
+        if (r == 0 && !state_has(STATE_AUTHORITY_MACHINES))
+                r = create_key(STATE_AUTHORITY_MACHINES, "machines", diag);
+        return r;
+}
+
+int authority_create_peers(Diag *diag) {
+        return create_key(STATE_AUTHORITY_PEERS, "peers", diag);
 }
 
 void authority_done(Authority *authority) {

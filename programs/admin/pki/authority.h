@@ -31,6 +31,9 @@ bool authority_is_here(void);
  * lifetime. */
 int authority_create(const AuthoritySettings *changes, Diag *diag);
 
+/* Make a new authority for the peer port of the replicated store. */
+int authority_create_peers(Diag *diag);
+
 /* Change only the settings. */
 int authority_configure(const AuthoritySettings *changes, Diag *diag);
 
@@ -67,9 +70,6 @@ bool peer_own_host(char ret_host[static CLUSTER_HOST_BYTES]);
 /* Was that address on no interface when the member got it? Then the machine has not lost it. */
 bool peer_is_behind_nat(void);
 #define PEER_NAT_LINE "FLEET_BEHIND_NAT=true\n" /* says so in etcd.env */
-
-/* Make a new authority for the peer port. */
-int peer_authority_create(Diag *diag);
 
 /* Sign and install the certificate for the peer port, if this machine has that authority. */
 int peer_certify(const PkiSubject *subject, Diag *diag);

@@ -43,14 +43,6 @@ bool peer_is_behind_nat(void) {
         return state_read(STATE_ETCD_ENVIRONMENT, &text, NULL) == 0 && strstr(text, PEER_NAT_LINE);
 }
 
-int peer_authority_create(Diag *diag) {
-        _cleanup_(pki_secret_freep) char *key = NULL;
-
-        if (pki_peer_authority_new(env_system_wall_s(), &key) < 0)
-                return diag_set(diag, -ENOMEM, "cannot make a key");
-        return state_write(STATE_AUTHORITY_PEERS, key, diag);
-}
-
 int peer_certify(const PkiSubject *subject, Diag *diag) {
         _cleanup_(freep) char *trusted = NULL, *certificate = NULL;
         _cleanup_(pki_secret_freep) char *key = NULL;

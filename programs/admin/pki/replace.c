@@ -128,8 +128,8 @@ static int write_successors(const Authority *former, Diag *diag) {
         uint64_t now_s = env_system_wall_s();
         int r;
 
-        if (pki_authority_new(PKI_MACHINE, now_s, &machines) < 0 ||
-            pki_authority_new(PKI_PERSON, now_s, &people) < 0 ||
+        if (pki_authority_new("machines", now_s, &machines) < 0 ||
+            pki_authority_new("people", now_s, &people) < 0 ||
             pki_authority_cross_sign(former->keys[PKI_MACHINE], machines, now_s, &cross) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make the new authorities");
 
@@ -188,7 +188,7 @@ static int begin(const Setup *setup, Authority *authority, PkiCertificate *prese
                                                    present->fingerprint, diag);
                 r = r ?: add_secrets_key(diag);
                 if (r == 0 && peer_is_here())
-                        r = peer_authority_create(diag);
+                        r = authority_create_peers(diag);
                 r = r ?: write_successors(authority, diag);
                 r = r ?: look(authority, present, &stage, diag);
         }

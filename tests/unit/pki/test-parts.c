@@ -25,8 +25,9 @@ static void world_init(World *world) {
         ck_assert_int_eq(strlist_add(&world->hosts, "2001:db8::1"), 0);
         for (PkiKind kind = 0; kind < _PKI_KIND_MAX; kind++) {
                 const PkiSubject subject = { kind, MEMBER_ID, world->key, NULL, LIFETIME_S };
+                const char *holders = kind == PKI_MACHINE ? "machines" : "people";
 
-                ck_assert_int_eq(pki_authority_new(kind, NOW_S, &world->authorities[kind]), 0);
+                ck_assert_int_eq(pki_authority_new(holders, NOW_S, &world->authorities[kind]), 0);
                 ck_assert_int_eq(pki_sign(world->authorities[kind], &subject, NOW_S,
                                           &world->certificates[kind]),
                                  0);
