@@ -30,9 +30,7 @@ typedef struct Exchange {
         Loop *loop;
         GrpcChannel *channel;
         GrpcCall call;
-        GrpcMessage *reply;
-        GrpcTarget target;
-        char host[CLUSTER_HOST_BYTES];
+        AddressList addresses;
         GrpcCode code;
         char message[GRPC_STATUS_MESSAGE_MAX + 1];
 } Exchange;
@@ -42,13 +40,12 @@ static void exchange_done(Exchange *exchange) {
                 grpc_call_done(&exchange->call);
         grpc_channel_free(exchange->channel);
         loop_free(exchange->loop);
-        free(exchange->reply);
 }
 
 static void on_found(const LookupResult *result, void *userdata) {
         Exchange *exchange = userdata;
 
-        exchange->target.addresses = result->addresses;
+        exchange->addresses = result->addresses;
         if (result->error < 0)
                 (void)diag_set(exchange->diag, -EAGAIN, "%s: %s", exchange->url, result->words);
         loop_exit(exchange->loop, result->error < 0 ? -EAGAIN : 0);
@@ -62,38 +59,28 @@ static int exchange_connect(Exchange *exchange) {
                                 .cert_path = certificate.text,
                                 .key_path = key.text };
         _cleanup_(lookup_freep) Lookup *lookup = NULL;
-        GrpcTarget *target = &exchange->target;
-        char own[CLUSTER_HOST_BYTES];
+        char host[CLUSTER_HOST_BYTES], own[CLUSTER_HOST_BYTES];
+        uint16_t port;
         bool is_hidden;
         int r;
 
-        if (!cluster_url_parse(exchange->url, exchange->host, &target->port))
+        if (!cluster_url_parse(exchange->url, host, &port))
                 return diag_set(exchange->diag, -EINVAL, "%.200s is not https://HOST:PORT",
                                 exchange->url);
-        target->host = exchange->host;
         /* Behind NAT, the address of this machine's member need not lead back to it. */
-        is_hidden = peer_own_host(own) && streq(own, target->host) && !address_is_here(own);
-        target->addresses = address_list_parse(is_hidden ? "127.0.0.1" : target->host,
-                                               target->port);
+        is_hidden = peer_own_host(own) && streq(own, host) && !address_is_here(own);
+        exchange->addresses = address_list_parse(is_hidden ? "127.0.0.1" : host, port);
         r = loop_new(&exchange->loop, env_system());
-        if (r == 0 && target->addresses.n_items == 0)
-                r = lookup_new(&lookup, exchange->loop, target->host, target->port, READ_US,
-                               on_found, exchange)
+        if (r == 0 && exchange->addresses.n_items == 0)
+                r = lookup_new(&lookup, exchange->loop, host, port, READ_US, on_found, exchange)
                             ?: loop_run(exchange->loop);
         if (r < 0)
                 return r;
 
         return grpc_channel_connect(
                 &exchange->channel, exchange->loop,
-                &(GrpcTarget){ target->host, target->port, target->addresses, &tls, DEFRAGMENT_US },
-                CONNECT_US, NULL, NULL);
-}
-
-static void on_message(GrpcCall *call, GrpcMessage *message) {
-        Exchange *exchange = container_of(call, Exchange, call);
-
-        free(exchange->reply);
-        exchange->reply = message;
+                &(GrpcTarget){ host, port, exchange->addresses, &tls, DEFRAGMENT_US }, CONNECT_US,
+                NULL, NULL);
 }
 
 static void on_ended(GrpcCall *call, const GrpcStatus *status) {
@@ -118,7 +105,7 @@ static bool is_passing(const Exchange *exchange) {
 /* `request` may be NULL for an empty one. */
 static int exchange_run(Exchange *exchange, const char *path, const ProtobufCMessage *request,
                         uint64_t timeout_us) {
-        static const GrpcCallVtable vtable = { on_message, on_ended };
+        static const GrpcCallVtable vtable = { .ended = on_ended };
         size_t n_bytes = request ? protobuf_c_message_get_packed_size(request) : 0;
         uint8_t *bytes = NULL;
         int r = exchange_connect(exchange);
@@ -137,9 +124,9 @@ static int exchange_run(Exchange *exchange, const char *path, const ProtobufCMes
         if (exchange->code != GRPC_OK)
                 return diag_set(exchange->diag, is_passing(exchange) ? -EAGAIN : -EREMOTEIO,
                                 "%s: %.300s", exchange->url, exchange->message);
-        return exchange->reply ? 0
-                               : diag_set(exchange->diag, -EBADMSG, "%s: the answer is empty",
-                                          exchange->url);
+        return exchange->call.answer ? 0
+                                     : diag_set(exchange->diag, -EBADMSG, "%s: the answer is empty",
+                                                exchange->url);
 }
 
 static int exchange_decoded(const Exchange *exchange, int r) {
@@ -233,7 +220,9 @@ int admin_list(const char *url, AdminMembers *ret_members, Diag *diag) {
         _cleanup_(exchange_done) Exchange exchange = { .url = url, .diag = diag };
         int r = exchange_run(&exchange, CLUSTER "MemberList", NULL, READ_US);
 
-        return r ?: exchange_decoded(&exchange, admin_decode_members(exchange.reply, ret_members));
+        return r
+                       ?: exchange_decoded(&exchange,
+                                           admin_decode_members(exchange.call.answer, ret_members));
 }
 
 const AdminMember *admin_find(const AdminMembers *members, const char *name, const char *peer_url) {
@@ -287,7 +276,9 @@ int admin_status(const char *url, AdminStatus *ret_status, Diag *diag) {
         _cleanup_(exchange_done) Exchange exchange = { .url = url, .diag = diag };
         int r = exchange_run(&exchange, MAINTENANCE "Status", NULL, READ_US);
 
-        return r ?: exchange_decoded(&exchange, admin_decode_status(exchange.reply, ret_status));
+        return r
+                       ?: exchange_decoded(&exchange,
+                                           admin_decode_status(exchange.call.answer, ret_status));
 }
 
 int admin_get(const char *url, const char *key, Buf *value, Diag *diag) {
@@ -302,7 +293,7 @@ int admin_get(const char *url, const char *key, Buf *value, Diag *diag) {
         r = exchange_run(&exchange, "/etcdserverpb.KV/Range", &request.base, READ_US);
         if (r < 0)
                 return r;
-        if (etcd_message_decode(&etcd__range_response__descriptor, exchange.reply, &arena,
+        if (etcd_message_decode(&etcd__range_response__descriptor, exchange.call.answer, &arena,
                                 &decoded) != 0)
                 return exchange_decoded(&exchange, -EBADMSG);
         range = (const Etcd__RangeResponse *)decoded;
@@ -323,7 +314,7 @@ int admin_disarm(const char *url, Diag *diag) {
         AdminMembers full = { 0 };
         int r = exchange_run(&exchange, MAINTENANCE "Alarm", NULL, CHANGE_US);
 
-        r = r ?: exchange_decoded(&exchange, admin_decode_alarms(exchange.reply, &full));
+        r = r ?: exchange_decoded(&exchange, admin_decode_alarms(exchange.call.answer, &full));
         request.action = ALARM_DEACTIVATE;
         request.alarm = ALARM_NOSPACE;
         for (size_t i = 0; r == 0 && i < full.n_items; i++) {
