@@ -193,18 +193,15 @@ static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
         if (r < 0 || (copies.n_items == 0 && cluster->revision == 0))
                 return r;
         strlist_done(&backup->copies);
+        backup->copies = copies;
+        copies = (StrList){ 0 };
+        backup->at_s = run->head.at_s;
         free_text(backup->machine);
+        r = text_copy(run->machine, &backup->machine);
         if (!announcement->failure)
                 free_text(TAKE(backup->failure));
-        *backup = (ClusterBackup){ .at_s = run->head.at_s,
-                                   .copies = copies,
-                                   .failure = backup->failure };
-        copies = (StrList){ 0 };
-        r = text_copy(run->machine, &backup->machine);
         /* The first text stays: each change of the record makes every keeper run again. */
-        return r < 0 || backup->failure || !announcement->failure
-                       ? r
-                       : text_copy(announcement->failure, &backup->failure);
+        return r < 0 || backup->failure ? r : text_copy(announcement->failure, &backup->failure);
 }
 
 static int announce(const Run *run, const char *failure, Diag *diag) {
@@ -243,18 +240,16 @@ static int make(Run *run, Diag *diag) {
 
 /* ---- the others */
 
-static int is_maker(Run *run, bool *ret_is, Diag *diag) {
+/* Returns 1, 0, or an error. */
+static int is_maker(Run *run, Diag *diag) {
         _cleanup_(backup_machines_done) BackupMachines machines = { 0 };
-        int r;
 
-        *ret_is = run->has_store;
         if (run->has_store || !cluster_record_member(&run->cluster, run->machine))
-                return 0;
+                return run->has_store;
         run->delay_s = MACHINES_S;
-        r = ask_machines(&machines, diag);
-        *ret_is = r == 0 &&
-                  streq_optional(backup_choose_maker(&run->cluster, &machines), run->machine);
-        return r;
+        return ask_machines(&machines, diag)
+                       ?: streq_optional(backup_choose_maker(&run->cluster, &machines),
+                                         run->machine);
 }
 
 static int delete_all(Diag *diag) {
@@ -289,15 +284,14 @@ static int keep_copies(Run *run, Diag *diag) {
 }
 
 static int do_what_is_due(Run *run, Diag *diag) {
-        bool makes = false;
         int r = find_newest(run, diag);
 
         if (r == 0 && !run->has_store && state_has(STATE_AUTHORITIES))
                 r = cluster_get(&run->cluster, diag);
-        r = r ?: is_maker(run, &makes, diag);
+        r = r ?: is_maker(run, diag);
         if (r < 0)
                 return r;
-        if (!makes)
+        if (r == 0)
                 return keep_copies(run, diag);
         return run->n_kept > 0 ? make(run, diag) : 0;
 }
