@@ -70,22 +70,21 @@ static int plan_write(const Edit *plan, Diag *diag) {
 static bool resumes(const Setup *setup, Restore *restore) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, stored = { 0 };
         const Edit *plan = &restore->plan;
-        Diag diag = { 0 };
         BackupHead head;
 
-        if (state_read(STATE_RESTORE_PLAN, &restore->plan.text, &diag) < 0)
+        if (state_read(STATE_RESTORE_PLAN, &restore->plan.text, NULL) < 0)
                 return false;
-        (void)cluster_record_load(&known, &diag);
+        (void)cluster_record_load(&known, NULL);
         if (known.epoch > plan_number(plan, "epoch"))
                 return false;
         if (setup->options.backup &&
-            (backup_read(setup->options.backup, &head, NULL, NULL, &diag) < 0 ||
+            (backup_read(setup->options.backup, &head, NULL, NULL, NULL) < 0 ||
              head.at_s != plan_number(plan, "at") ||
              head.revision != plan_number(plan, "revision")))
                 return false;
         return plan_number(plan, "done") == 0 ||
                (!setup->options.is_forced && service_is_active("fleet.service") &&
-                cluster_get(&stored, &diag) == 0 && stored.epoch == plan_number(plan, "epoch"));
+                cluster_get(&stored, NULL) == 0 && stored.epoch == plan_number(plan, "epoch"));
 }
 
 /* A refusal is to leave nothing behind, so until then the key is read where it is. */
@@ -162,7 +161,9 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
                         diag, r,
                         "this machine has no backup in %s: name a file, or run this on a machine that has one",
                         backup_folder_path("", newest));
-        r = r ?: contents_read(contents, restore->path, true, diag);
+        r = r ?: contents_read(contents, restore->path, diag);
+        if (r == 0 && contents->head.n_encrypted > 0)
+                r = contents_read_files(contents, restore->path, diag);
         if (r == -ENOEXEC)
                 return diag_wrap(
                         diag, r,

@@ -166,12 +166,8 @@ int contents_read_files(Contents *contents, const char *path, Diag *diag) {
         return backup_read(path, NULL, take_file, contents, diag);
 }
 
-int contents_read(Contents *contents, const char *path, bool wants_files, Diag *diag) {
-        int r = backup_read(path, &contents->head, take_record, contents, diag);
-
-        return r < 0 || !wants_files || contents->head.n_encrypted == 0
-                       ? r
-                       : contents_read_files(contents, path, diag);
+int contents_read(Contents *contents, const char *path, Diag *diag) {
+        return backup_read(path, &contents->head, take_record, contents, diag);
 }
 
 /* ---- writing */
@@ -187,10 +183,12 @@ static void stage_done(Stage *stage) {
         strlist_done(&stage->homes);
 }
 
-static int stage_add(Stage *stage, const BackupEntry *entry, Diag *diag) {
+/* `json`, unless it is NULL, replaces the entry's value. */
+static int stage_add(Stage *stage, const BackupEntry *entry, const char *json, Diag *diag) {
         _cleanup_(freep) char *key = text_format("%s%.*s", stage->contents->head.prefix,
                                                  (int)entry->n_name_bytes, entry->name);
-        const StoreBytes value = { entry->value, entry->n_value_bytes };
+        const StoreBytes value = json ? store_bytes(json)
+                                      : (StoreBytes){ entry->value, entry->n_value_bytes };
         int r = key ? blocking_queue(stage->store, store_bytes(key), value, 0) : -ENOMEM;
 
         return r < 0 || stage->store->n_queued < QUEUED_MAX ? r
@@ -246,43 +244,33 @@ static int stage_placement(Stage *stage, const BackupEntry *entry, const char *u
 
         if (r == 0 && placement.home)
                 r = strlist_addf(&stage->homes, "%s/%s", placement.home, unit);
-        return r == -ENOMEM ? r : stage_add(stage, entry, diag);
+        return r == -ENOMEM ? r : stage_add(stage, entry, NULL, diag);
 }
 
 /* The unit and its data may have moved since the backup, which only the machine knows. */
 static int stage_assignment(Stage *stage, const BackupEntry *entry, const char *rest, Diag *diag) {
         _cleanup_(schedule_record_done) ScheduleRecord assignment = { 0 };
         _cleanup_(freep) char *json = NULL;
-        BackupEntry marked = *entry;
         int r;
 
         if (!strlist_has(&stage->homes, rest))
-                return stage_add(stage, entry, diag);
+                return stage_add(stage, entry, NULL, diag);
         r = schedule_record_decode(entry->value, entry->n_value_bytes, &assignment, NULL);
         assignment.is_unconfirmed = true;
         r = r ?: schedule_record_encode(&assignment, &json);
-        if (r < 0)
-                return r == -ENOMEM ? r : stage_add(stage, entry, diag);
-        marked.value = json;
-        marked.n_value_bytes = strlen(json);
-        return stage_add(stage, &marked, diag);
+        return r == -ENOMEM ? r : stage_add(stage, entry, json, diag);
 }
 
 /* The cluster has gone on since the backup, so no leader may continue an update from it. */
 static int stage_update(Stage *stage, const BackupEntry *entry, Diag *diag) {
         _cleanup_(update_record_done) UpdateRecord update = { 0 };
         _cleanup_(freep) char *json = NULL;
-        BackupEntry paused = *entry;
         int r = update_record_decode(entry->value, entry->n_value_bytes, &update, NULL);
 
         if (r < 0 || !update_is_active(&update))
-                return r == -ENOMEM ? r : stage_add(stage, entry, diag);
+                return r == -ENOMEM ? r : stage_add(stage, entry, NULL, diag);
         r = update_pause_restored(&update) ?: update_record_encode(&update, &json);
-        if (r < 0)
-                return r;
-        paused.value = json;
-        paused.n_value_bytes = strlen(json);
-        return stage_add(stage, &paused, diag);
+        return r ?: stage_add(stage, entry, json, diag);
 }
 
 static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
@@ -305,7 +293,7 @@ static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
         case RECORD_ORIGIN:
                 return 0;
         case RECORD_OPERATION:
-                return is_lasting_order(entry, rest) ? stage_add(stage, entry, diag) : 0;
+                return is_lasting_order(entry, rest) ? stage_add(stage, entry, NULL, diag) : 0;
         case RECORD_PLACEMENT:
                 return stage_placement(stage, entry, rest, diag);
         case RECORD_SCHEDULE:
@@ -316,9 +304,9 @@ static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
                 if (key_table_find(&stage->contents->known, rest) &&
                     key_record_decode(entry->value, entry->n_value_bytes, &key, NULL) == 0)
                         return stage_key(stage, rest, key);
-                return stage_add(stage, entry, diag);
+                return stage_add(stage, entry, NULL, diag);
         default:
-                return stage_add(stage, entry, diag);
+                return stage_add(stage, entry, NULL, diag);
         }
 }
 

@@ -108,16 +108,14 @@ static int note_member(const Record *record, void *userdata) {
 /* One without a quorum does not answer, and one that is closed or was replaced is not the cluster's. */
 static int ask_store(Former *former, Contents *contents) {
         BlockingStore *store = &former->place.blocking;
-        Diag diag = { 0 };
         uint64_t epoch;
-        int r = former_read(store, &epoch, &diag);
+        int r = former_read(store, &epoch, NULL);
 
-        r = r ?: blocking_read(store, RECORD_MACHINE, note_member, contents, &diag);
+        r = r ?: blocking_read(store, RECORD_MACHINE, note_member, contents, NULL);
         if (r < 0 || store->closed_at > 0 || epoch < former->epoch) {
                 store_place_close(&former->place);
                 return r == -ENOMEM ? r : 0;
         }
-        former->answers = true;
         former->epoch = epoch;
         return 0;
 }
@@ -161,13 +159,12 @@ bool former_answers_here(const Setup *setup) {
 int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
                 const char *own_pin, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
-        _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
         const bool is_forced = setup->options.is_forced;
+        const BlockingStore *store = &former->place.blocking;
+        Peers peers = { 0 };
         const Peer *latest;
         int r;
 
-        if (!peers)
-                return -ENOMEM;
         (void)cluster_record_load(&known, NULL);
         former->epoch = known.epoch > contents->cluster.epoch ? known.epoch
                                                               : contents->cluster.epoch;
@@ -176,13 +173,13 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
                     contents_add_later(contents, known.members[i].machine,
                                        known.members[i].hostname) < 0)
                         return -ENOMEM;
-        list_peers(peers, setup, contents, &known);
-        r = peers_ask(peers, *pin ? pin : NULL);
-        r = r ?: find_store(former, setup, contents, peers, diag);
+        list_peers(&peers, setup, contents, &known);
+        r = peers_ask(&peers, *pin ? pin : NULL);
+        r = r ?: find_store(former, setup, contents, &peers, diag);
         if (r < 0)
                 return r;
 
-        latest = peers_latest(peers);
+        latest = peers_latest(&peers);
         if (latest && latest->epoch > former->epoch && !is_forced)
                 return diag_set(
                         diag, -EALREADY,
@@ -190,12 +187,12 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
                         latest->host, latest->host);
         if (latest && latest->epoch > former->epoch)
                 former->epoch = latest->epoch;
-        if (is_forced || !(former->answers || former_answers_here(setup)))
+        if (is_forced || !(store->store || former_answers_here(setup)))
                 return 0;
         return diag_set(
                 diag, -EALREADY,
                 "the store still answers%s%s. --force replaces it by the backup, and discards all changes since",
-                former->answers ? " at " : "", former->answers ? former->place.blocking.name : "");
+                store->name ? " at " : "", store->name ?: "");
 }
 
 int former_replace(BlockingStore *store, const char *host, Diag *diag) {
@@ -211,7 +208,7 @@ int former_close(Former *former, Setup *setup, Diag *diag) {
         char address[ADDRESS_BYTES];
         int r;
 
-        if (!former->answers)
+        if (!former->place.blocking.store)
                 return 0;
         r = setup_own_address(setup, setup->options.address, address, diag);
         if (r == 0)

@@ -163,18 +163,15 @@ static int round_prepare(Round *round, const char *pin, const char *machine) {
 }
 
 int peers_ask(Peers *peers, const char *pin) {
-        _cleanup_(freep) Round *round = calloc(1, sizeof(*round));
         const uint64_t began_us = env_system_us();
-        int r;
+        Round round = { 0 };
+        const int r = pin && peers->n_items > 0 ? round_prepare(&round, pin, peers->machine) : 0;
 
-        if (!round)
-                return -ENOMEM;
-        r = pin && peers->n_items > 0 ? round_prepare(round, pin, peers->machine) : 0;
         for (size_t i = 0; r == 0 && i < peers->n_items; i++)
-                call_begin(&round->calls[i], &round->fds[i], &peers->items[i]);
-        while (r == 0 && peers->n_items > 0 && round_turn(round, peers, began_us))
+                call_begin(&round.calls[i], &round.fds[i], &peers->items[i]);
+        while (r == 0 && peers->n_items > 0 && round_turn(&round, peers, began_us))
                 continue;
-        (void)pki_side_free(round->side);
-        pki_message_done(&round->request);
+        (void)pki_side_free(round.side);
+        pki_message_done(&round.request);
         return r < 0 ? -ENOMEM : 0;
 }

@@ -53,10 +53,10 @@ typedef struct Contents {
 /* Free the members. */
 void contents_done(Contents *contents);
 
-/* Read a backup; the authorities only if `wants_files`. */
-int contents_read(Contents *contents, const char *path, bool wants_files, Diag *diag);
+/* Read the head and the records of a backup. */
+int contents_read(Contents *contents, const char *path, Diag *diag);
 
-/* Read only the authorities, of another backup. */
+/* Read the authorities, of that backup or of another. */
 int contents_read_files(Contents *contents, const char *path, Diag *diag);
 
 /* Note a record machine/. Returns 0 or -ENOMEM. */
@@ -86,8 +86,7 @@ int contents_stage(Contents *contents, const Staging *staging, Diag *diag);
 typedef struct Former {
         StorePlace place;   /* open if the store of another machine answers */
         char directory[32]; /* with a certificate for that, if this machine has none; or "" */
-        bool answers;
-        uint64_t epoch; /* the highest that anybody knows of */
+        uint64_t epoch;     /* the highest that anybody knows of */
 } Former;
 
 /* Look, and refuse unless forced. The members of a store that answers are added to `contents`. `pin` is

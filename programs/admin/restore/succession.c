@@ -45,14 +45,13 @@ static void add_former(Search *search) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(contents_done) Contents contents = { 0 };
         char path[PATH_MAX];
-        Diag diag = { 0 };
         int r = 0;
 
-        if (backup_folder_newest(path, &contents.head, &diag) == 0)
-                (void)contents_read(&contents, path, false, &diag);
+        if (backup_folder_newest(path, &contents.head, NULL) == 0)
+                (void)contents_read(&contents, path, NULL);
         for (size_t i = 0; i < contents.n_machines; i++)
                 search_add(search, contents.machines[i].address);
-        (void)state_read_lines(STATE_PEERS, &hosts, &diag);
+        (void)state_read_lines(STATE_PEERS, &hosts, NULL);
         for (size_t i = 0; i < hosts.n_items; i++)
                 search_add(search, hosts.items[i]);
 
@@ -60,7 +59,7 @@ static void add_former(Search *search) {
         for (size_t i = 0; r == 0 && i < search->peers.n_items; i++)
                 r = strlist_add(&hosts, search->peers.items[i].host);
         if (r == 0 && hosts.n_items > 0)
-                (void)state_write_lines(STATE_PEERS, &hosts, &diag);
+                (void)state_write_lines(STATE_PEERS, &hosts, NULL);
 }
 
 static size_t count_silent(const Peers *peers, size_t from) {
@@ -144,23 +143,21 @@ static int conclude(const Search *search, const ClusterRecord *cluster, Diag *di
 
 int command_succession(int argc, char **argv, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        _cleanup_(freep) Search *search = calloc(1, sizeof(*search));
+        Search search = { 0 };
         int r;
 
         (void)argv;
         if (argc > 1)
                 return diag_set(diag, -EINVAL, "Usage: fleet-admin succession");
-        if (!search)
-                return -ENOMEM;
 
         /* The epoch on disk would not do: a new member of the restored store has none yet. */
-        r = machine_addresses(NULL, SIZE_MAX, &search->own, diag);
+        r = machine_addresses(NULL, SIZE_MAX, &search.own, diag);
         r = r ?: cluster_get(&cluster, diag);
-        r = r ?: add_members(search, diag);
+        r = r ?: add_members(&search, diag);
         if (r == 0) {
-                add_former(search);
-                r = ask(&search->peers, diag) ?: conclude(search, &cluster, diag);
+                add_former(&search);
+                r = ask(&search.peers, diag) ?: conclude(&search, &cluster, diag);
         }
-        strlist_done(&search->own);
+        strlist_done(&search.own);
         return r == -EAGAIN ? SUCCESSION_EXIT_UNSURE : r;
 }

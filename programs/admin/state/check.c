@@ -22,22 +22,21 @@ enum { STORE_WAIT_US = 5 * US_PER_S };
 
 /* The answer is kept on disk, or the clone would take over whenever the original reboots. */
 void state_look_for_original(const char *machine) {
-        _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(freep) char *pin = NULL;
+        Peers peers = { .machine = machine };
         PkiCertificate own;
 
-        if (!peers || !authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||
+        if (!authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||
             machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0 ||
             state_is_known_clone(&own))
                 return;
-        peers->machine = machine;
         for (size_t i = 0; i < hosts.n_items; i++)
                 if (!address_is_here(hosts.items[i]))
-                        peers_add(peers, hosts.items[i], PKI_PORT);
-        (void)peers_ask(peers, text_trim(pin));
-        for (size_t i = 0; i < peers->n_items; i++)
-                if (peers->items[i].is_same_machine && !address_is_here(peers->items[i].host))
+                        peers_add(&peers, hosts.items[i], PKI_PORT);
+        (void)peers_ask(&peers, text_trim(pin));
+        for (size_t i = 0; i < peers.n_items; i++)
+                if (peers.items[i].is_same_machine && !address_is_here(peers.items[i].host))
                         (void)state_write(STATE_CLONE, own.fingerprint, NULL);
 }
 
