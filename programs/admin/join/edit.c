@@ -34,9 +34,8 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
 
 static int find(const char *text, Found *found) {
         _cleanup_(freep) char *copy = strdup(text ? text : "");
-        Diag diag = { 0 };
 
-        return copy ? config_text_parse("", copy, strlen(copy), on_assignment, found, &diag)
+        return copy ? config_text_parse("", copy, strlen(copy), on_assignment, found, NULL)
                     : -ENOMEM;
 }
 

@@ -340,16 +340,15 @@ static int become_voter(Learner *learner, Diag *diag) {
 /* After a failure the machine is an ordinary member again, if it is certain that it has no vote. */
 static void withdraw(Learner *learner) {
         const AdminMember *self;
-        Diag diag = { 0 };
 
-        if (look(learner, &diag) < 0)
+        if (look(learner, NULL) < 0)
                 return;
         self = find_self(learner);
-        if (self && (!self->is_learner || admin_remove(learner->url, self->id, &diag) < 0))
+        if (self && (!self->is_learner || admin_remove(learner->url, self->id, NULL) < 0))
                 return;
-        (void)service_stop_authority(&diag);
-        (void)state_remove(STATE_AUTHORITY, &diag);
-        (void)etcd_retire(learner->setup, &diag);
+        (void)service_stop_authority(NULL);
+        (void)state_remove(STATE_AUTHORITY, NULL);
+        (void)etcd_retire(learner->setup, NULL);
 }
 
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag) {

@@ -83,13 +83,12 @@ int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
 
 void replicate_suit_others(const Setup *setup, bool is_given, char address[static ADDRESS_BYTES]) {
         _cleanup_(strlist_done) StrList used = { 0 }, users = { 0 };
-        Diag ignored;
-        _cleanup_(machine_walk_done) MachineWalk walk = service_walk_machines(&ignored);
+        _cleanup_(machine_walk_done) MachineWalk walk = service_walk_machines(NULL);
         char own[ADDRESS_BYTES];
 
         if (!address_is_here(address))
                 return;
-        for (const Machine *machine; (machine = machine_walk_next(&walk, &ignored));)
+        for (const Machine *machine; (machine = machine_walk_next(&walk, NULL));)
                 if (!streq(machine->id, setup->identity.machine) && machine->primary_ip &&
                     address_towards(machine->primary_ip, own) && !strlist_has(&used, own) &&
                     (strlist_add(&users, machine->primary_ip) < 0 || strlist_add(&used, own) < 0))

@@ -52,13 +52,12 @@ static void look_at_drain(Keeper *keeper) {
         _cleanup_(progress_record_done) ProgressRecord progress = { 0 };
         _cleanup_(freep) char *path = text_format("drains/%s", keeper->machine);
         _cleanup_(buf_done) Buf body = buf_make(PROGRESS_MAX_BYTES);
-        Diag ignored = { 0 };
-        const int status = path ? local_call("GET", path, NULL, ASK_US, &body, &ignored) : -ENOMEM;
+        const int status = path ? local_call("GET", path, NULL, ASK_US, &body, NULL) : -ENOMEM;
 
         if (status == 202 || status == 204)
                 keeper->is_drained = status == 204;
         else if (status == 200 && body.data &&
-                 progress_record_decode(body.data, body.n_bytes, &progress, &ignored) == 0)
+                 progress_record_decode(body.data, body.n_bytes, &progress, NULL) == 0)
                 keeper->is_drained = has_moved_all(&progress);
 }
 

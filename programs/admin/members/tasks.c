@@ -110,10 +110,9 @@ static int forget(ClusterRecord *record, void *userdata, Diag *diag) {
 /* Spares the store an election. */
 static void take_over_from(const Keeper *keeper, const AdminMember *member) {
         AdminStatus own;
-        Diag ignored;
 
-        if (admin_status(own_url(keeper), &own, &ignored) == 0 && own.leader == member->id)
-                (void)admin_move_leader(member->client_url, own.id, &ignored);
+        if (admin_status(own_url(keeper), &own, NULL) == 0 && own.leader == member->id)
+                (void)admin_move_leader(member->client_url, own.id, NULL);
 }
 
 static int take_out(Keeper *keeper, const char *machine, Diag *diag) {
