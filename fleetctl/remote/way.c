@@ -15,13 +15,11 @@
 
 static int run_here(const StrList *words, Escaper *escaper, Diag *diag) {
         _cleanup_(freep) char **argv = xcalloc(words->n_items + 1, sizeof(char *));
-        ChildSpec spec = { .argv = argv,
-                           .stdin_fd = -1,
-                           .stdout_fd = escaper->outputs[ESCAPER_STDOUT].write_fd,
-                           .stderr_fd = escaper->outputs[ESCAPER_STDERR].write_fd };
+        const Spawn spawn = { { -1, escaper->outputs[ESCAPER_STDOUT].write_fd,
+                                escaper->outputs[ESCAPER_STDERR].write_fd } };
 
         memcpy(argv, words->items, words->n_items * sizeof(char *));
-        return child_run(&spec, escaper, diag);
+        return child_run(&spawn, argv, escaper, diag);
 }
 
 /* Has the reader of our output gone, as `head` does? */

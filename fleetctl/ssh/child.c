@@ -133,18 +133,17 @@ static const char *program_remedy(const char *program) {
         return "install it, or check PATH";
 }
 
-int child_start(const ChildSpec *spec, pid_t *ret_pid, Diag *diag) {
-        const Spawn spawn = { { spec->stdin_fd, spec->stdout_fd, spec->stderr_fd },
-                              .death_signal = spec->ends_with_us ? SIGTERM : 0 };
+int child_start(const Spawn *spawn, char *const *argv, char *const *environment, pid_t *ret_pid,
+                Diag *diag) {
         pid_t pid;
 
         (void)fflush(stdout);
-        pid = spawn_program(&spawn, spec->argv, spec->environment);
+        pid = spawn_program(spawn, argv, environment);
         if (pid == -ENOENT)
-                return diag_set(diag, pid, "the program %s was not found: %s", spec->argv[0],
-                                program_remedy(spec->argv[0]));
+                return diag_set(diag, pid, "the program %s was not found: %s", argv[0],
+                                program_remedy(argv[0]));
         if (pid < 0)
-                return diag_set(diag, pid, "unable to run %s: %s", spec->argv[0], strerror(-pid));
+                return diag_set(diag, pid, "unable to run %s: %s", argv[0], strerror(-pid));
         *ret_pid = pid;
         return 0;
 }
@@ -227,16 +226,16 @@ int child_wait(ChildWait *wait) {
         return r;
 }
 
-int child_run(const ChildSpec *spec, Escaper *escaper, Diag *diag) {
+int child_run(const Spawn *spawn, char *const *argv, Escaper *escaper, Diag *diag) {
         ChildWait wait = { .escaper = escaper };
         int r;
 
-        r = child_start(spec, &wait.pid, diag);
+        r = child_start(spawn, argv, NULL, &wait.pid, diag);
         if (r < 0)
                 return r;
         r = child_wait(&wait);
         if (r < 0)
-                return diag_set(diag, r, "unable to wait for %s: %s", spec->argv[0], strerror(-r));
+                return diag_set(diag, r, "unable to wait for %s: %s", argv[0], strerror(-r));
         return wait.code;
 }
 

@@ -7,6 +7,7 @@
 
 #include "fleetctl/ssh/ask.h"
 #include "lib/base/diag.h"
+#include "lib/base/system/spawn.h"
 
 enum { ESCAPER_STDOUT, ESCAPER_STDERR, ESCAPER_OUTPUTS }; /* index `outputs` */
 enum { ESCAPER_HELD_BYTES = 3 };                          /* of a character that is not complete */
@@ -34,19 +35,10 @@ int escaper_open(Escaper *escaper);
 /* Close them. */
 void escaper_done(Escaper *escaper);
 
-/* How to start a program. */
-typedef struct ChildSpec {
-        char *const *argv;        /* program, looked up in PATH, and arguments; ends with NULL */
-        char *const *environment; /* NAME=VALUE to add, ends with NULL; or NULL */
-        int stdin_fd;             /* becomes its standard input; -1 = ours */
-        int stdout_fd;            /* becomes its standard output; -1 = ours */
-        int stderr_fd;            /* becomes its standard error; -1 = ours */
-        bool ends_with_us;        /* send it SIGTERM when fleetctl ends, for whatever reason */
-} ChildSpec;
-
-/* Start a program. Returns 0 once it runs, -ENOENT with a message and a remedy if it is not
- * installed, or another negative errno with a message. */
-int child_start(const ChildSpec *spec, pid_t *ret_pid, Diag *diag);
+/* Start a program as spawn_program() does. Returns 0 once it runs, -ENOENT with a message and a
+ * remedy if it is not installed, or another negative errno with a message. */
+int child_start(const Spawn *spawn, char *const *argv, char *const *environment, pid_t *ret_pid,
+                Diag *diag);
 
 /* Why child_wait() returned. */
 typedef enum ChildEvent {
@@ -70,7 +62,7 @@ int child_wait(ChildWait *wait);
 
 /* Start a program and wait until it ends. Returns its code as in ChildWait, or a negative errno
  * with a message. */
-int child_run(const ChildSpec *spec, Escaper *escaper, Diag *diag);
+int child_run(const Spawn *spawn, char *const *argv, Escaper *escaper, Diag *diag);
 
 /* End a child with SIGTERM, and wait for that. Does nothing for 0. */
 void child_end(pid_t pid);

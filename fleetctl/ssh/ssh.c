@@ -95,26 +95,17 @@ static void make_folder_of(const char *path) {
  * Connections do not use that file: ssh treats everything that it includes as the user's configuration,
  * and would look in ~/.ssh for what the system's configuration includes by a relative name. */
 
-/* Runs ssh with all its output going to the file. Returns as child_run(). */
-static int run_into(const char *const *argv, const char *path, Diag *diag) {
-        _cleanup_(fd_closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-        const ChildSpec spec = {
-                .argv = (char *const *)argv, .stdin_fd = -1, .stdout_fd = fd, .stderr_fd = fd
-        };
-
-        if (fd < 0)
-                return diag_set(diag, -errno, "unable to write %s: %s", path, strerror(errno));
-        return child_run(&spec, NULL, diag);
-}
-
 /* Does this `ssh -G` print this user? Returns 1, 0 or a negative errno. */
 static int prints_user(const char *const *argv, const char *user, Diag *diag) {
         static const char key[] = "user ";
         const char *path = scratch_path(SCRATCH_SETTINGS);
+        _cleanup_(fd_closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
         _cleanup_(freep) char *text = NULL;
         int r;
 
-        r = run_into(argv, path, diag);
+        if (fd < 0)
+                return diag_set(diag, -errno, "unable to write %s: %s", path, strerror(errno));
+        r = child_run(&(Spawn){ { -1, fd, fd } }, (char *const *)argv, NULL, diag);
         if (r < 0)
                 return r;
         if (r != 0 && r != SSH_FAILED)
@@ -174,7 +165,7 @@ static SshCall ssh_call(const Ssh *ssh, SshPurpose purpose, const SshHost *host)
         };
 }
 
-static int ssh_start(const SshCall *call, ChildSpec *spec, pid_t *ret_pid, Diag *diag) {
+static int ssh_start(const SshCall *call, const Spawn *spawn, pid_t *ret_pid, Diag *diag) {
         _cleanup_(strlist_done) StrList list = { 0 };
         _cleanup_(freep) char **argv = NULL;
 
@@ -183,9 +174,7 @@ static int ssh_start(const SshCall *call, ChildSpec *spec, pid_t *ret_pid, Diag 
                                 call->host->name, SSH_TEXT_MAX_BYTES);
         argv = xcalloc(list.n_items + 1, sizeof(char *));
         memcpy(argv, list.items, list.n_items * sizeof(char *));
-        spec->argv = argv;
-        spec->environment = ask_environment();
-        return child_start(spec, ret_pid, diag);
+        return child_start(spawn, argv, ask_environment(), ret_pid, diag);
 }
 
 /* --- creating and freeing */
@@ -253,9 +242,7 @@ static int no_connection(const char *host, Diag *diag) {
 
 int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
         SshCall call = ssh_call(ssh, SSH_MASTER, &ssh->tunnel);
-        ChildSpec spec = {
-                .stdin_fd = -1, .stdout_fd = STDERR_FILENO, .stderr_fd = -1, .ends_with_us = true
-        };
+        const Spawn spawn = { { -1, STDERR_FILENO, -1 }, .death_signal = SIGTERM };
         ChildWait wait = { .ask = &ssh->ask, .ready_file = scratch_path(SCRATCH_MASTER) };
         int r;
 
@@ -268,7 +255,7 @@ int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
                 return r;
         call.control_path = wait.ready_file;
         call.probes_host = true;
-        r = ssh_start(&call, &spec, &wait.pid, diag) ?: child_wait(&wait);
+        r = ssh_start(&call, &spawn, &wait.pid, diag) ?: child_wait(&wait);
         if (r < 0)
                 return r;
         if (r != CHILD_READY)
@@ -306,7 +293,7 @@ static int start_channel(Ssh *ssh, const Endpoint *endpoint, int fd, pid_t *ret_
         _cleanup_(buf_done) Buf text = buf_make(SSH_TEXT_MAX_BYTES);
         SshCall call = ssh_call(ssh, endpoint->socket_path ? SSH_CHANNEL : SSH_FORWARD,
                                 &ssh->tunnel);
-        ChildSpec spec = { .stdin_fd = fd, .stdout_fd = fd, .stderr_fd = -1, .ends_with_us = true };
+        const Spawn spawn = { { fd, fd, -1 }, .death_signal = SIGTERM };
         int r;
 
         call.control_path = scratch_path(SCRATCH_MASTER);
@@ -319,7 +306,7 @@ static int start_channel(Ssh *ssh, const Endpoint *endpoint, int fd, pid_t *ret_
                 r = endpoint_append_target(endpoint, &text);
                 call.target = text.data;
         }
-        return r < 0 ? r : ssh_start(&call, &spec, ret_pid, diag);
+        return r < 0 ? r : ssh_start(&call, &spawn, ret_pid, diag);
 }
 
 static int serve(HttpTunnel *relay, const Endpoint *endpoint, Diag *diag) {
@@ -380,21 +367,21 @@ HttpTunnel *ssh_relay(Ssh *ssh) {
 
 /* Starts ssh and waits until it ends. */
 static int run_call(Ssh *ssh, const SshCall *call, const SshJob *job, Diag *diag) {
-        ChildSpec spec = { .stdin_fd = -1, .stdout_fd = -1, .stderr_fd = -1 };
+        Spawn spawn = { { -1, -1, -1 } };
         ChildWait wait = { .ask = &ssh->ask, .escaper = job->escaper };
         int r;
 
         if (job->escaper) {
-                spec.stdout_fd = job->escaper->outputs[ESCAPER_STDOUT].write_fd;
-                spec.stderr_fd = job->escaper->outputs[ESCAPER_STDERR].write_fd;
+                spawn.fds[STDOUT_FILENO] = job->escaper->outputs[ESCAPER_STDOUT].write_fd;
+                spawn.fds[STDERR_FILENO] = job->escaper->outputs[ESCAPER_STDERR].write_fd;
         }
         if (job->leaves_stdin) {
-                spec.stdin_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-                if (spec.stdin_fd < 0)
+                spawn.fds[STDIN_FILENO] = open("/dev/null", O_RDONLY | O_CLOEXEC);
+                if (spawn.fds[STDIN_FILENO] < 0)
                         return -errno;
         }
-        r = ssh_start(call, &spec, &wait.pid, diag);
-        fd_closep(&spec.stdin_fd);
+        r = ssh_start(call, &spawn, &wait.pid, diag);
+        fd_closep(&spawn.fds[STDIN_FILENO]);
         if (r == 0)
                 r = child_wait(&wait);
         if (r < 0)

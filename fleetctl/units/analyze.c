@@ -39,7 +39,6 @@ static int read_output(int fd, Buf *text) {
 /* Runs a program with empty input. Returns its code as in ChildWait, or a negative errno. */
 static int run(char *const *argv, char *const *environment, Buf *ret_text, Diag *diag) {
         _cleanup_(fd_closep) int reader = -1, nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-        ChildSpec spec = { .argv = argv, .environment = environment, .stdin_fd = nothing };
         ChildWait wait = { 0 };
         int pipe_fds[2], r;
 
@@ -47,8 +46,8 @@ static int run(char *const *argv, char *const *environment, Buf *ret_text, Diag 
                 return diag_set(diag, -errno, "cannot run %s: %s", argv[0], strerror(errno));
         reader = pipe_fds[0];
 
-        spec.stdout_fd = spec.stderr_fd = pipe_fds[1];
-        r = child_start(&spec, &wait.pid, diag);
+        r = child_start(&(Spawn){ { nothing, pipe_fds[1], pipe_fds[1] } }, argv, environment,
+                        &wait.pid, diag);
         (void)close(pipe_fds[1]);
         if (r < 0)
                 return r;
