@@ -77,21 +77,17 @@ static size_t host_split(const char **text, const char **ret_port) {
 int ssh_host_parse(const char *text, SshHost *ret_host, Diag *diag) {
         const char *given = text, *port;
         size_t n_bytes = host_split(&text, &port);
-        SshHost host = { 0 };
+        _cleanup_(freep) char *name = xstrndup(text, n_bytes);
+        uint32_t number = 0;
         int r;
 
-        if (port && parse_port(port, &host.port) < 0)
+        if (port && parse_port(port, &number) < 0)
                 return diag_set(diag, -EINVAL, "\"%s\" names no port from 1 to %d: HOST[:PORT]",
                                 given, PORT_MAX);
-        host.name = xstrndup(text, n_bytes);
-
-        r = ssh_host_check(host.name, diag);
-        if (r < 0) {
-                ssh_host_done(&host);
-                return r;
-        }
-        *ret_host = host;
-        return 0;
+        r = ssh_host_check(name, diag);
+        if (r == 0)
+                *ret_host = (SshHost){ TAKE(name), number };
+        return r;
 }
 
 /* --- words */

@@ -152,18 +152,14 @@ void ask_on_poll(Ask *ask, const struct pollfd fds[ASK_POLL_FDS]) {
 char *const *ask_environment(void) {
         static char askpass[256], other[1024];
         static char require[] = "SSH_ASKPASS_REQUIRE=force";
-        static char *variables[4];
+        static char *variables[4] = { askpass, require };
         const char *users = getenv("SSH_ASKPASS");
-        size_t n = 0;
 
         (void)snprintf(askpass, sizeof(askpass), "SSH_ASKPASS=%s", scratch_path(SCRATCH_ASKPASS));
-        variables[n++] = askpass;
-        variables[n++] = require;
         if (users && strlen(users) < sizeof(other) - sizeof(OTHER_ASKPASS)) {
                 (void)snprintf(other, sizeof(other), OTHER_ASKPASS "=%s", users);
-                variables[n++] = other;
+                variables[2] = other;
         }
-        variables[n] = NULL;
         return variables;
 }
 
