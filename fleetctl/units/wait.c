@@ -40,36 +40,20 @@ typedef struct Awaited {
         AwaitedState state;
 } Awaited;
 
-/* The state to wait for. */
-typedef struct Goal {
-        const char *word;           /* WaitSpec.state */
-        const char *state;          /* the state that a unit reports then */
-        const char *before, *after; /* printed around its name */
-        bool has_place;             /* then the unit is on a machine */
-} Goal;
+/* What a unit reports once it has reached this WaitSpec.state. */
+static const char *reported_state(const char *state) {
+        return streq(state, "gone") ? "inactive" : state;
+}
 
-static const Goal goals[] = {
-        { "launched", "launched", "Unit ", " launched", true },
-        { "loaded", "loaded", "Unit ", " loaded", true },
-        { "inactive", "inactive", "Unit ", " inactive", false },
-        { "gone", "inactive", "Destroyed ", "", false },
-};
-
-static const Goal *find_goal(const char *state) {
-        const Goal *goal = goals;
-
-        while (!streq(goal->word, state)) {
-                goal++;
-                assert(goal < goals + ELEMENTSOF(goals));
-        }
-        return goal;
+/* Is a unit in this state on a machine? */
+static bool has_place(const char *state) {
+        return STREQ_ANY(state, "launched", "loaded");
 }
 
 typedef struct Wait {
         ClientWaiter waiter;
         Client *client;       /* borrowed */
         const WaitSpec *spec; /* borrowed */
-        const Goal *goal;     /* borrowed; of spec->state */
         Diag *diag;           /* borrowed; why the wait failed */
         Awaited *all;         /* owned array */
         HashMap awaited;
@@ -116,9 +100,13 @@ static const char *where(const WaitResult *result, Buf *buf) {
 
 static void print_reached(const Wait *wait, const WaitResult *result) {
         _cleanup_(buf_done) Buf place = xbuf_make();
+        const char *state = wait->spec->state;
 
-        (void)printf("%s%s%s%s\n", wait->goal->before, result->name, wait->goal->after,
-                     wait->goal->has_place ? where_by_id(result, &place) : "");
+        if (streq(state, "gone"))
+                (void)printf("Destroyed %s\n", result->name);
+        else
+                (void)printf("Unit %s %s%s\n", result->name, state,
+                             has_place(state) ? where_by_id(result, &place) : "");
         (void)fflush(stdout);
 }
 
@@ -208,14 +196,15 @@ static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
         text_print_line(
                 stderr,
                 "Error waiting for units: timed out waiting for unit %s to report state %s%s%s",
-                result->name, wait->goal->state, result->why ? ": " : "", result->why ?: "");
+                result->name, reported_state(wait->spec->state), result->why ? ": " : "",
+                result->why ?: "");
         if (!waits)
                 pass_on_failure(wait, result);
         settle(wait, unit, waits ? WAIT_END_WAITING : WAIT_END_TIMEOUT);
 }
 
 static void on_unknown(Wait *wait, Awaited *unit, const WaitResult *result) {
-        bool is_reached = !wait->goal->has_place; /* a unit that is gone is on no machine */
+        bool is_reached = !has_place(wait->spec->state); /* a unit that is gone is on no machine */
 
         if (is_reached)
                 print_reached(wait, result);
@@ -388,7 +377,6 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
                 .waiter = { wait_on_result, wait_on_tick, wait_on_break },
                 .client = client,
                 .spec = spec,
-                .goal = find_goal(spec->state),
                 .diag = diag,
                 .all = xcalloc(n_items + 1, sizeof(Awaited)),
                 .n_units = n_items,
@@ -404,6 +392,7 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
         int r = 0;
 
         assert(n_items <= WAIT_MAX_UNITS);
+        assert(STREQ_ANY(spec->state, "launched", "loaded", "inactive", "gone"));
 
         for (size_t i = 0; r == 0 && i < n_items; i++) {
                 wait.all[i].item = items[i];
@@ -457,9 +446,9 @@ int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag) 
                         stderr);
         if (tally->n_units == 1)
                 return diag_set(diag, WAIT_E_UNITS, "unit %s did not reach state %s", tally->missed,
-                                find_goal(state)->state);
+                                reported_state(state));
         return diag_set(diag, WAIT_E_UNITS, "%zu of %zu units did not reach state %s",
-                        tally->n_missed, tally->n_units, find_goal(state)->state);
+                        tally->n_missed, tally->n_units, reported_state(state));
 }
 
 /* Waits for the units of one request. */
