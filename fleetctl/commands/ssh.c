@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/client/machines.h"
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
@@ -220,12 +221,18 @@ static int choose_by_unit(Cli *cli, const Unit *unit, Places *places, Place *ret
         return EXIT_OK;
 }
 
-static int choose_machine(Places *places, const char *word, Place *ret_place) {
-        int r = places_find(places, word, ret_place);
+/* `if_unknown` is the message for a word that names no machine. */
+static int choose_machine(const Places *places, const char *word, const char *if_unknown,
+                          Place *ret_place) {
+        const Machine *machine;
+        const int r = machines_find_one(&places->machines, word, 1, &machine, NULL);
 
-        if (r == -ENOENT)
-                return fail_to_find("machine does not exist");
-        return r < 0 ? fail_to_proceed("found more than one machine") : EXIT_OK;
+        if (r == -ENXIO)
+                return fail_to_find(if_unknown);
+        if (r < 0)
+                return fail_to_proceed("found more than one machine");
+        *ret_place = places_get(places, machine->id);
+        return EXIT_OK;
 }
 
 static bool begins_an_id(const Places *places, const char *word) {
@@ -233,24 +240,6 @@ static bool begins_an_id(const Places *places, const char *word) {
                 if (begins_with(places->machines.machines[i].id, word))
                         return true;
         return false;
-}
-
-/* `word` names a machine or a unit. A unit takes precedence over a host name, because fleet 1.0 had
- * no host names. */
-static int choose_either(Cli *cli, const char *word, const Unit *unit, Places *places,
-                         Place *ret_place) {
-        int r = unit->name ? -ENOENT : places_find(places, word, ret_place);
-
-        if (unit->name && begins_an_id(places, word))
-                return fail_to_proceed(
-                        "ambiguous argument, both machine and unit found; say which with --machine or --unit");
-        if (r == -ENOTUNIQ)
-                return fail_to_proceed("found more than one machine");
-        if (r == 0)
-                return EXIT_OK;
-        if (!unit->name)
-                return fail_to_find("could not find matching unit or machine");
-        return choose_by_unit(cli, unit, places, ret_place);
 }
 
 /* Chooses the machine. `*ret_n_taken` is the number of arguments used for that. */
@@ -269,14 +258,20 @@ static int choose(Cli *cli, Places *places, Place *ret_place, size_t *ret_n_take
         if (places_read(cli, places) < 0)
                 return EXIT_FAILED;
         if (by_machine)
-                return choose_machine(places, by_machine, ret_place);
+                return choose_machine(places, by_machine, "machine does not exist", ret_place);
 
+        /* A unit takes precedence over a host name, because fleet 1.0 had no host names. */
         if (read_unit(cli, word, &unit) < 0)
                 return EXIT_FAILED;
-        if (!by_unit)
-                return choose_either(cli, word, &unit, places, ret_place);
-        return unit.name ? choose_by_unit(cli, &unit, places, ret_place)
-                         : fail_to_find("unit does not exist");
+        if (!unit.name && by_unit)
+                return fail_to_find("unit does not exist");
+        if (!unit.name)
+                return choose_machine(places, word, "could not find matching unit or machine",
+                                      ret_place);
+        if (!by_unit && begins_an_id(places, word))
+                return fail_to_proceed(
+                        "ambiguous argument, both machine and unit found; say which with --machine or --unit");
+        return choose_by_unit(cli, &unit, places, ret_place);
 }
 
 static int run(Cli *cli) {

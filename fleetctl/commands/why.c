@@ -7,7 +7,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/text.h"
-#include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/units/found.h"
@@ -47,20 +46,20 @@ static void print_journal(Cli *cli, const Why *why) {
 }
 
 static int explain_copy(Cli *cli, const char *name, Why *why, Diag *diag) {
-        _cleanup_(places_done) Places places = { 0 };
+        _cleanup_(page_done) Page machines = { 0 };
         const StrList words = { &(char *){ (char *)cli->options.machine }, 1 };
-        Place place;
-        int r = machines_read(cli->client, machines_scope_of(&words), &places.machines, diag);
+        const Machine *machine;
+        int r = machines_read(cli->client, machines_scope_of(&words), &machines, diag);
 
         if (r < 0)
                 return r;
-        r = places_find(&places, cli->options.machine, &place);
+        r = machines_find_one(&machines, cli->options.machine, 1, &machine, NULL);
         if (r < 0)
                 return diag_set(
                         diag, r,
                         "%.100s does not name exactly one machine; see: fleetctl list-machines",
                         cli->options.machine);
-        return why_unit(cli, name, place.id, why, diag);
+        return why_unit(cli, name, machine->id, why, diag);
 }
 
 static int explain_service(Cli *cli, const char *word, Why *why, Diag *diag) {

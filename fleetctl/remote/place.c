@@ -98,15 +98,6 @@ int place_check(const Place *place, Diag *diag) {
                 place->n_others == 1 ? "another one" : "more than one other");
 }
 
-int places_find(const Places *places, const char *word, Place *ret_place) {
-        const Machine *machine;
-        const int r = machines_find_one(&places->machines, word, 1, &machine, NULL);
-
-        if (r == 0)
-                *ret_place = place_of(places, machine);
-        return r == -ENXIO ? -ENOENT : r;
-}
-
 Place places_get(const Places *places, const char *id) {
         FOREACH_IN_ARRAY (const Machine, machine, places->machines.machines,
                           places->machines.n_machines)

@@ -83,10 +83,6 @@ Place places_get(const Places *places, const char *id);
 /* What heads its lines of output: its name, or without a host name the shortened ID. */
 MachineName place_heading(const Place *place);
 
-/* Find the machine that `word` names (client/machines.h). Returns 0, -ENOENT if there is none,
- * or -ENOTUNIQ if there are several. */
-int places_find(const Places *places, const char *word, Place *ret_place);
-
 /* Find the places of a unit; call places_read() first. There are none if the unit is on no machine,
  * and there may be several for a global unit. --machine restricts them. With --local, a unit still
  * has a place if its machine has unloaded it or holds it back, so that its journal can be read.
