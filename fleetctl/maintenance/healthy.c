@@ -122,13 +122,9 @@ static int list_remnants(Maintenance *maintenance, const char *machine, Remnants
         if (r == 0 && names.n_items > 0)
                 r = maintenance_list(maintenance, LIST_UNITS, (ListScope){ .units = &names },
                                      &units);
-        for (size_t i = 0; r == 0 && i < states.n_states; i++) {
-                const Unit key = { .name = states.states[i].name };
-
-                if (runs_on(&states.states[i], machine))
-                        add_remnant(remnants, &states.states[i],
-                                    ARRAY_SEARCH(&key, units.units, units.n_units, sort_units));
-        }
+        FOREACH_IN_ARRAY (const UnitState, state, states.states, states.n_states)
+                if (r == 0 && runs_on(state, machine))
+                        add_remnant(remnants, state, page_find_unit(&units, state->name));
         return r;
 }
 

@@ -16,7 +16,7 @@ typedef struct Evidence {
         char *only;          /* ID of the one machine of a global unit that is asked about */
         HistoryPage history; /* oldest first */
         Diag unread;         /* why there is no history */
-        Page machines;       /* those that are named, as far as they are members or keep units */
+        Page machines;       /* sorted; those that are named, if they are members or keep units */
         Page states;         /* of the unit, of a template's instances, or on the machine */
         bool has_more;       /* `states` are only the first ones */
 
@@ -34,9 +34,6 @@ typedef struct Evidence {
         /* Of a machine. */
         ProgressRecord drain;
 } Evidence;
-
-/* The entry of `machines` with this ID, which may be NULL; or NULL. */
-const Machine *evidence_machine(const Evidence *evidence, const char *id);
 
 /* The latest event of one of these kinds (HISTORY_KIND()), and of this unit unless that is NULL; or
  * NULL. */

@@ -15,13 +15,6 @@ enum { WORDS_MAX = 16 };
 
 /* --- the evidence */
 
-const Machine *evidence_machine(const Evidence *evidence, const char *id) {
-        for (size_t i = 0; id && i < evidence->machines.n_machines; i++)
-                if (streq_optional(evidence->machines.machines[i].id, id))
-                        return &evidence->machines.machines[i];
-        return NULL;
-}
-
 const Event *evidence_last(const Evidence *evidence, uint32_t kinds, const char *unit) {
         for (size_t i = evidence->history.n_events; i-- > 0;) {
                 const Event *event = &evidence->history.events[i];
@@ -91,8 +84,8 @@ const char *lines_since(Lines *lines, uint64_t at_ms) {
 
 const char *lines_machine(Lines *lines, const char *id) {
         const HistoryPage *history = &lines->evidence->history;
-        const Machine *machine = evidence_machine(lines->evidence, id);
         const Page *known = &lines->evidence->machines;
+        const Machine *machine = page_find_machine(known, id);
         const char *name = NULL;
 
         if (machine && machine_hostname(machine))

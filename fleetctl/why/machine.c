@@ -134,7 +134,7 @@ static void add_advice(Lines *lines, const Machine *machine, const UnitState *wo
 }
 
 void why_describe_machine(const Evidence *evidence, Why *ret_why) {
-        const Machine *machine = evidence_machine(evidence, evidence->name);
+        const Machine *machine = page_find_machine(&evidence->machines, evidence->name);
         Lines lines = { evidence, ret_why };
         const UnitState *worst;
 

@@ -49,7 +49,7 @@ static const UnitState *state_on(const Page *states, const char *machine) {
 static Standing standing_of(const Story *story) {
         const Evidence *evidence = story->evidence;
         const Unit *unit = &evidence->unit;
-        const Machine *machine = evidence_machine(evidence, story->machine);
+        const Machine *machine = page_find_machine(&evidence->machines, story->machine);
 
         if (unit_name_is_template(story->name) && (unit->name || evidence->instances.n_units > 0))
                 return STANDING_TEMPLATE;
@@ -150,7 +150,7 @@ static const char *why_pending(const Evidence *evidence) {
 
 static void add_present(Story *story) {
         const Evidence *evidence = story->evidence;
-        const Machine *machine = evidence_machine(evidence, story->machine);
+        const Machine *machine = page_find_machine(&evidence->machines, story->machine);
         Lines *lines = &story->lines;
         const char *where = story->machine ? lines_machine(lines, story->machine) : "";
 
@@ -381,7 +381,8 @@ static void add_placement(Story *story) {
 
         if (story->machine)
                 lines_add(lines, "Machine", "%s%s", lines_machine_and_id(lines, story->machine),
-                          machine_trouble(lines, evidence_machine(evidence, story->machine)));
+                          machine_trouble(lines,
+                                          page_find_machine(&evidence->machines, story->machine)));
         if (evidence->is_global && story->standing != STANDING_INACTIVE)
                 lines_add(lines, "Machine", "a global unit is on every machine that fits");
         else if (placed && (!story->machine || streq_optional(placed->machine, story->machine)))
@@ -460,7 +461,7 @@ static void advise_reported(Story *story) {
 
 static void add_advice(Story *story) {
         const Evidence *evidence = story->evidence;
-        const Machine *machine = evidence_machine(evidence, story->machine);
+        const Machine *machine = page_find_machine(&evidence->machines, story->machine);
         Lines *lines = &story->lines;
 
         if (story->standing == STANDING_REPORTED)
@@ -518,7 +519,7 @@ static void choose_journal(Story *story) {
                                                                  : story->state->name;
         } else if (last && story->standing != STANDING_COPIES)
                 id = last->machine;
-        machine = evidence_machine(evidence, id);
+        machine = page_find_machine(&evidence->machines, id);
         if (!machine || machine->missing_since_s > 0)
                 return;
         why->is_unprepared = is_unprepared(story);

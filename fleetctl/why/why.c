@@ -176,7 +176,7 @@ static int read_machines(Client *client, Evidence *evidence, Diag *diag) {
         if (ids.n_items > 0)
                 r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ .machines = &ids },
                                 &evidence->machines, diag);
-        return r == 0 && own && !evidence_machine(evidence, own)
+        return r == 0 && own && !page_find_machine(&evidence->machines, own)
                        ? machines_add_missing(client, &evidence->machines, diag)
                        : r;
 }
@@ -254,7 +254,7 @@ static void keep_states_on(Page *page, const char *id) {
 }
 
 static int read_machine(Client *client, Evidence *evidence, Diag *diag) {
-        const Machine *machine = evidence_machine(evidence, evidence->name);
+        const Machine *machine = page_find_machine(&evidence->machines, evidence->name);
         const StrList ids = { &evidence->name, 1 };
         HistoryQuery query = { .machines = &ids, .kinds = WHY_MACHINE_KINDS, .limit = OTHERS_MAX };
         int r;
