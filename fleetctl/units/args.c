@@ -20,8 +20,7 @@ char *unit_args_path(const char *word, const char *name) {
 
 int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths, Diag *diag) {
         _cleanup_(strlist_done) StrList expanded = { 0 };
-        _cleanup_(freep) HashNode *nodes = NULL;
-        _cleanup_(hash_map_done) HashMap seen = { 0 };
+        _cleanup_(hash_map_free_all) HashMap seen = { 0 };
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
@@ -29,7 +28,6 @@ int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths,
         if (r < 0)
                 return r;
 
-        nodes = xcalloc(expanded.n_items, sizeof(*nodes));
         for (size_t i = 0; i < expanded.n_items; i++) {
                 const char *word = expanded.items[i];
                 _cleanup_(freep) char *name = NULL; /* stays NULL for a pattern */
@@ -41,7 +39,7 @@ int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths,
                         continue;
 
                 xstrlist_add(ret_names, name ?: word);
-                must(hash_map_put(&seen, &nodes[i], ret_names->items[ret_names->n_items - 1]));
+                (void)must_have(hash_map_put_new(&seen, name ?: word, sizeof(HashNode)));
                 path = name ? unit_args_path(word, name) : NULL;
                 if (ret_paths)
                         xstrlist_add(ret_paths, path ?: word);

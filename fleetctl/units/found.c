@@ -33,38 +33,32 @@ void resolved_done(Resolved *resolved) {
         *resolved = (Resolved){ 0 };
 }
 
-/* A resolution in progress. */
-typedef struct Resolution {
-        Resolved *resolved; /* borrowed */
-        HashNode *nodes;    /* owned, one for each unit that might be selected */
-        HashMap seen;       /* names selected so far */
-} Resolution;
+/* A name that has been selected. */
+typedef struct Selected {
+        HashNode node;
+        size_t index; /* in Resolved.names */
+} Selected;
 
-static void resolution_done(Resolution *resolution) {
-        hash_map_done(&resolution->seen);
-        free(resolution->nodes);
-}
-
-static void add_unit(Resolution *resolution, const char *name, const char *path, bool is_match) {
-        Resolved *resolved = resolution->resolved;
-        size_t n = resolved->names.n_items;
-        const HashNode *seen = hash_map_get(&resolution->seen, name);
+static void add_unit(Resolved *resolved, HashMap *seen, const char *name, const char *path,
+                     bool is_match) {
+        Selected *selected = container_of_optional(hash_map_get(seen, name), Selected, node);
 
         /* A unit that is both named and matched by a pattern counts as named, in either order. */
-        if (seen) {
-                resolved->is_match[seen - resolution->nodes] &= is_match;
+        if (selected) {
+                resolved->is_match[selected->index] &= is_match;
                 return;
         }
 
+        selected = must_have(hash_map_put_new(seen, name, sizeof(*selected)));
+        selected->index = resolved->names.n_items;
+        resolved->is_match[selected->index] = is_match;
         xstrlist_add(&resolved->names, name);
         xstrlist_add(&resolved->paths, path);
-        resolved->is_match[n] = is_match;
-        must(hash_map_put(&resolution->seen, &resolution->nodes[n], resolved->names.items[n]));
 }
 
-static int add_matches(Resolution *resolution, const char *word, Diag *diag) {
+static int add_matches(Resolved *resolved, HashMap *seen, const char *word, Diag *diag) {
         _cleanup_(unit_pattern_done) UnitPattern pattern = { 0 };
-        const Page *listed = &resolution->resolved->listed;
+        const Page *listed = &resolved->listed;
         bool any = false;
         int r = unit_pattern_init(&pattern, word, diag);
 
@@ -76,10 +70,10 @@ static int add_matches(Resolution *resolution, const char *word, Diag *diag) {
                         continue;
                 any = true;
                 path = unit_args_path(word, name);
-                add_unit(resolution, name, path, true);
+                add_unit(resolved, seen, name, path, true);
         }
         if (r == 0 && !any)
-                xstrlist_add(&resolution->resolved->unmatched, word);
+                xstrlist_add(&resolved->unmatched, word);
         return r;
 }
 
@@ -104,23 +98,21 @@ static int list_units(Client *client, const StrList *words, Resolved *resolved, 
 
 int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 }, paths = { 0 };
-        _cleanup_(resolution_done) Resolution resolution = { .resolved = ret_resolved };
+        _cleanup_(hash_map_free_all) HashMap seen = { 0 };
         int r = unit_args_read(words, &names, &paths, diag);
-        size_t n_max;
 
         if (r == 0 && any_pattern(&names))
                 r = list_units(client, &names, ret_resolved, diag);
 
         /* The most units possible: one for each word, and every unit in the cluster. */
-        n_max = names.n_items + ret_resolved->listed.n_units;
-        resolution.nodes = xcalloc(n_max, sizeof(HashNode));
-        ret_resolved->is_match = xcalloc(n_max, sizeof(bool));
+        ret_resolved->is_match = xcalloc(names.n_items + ret_resolved->listed.n_units,
+                                         sizeof(bool));
 
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
                 if (unit_pattern_is_one(names.items[i]))
-                        r = add_matches(&resolution, names.items[i], diag);
+                        r = add_matches(ret_resolved, &seen, names.items[i], diag);
                 else
-                        add_unit(&resolution, names.items[i], paths.items[i], false);
+                        add_unit(ret_resolved, &seen, names.items[i], paths.items[i], false);
         return r;
 }
 
