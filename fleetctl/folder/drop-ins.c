@@ -67,23 +67,6 @@ static bool is_before(const void *item, const void *owner) {
         return strcmp(((const DropIn *)item)->owner, owner) < 0;
 }
 
-/* The first drop-in of the owner or, without one, of the next. */
-static size_t find_first(const DropIns *drop_ins, const char *owner) {
-        return sorted_position(owner, drop_ins->items, drop_ins->n_items, sizeof(DropIn),
-                               is_before);
-}
-
-static bool is_of(const DropIns *drop_ins, size_t i, const char *owner) {
-        return i < drop_ins->n_items && streq(drop_ins->items[i].owner, owner);
-}
-
-void drop_ins_claim(DropIns *drop_ins, const StrList *owners) {
-        for (size_t o = 0; o < owners->n_items; o++)
-                for (size_t i = find_first(drop_ins, owners->items[o]);
-                     is_of(drop_ins, i, owners->items[o]); i++)
-                        drop_ins->items[i].is_claimed = true;
-}
-
 static void add_option(UnitFile *file, const UnitOption *option) {
         bool is_fleets = streq(option->section, "X-Fleet");
         bool is_reset = is_fleets && option->value[0] == '\0';
@@ -96,7 +79,7 @@ static void add_option(UnitFile *file, const UnitOption *option) {
 
 /* A drop-in that applies, with the rank of its owner. */
 typedef struct Candidate {
-        const DropIn *drop_in;
+        DropIn *drop_in;
         size_t rank;
 } Candidate;
 
@@ -113,12 +96,24 @@ static Candidate *gather(const DropIns *drop_ins, const StrList *owners, size_t 
         Candidate *all = NULL;
 
         *ret_n = 0;
-        for (size_t rank = 0; rank < owners->n_items; rank++)
-                for (size_t i = find_first(drop_ins, owners->items[rank]);
-                     is_of(drop_ins, i, owners->items[rank]); i++)
+        for (size_t rank = 0; rank < owners->n_items; rank++) {
+                const char *owner = owners->items[rank];
+                size_t i = sorted_position(owner, drop_ins->items, drop_ins->n_items,
+                                           sizeof(DropIn), is_before);
+
+                for (; i < drop_ins->n_items && streq(drop_ins->items[i].owner, owner); i++)
                         *XARRAY_APPEND(all, *ret_n) = (Candidate){ &drop_ins->items[i], rank };
+        }
         ARRAY_SORT(all, *ret_n, compare_candidates);
         return all;
+}
+
+void drop_ins_claim(DropIns *drop_ins, const StrList *owners) {
+        size_t n;
+        _cleanup_(freep) Candidate *all = gather(drop_ins, owners, &n);
+
+        for (size_t i = 0; i < n; i++)
+                all[i].drop_in->is_claimed = true;
 }
 
 void drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *file) {
