@@ -216,24 +216,20 @@ static void check_relative(const UnitFile *file, const char *key, const char *pa
 static void check_paths(const char *name, const UnitFile *file, const char *key,
                         StrList *ret_warnings) {
         const char *section = quadlet_section(quadlet_kind(name));
-        _cleanup_(strlist_done) StrList paths = { 0 };
+        QuadletName room;
+        const char *service = unit_name_is_template(name) ? NULL : quadlet_service(name, &room);
 
         FOREACH_OPTION_IN_FORCE (option, file, section, key) {
                 _cleanup_(freep) char *value = NULL;
-                const char *path;
+                const char *written;
 
                 must(specifier_expand(option->value, NULL, &value));
-                for (char *rest = value; (path = attached_cut_path(key, &rest));)
-                        xstrlist_add(&paths, path);
-        }
-        for (size_t i = 0; i < paths.n_items; i++) {
-                _cleanup_(freep) char *path = NULL;
-                QuadletName room;
+                for (char *rest = value; (written = attached_cut_path(key, &rest));) {
+                        _cleanup_(freep) char *path = NULL;
 
-                must(specifier_expand(
-                        paths.items[i],
-                        unit_name_is_template(name) ? NULL : quadlet_service(name, &room), &path));
-                check_relative(file, key, path, ret_warnings);
+                        must(specifier_expand(written, service, &path));
+                        check_relative(file, key, path, ret_warnings);
+                }
         }
 }
 
