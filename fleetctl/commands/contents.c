@@ -265,34 +265,32 @@ static void print_difference(Client *client, const UnitFile *old_file, const Uni
 }
 
 /* Compares the cluster's content with a file's. */
-static int compare_file(Client *client, const char *path, const UnitVersions *versions,
+static int compare_file(Client *client, const char *name, const UnitFile *present, const char *path,
                         Diag *diag) {
         _cleanup_(pins_done) Pins pins = { .client = client };
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        UnitFile *present = versions_get(versions, 0, diag);
-        int r;
+        int r = beside_read_unit(path, name, &file, diag);
 
-        if (!present)
-                return -ENOENT;
-        r = beside_read_unit(path, versions->name, &file, diag);
         if (r > 0)
                 return diag_set(diag, -ENOENT, "there is no file %s", path);
         if (r == 0)
                 r = pins_set(&pins, file, diag);
-        if (r < 0)
-                return r;
-        print_difference(client, present, file);
-        return 0;
+        if (r == 0)
+                print_difference(client, present, file);
+        return r;
 }
 
-static int compare_versions(Client *client, const UnitVersions *versions, size_t number,
-                            Diag *diag) {
-        UnitFile *present = versions_get(versions, 0, diag);
-        UnitFile *former = present ? versions_get(versions, number, diag) : NULL;
+static int compare(const Cli *cli, const UnitVersions *versions, Diag *diag) {
+        const UnitFile *present = versions_get(versions, 0, diag), *former;
 
+        if (!present)
+                return -ENOENT;
+        if (cli->args.n_items > 1)
+                return compare_file(cli->client, versions->name, present, cli->args.items[1], diag);
+        former = versions_get(versions, cli->options.to.value, diag);
         if (!former)
                 return -ENOENT;
-        print_difference(client, former, present);
+        print_difference(cli->client, former, present);
         return 0;
 }
 
@@ -306,10 +304,7 @@ static int run_diff(Cli *cli) {
 
         r = versions_read(cli->client, cli->args.items[0], &versions, &diag);
         if (r == 0)
-                r = cli->args.n_items > 1
-                            ? compare_file(cli->client, cli->args.items[1], &versions, &diag)
-                            : compare_versions(cli->client, &versions, cli->options.to.value,
-                                               &diag);
+                r = compare(cli, &versions, &diag);
         return r < 0 ? cli_fail_because("Error comparing", r, &diag) : EXIT_OK;
 }
 
