@@ -21,21 +21,18 @@
 typedef struct EtcdMethod {
         const char *path;
         bool is_write;
-        int (*decode)(const GrpcMessage *message, EtcdReply *ret_reply);
 } EtcdMethod;
 
-static const EtcdMethod method_range = { "/etcdserverpb.KV/Range", false, etcd_decode_range };
-static const EtcdMethod method_txn = { "/etcdserverpb.KV/Txn", true, etcd_decode_txn };
-static const EtcdMethod method_grant = { "/etcdserverpb.Lease/LeaseGrant", true,
-                                         etcd_decode_lease_grant };
-static const EtcdMethod method_revoke = { "/etcdserverpb.Lease/LeaseRevoke", true,
-                                          etcd_decode_done };
-static const EtcdMethod method_query = { "/etcdserverpb.Lease/LeaseTimeToLive", false,
-                                         etcd_decode_lease_query };
-static const EtcdMethod method_status = { "/etcdserverpb.Maintenance/Status", false,
-                                          etcd_decode_status };
-/* Its reply, like that of a revocation, has only a header. */
-static const EtcdMethod method_compact = { "/etcdserverpb.KV/Compact", true, etcd_decode_done };
+/* Keep-alives have a stream (leases.c). */
+static const EtcdMethod methods[_STORE_KIND_MAX] = {
+        [STORE_KIND_RANGE] = { "/etcdserverpb.KV/Range", false },
+        [STORE_KIND_TXN] = { "/etcdserverpb.KV/Txn", true },
+        [STORE_KIND_LEASE_GRANT] = { "/etcdserverpb.Lease/LeaseGrant", true },
+        [STORE_KIND_LEASE_REVOKE] = { "/etcdserverpb.Lease/LeaseRevoke", true },
+        [STORE_KIND_LEASE_QUERY] = { "/etcdserverpb.Lease/LeaseTimeToLive", false },
+        [STORE_KIND_STATUS] = { "/etcdserverpb.Maintenance/Status", false },
+        [STORE_KIND_COMPACT] = { "/etcdserverpb.KV/Compact", true },
+};
 
 enum { READ_ATTEMPTS_MAX = 2 };
 
@@ -161,8 +158,8 @@ static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
                 int outcome = etcd_outcome(status, call->method->is_write, elapsed_us);
 
                 /* Some releases allow status and compaction only to root; fleet works without them. */
-                if (outcome == STORE_E_DENIED && call->method != &method_status &&
-                    call->method != &method_compact)
+                if (outcome == STORE_E_DENIED && call->request->kind != STORE_KIND_STATUS &&
+                    call->request->kind != STORE_KIND_COMPACT)
                         etcd_link_note_denial(etcd, status->message);
                 call_finish(call, outcome);
                 return;
@@ -176,17 +173,17 @@ static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
 
 static void call_on_answer(EtcdCall *call) {
         StoreRequest *request = call->request;
-        bool is_write = call->method->is_write, is_query = call->method == &method_query;
+        bool is_write = call->method->is_write;
         EtcdStore *etcd = call->etcd;
         EtcdReply reply;
         int r;
 
         etcd->link.calls_late_since_us = 0;
-        if (is_write || call->method == &method_range)
+        if (is_write || request->kind == STORE_KIND_RANGE)
                 etcd_login_on_token_works(&etcd->login); /* other reads may ignore it */
 
-        r = call->method->decode(call->grpc.answer, &reply);
-        if (r == 0 && call->method == &method_grant)
+        r = etcd_decode_reply(request->kind, call->grpc.answer, &reply);
+        if (r == 0 && request->kind == STORE_KIND_LEASE_GRANT)
                 etcd_leases_on_granted(etcd, reply.reply.lease_ttl_s, call->sent_us);
         call_drop(call); /* before the callback, to free a large answer early */
         if (r < 0) {
@@ -196,7 +193,7 @@ static void call_on_answer(EtcdCall *call) {
                 return;
         }
 
-        if (is_query && reply.reply.lease_ttl_s == 0)
+        if (request->kind == STORE_KIND_LEASE_QUERY && reply.reply.lease_ttl_s == 0)
                 store_request_finish(request, STORE_E_NO_LEASE, NULL);
         else
                 store_request_finish(request, 0, &reply.reply);
@@ -225,18 +222,17 @@ static void call_on_ended(GrpcCall *grpc, const GrpcStatus *status) {
 
 static const GrpcCallVtable call_vtable = { .ended = call_on_ended };
 
-static EtcdCall *call_new(EtcdStore *etcd, StoreRequest *request, const EtcdMethod *method,
-                          uint64_t timeout_us) {
+static EtcdCall *call_new(Store *store, StoreRequest *request, uint64_t timeout_us) {
         EtcdCall *call = calloc(1, sizeof *call);
 
         if (!call)
                 return NULL;
 
-        call->method = method;
-        call->etcd = etcd;
+        call->method = &methods[request->kind];
+        call->etcd = etcd_of(store);
         call->request = request;
-        call->deadline_us = loop_now_us(etcd->store.loop) + timeout_us;
-        grpc_call_init(&call->grpc, &call_vtable, method->path, true);
+        call->deadline_us = loop_now_us(store->loop) + timeout_us;
+        grpc_call_init(&call->grpc, &call_vtable, call->method->path, true);
         return call;
 }
 
@@ -263,42 +259,39 @@ static int call_begin(EtcdCall *call, int r) {
 
 int etcd_calls_range(Store *store, StoreRequest *request, const StoreRange *range,
                      uint64_t timeout_us) {
-        EtcdCall *call = call_new(etcd_of(store), request, &method_range, timeout_us);
+        EtcdCall *call = call_new(store, request, timeout_us);
 
         return call ? call_begin(call, etcd_encode_range(&call->grpc, range)) : -ENOMEM;
 }
 
 int etcd_calls_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us) {
-        EtcdCall *call = call_new(etcd_of(store), request, &method_txn, timeout_us);
+        EtcdCall *call = call_new(store, request, timeout_us);
 
         return call ? call_begin(call, etcd_encode_txn(&call->grpc, txn)) : -ENOMEM;
 }
 
 int etcd_calls_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
                      uint64_t timeout_us) {
-        const bool is_query = request->kind == STORE_KIND_LEASE_QUERY;
-        EtcdStore *etcd = etcd_of(store);
         EtcdCall *call;
 
         if (request->kind == STORE_KIND_LEASE_KEEP_ALIVE)
                 return etcd_leases_keep_alive(store, request, lease, timeout_us);
-        if (request->kind == STORE_KIND_LEASE_GRANT) {
-                call = call_new(etcd, request, &method_grant, timeout_us);
-                return call ? call_begin(call, etcd_encode_lease_grant(&call->grpc, lease, ttl_s))
-                            : -ENOMEM;
-        }
-        call = call_new(etcd, request, is_query ? &method_query : &method_revoke, timeout_us);
-        return call ? call_begin(call, etcd_encode_lease(&call->grpc, lease)) : -ENOMEM;
+        call = call_new(store, request, timeout_us);
+        if (!call)
+                return -ENOMEM;
+        if (request->kind == STORE_KIND_LEASE_GRANT)
+                return call_begin(call, etcd_encode_lease_grant(&call->grpc, lease, ttl_s));
+        return call_begin(call, etcd_encode_lease(&call->grpc, lease));
 }
 
 int etcd_calls_status(Store *store, StoreRequest *request, uint64_t timeout_us) {
-        EtcdCall *call = call_new(etcd_of(store), request, &method_status, timeout_us);
+        EtcdCall *call = call_new(store, request, timeout_us);
 
         return call ? call_begin(call, etcd_encode_status(&call->grpc)) : -ENOMEM;
 }
 
 int etcd_calls_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us) {
-        EtcdCall *call = call_new(etcd_of(store), request, &method_compact, timeout_us);
+        EtcdCall *call = call_new(store, request, timeout_us);
 
         return call ? call_begin(call, etcd_encode_compact(&call->grpc, revision)) : -ENOMEM;
 }

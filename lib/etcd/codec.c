@@ -5,6 +5,7 @@
 #include "lib/etcd/codec.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/etcd/message.h"
 #include "lib/etcd/outcome.h"
@@ -43,17 +44,6 @@ static bool is_revision(int64_t number) {
         return number > 0 && number < INT64_MAX;
 }
 
-/* Sets the reply, with the header's revision. Returns -EBADMSG unless that and the lease times are
- * valid, or 0 for none: callers add 1 to revisions and convert lease times to microseconds. */
-static int reply_make(const Etcd__Header *header, StoreReply reply, EtcdReply *ret_reply) {
-        reply.revision = header_revision(header);
-        *ret_reply = (EtcdReply){ .reply = reply };
-        if ((reply.revision != 0 && !is_revision(reply.revision)) || reply.lease_ttl_s < 0 ||
-            reply.lease_ttl_s > STORE_LEASE_TTL_MAX_S || reply.lease_left_s > STORE_LEASE_TTL_MAX_S)
-                return -EBADMSG;
-        return 0;
-}
-
 /* Requests. */
 
 int etcd_encode_range(GrpcCall *call, const StoreRange *range) {
@@ -75,7 +65,7 @@ int etcd_txn_plan(size_t n_compares, size_t n_ops, size_t *ret_n_groups, size_t 
         }
 
         for (size_t n_groups = 2; n_groups < STORE_TXN_OPS_MAX; n_groups++) {
-                size_t n_list = n_compares > n_groups ? n_compares : n_groups;
+                size_t n_list = MAX(n_compares, n_groups);
                 size_t n_each = (n_ops + n_groups - 1) / n_groups;
 
                 if (n_list + n_each <= STORE_TXN_OPS_MAX) {
@@ -141,11 +131,10 @@ static Etcd__RequestOp *op_fill(OpMessage *message, const StoreOp *op) {
 /* Makes a nested transaction of the operations from `first` on, of which it takes at most `n_each`. */
 static Etcd__RequestOp *group_fill(OpMessage *message, Etcd__RequestOp **ops, size_t n_ops,
                                    size_t first, size_t n_each) {
-        if (first > n_ops)
-                first = n_ops;
+        first = MIN(first, n_ops);
         etcd__txn_request__init(&message->txn);
         message->txn.success = ops + first;
-        message->txn.n_success = n_ops - first < n_each ? n_ops - first : n_each;
+        message->txn.n_success = MIN(n_ops - first, n_each);
         etcd__request_op__init(&message->op);
         message->op.request_case = ETCD__REQUEST_OP__REQUEST_TXN;
         message->op.txn = &message->txn;
@@ -291,93 +280,68 @@ static void kv_fill(StoreKv *kv, const Etcd__KeyValue *message) {
         };
 }
 
-int etcd_decode_range(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(arena_done) Arena arena = { 0 };
-        const Etcd__RangeResponse *response = decode(&etcd__range_response__descriptor, message,
-                                                     &arena);
-        StoreReply reply;
-        StoreKv *kvs;
+/* Adds the header's revision to a reply. Returns -EBADMSG unless that and the lease times are valid,
+ * or 0 for none: callers add 1 to revisions and convert lease times to microseconds. */
+static int reply_complete(StoreReply *reply, const Etcd__Header *header) {
+        reply->revision = header_revision(header);
+        if ((reply->revision != 0 && !is_revision(reply->revision)) || reply->lease_ttl_s < 0 ||
+            reply->lease_ttl_s > STORE_LEASE_TTL_MAX_S ||
+            reply->lease_left_s > STORE_LEASE_TTL_MAX_S)
+                return -EBADMSG;
+        return 0;
+}
 
-        if (!response)
-                return decode_error(&arena);
-        kvs = arena_allocate(&arena, response->n_kvs * sizeof *kvs);
+static int read_range(const void *decoded, EtcdReply *out) {
+        const Etcd__RangeResponse *response = decoded;
+        StoreKv *kvs = arena_allocate(&out->arena, response->n_kvs * sizeof *kvs);
+
         if (!kvs)
                 return -ENOMEM;
         for (size_t i = 0; i < response->n_kvs; i++)
                 kv_fill(&kvs[i], response->kvs[i]);
 
-        reply = (StoreReply){ .kvs = kvs,
-                              .n_kvs = response->n_kvs,
-                              .more = response->more,
-                              .n_in_range = response->count };
-        if (reply_make(response->header, reply, ret_reply) < 0)
-                return -EBADMSG;
-        ret_reply->arena = arena;
-        arena = (Arena){ 0 };
-        return 0;
+        out->reply = (StoreReply){ .kvs = kvs,
+                                   .n_kvs = response->n_kvs,
+                                   .more = response->more,
+                                   .n_in_range = response->count };
+        return reply_complete(&out->reply, response->header);
 }
 
-int etcd_decode_txn(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(arena_done) Arena arena = { 0 };
-        const Etcd__TxnOutcome *response = decode(&etcd__txn_outcome__descriptor, message, &arena);
+static int read_txn(const void *decoded, EtcdReply *out) {
+        const Etcd__TxnOutcome *response = decoded;
 
-        if (!response)
-                return decode_error(&arena);
-        return reply_make(response->header, (StoreReply){ .succeeded = response->succeeded },
-                          ret_reply);
+        out->reply.succeeded = response->succeeded;
+        return reply_complete(&out->reply, response->header);
 }
 
-int etcd_decode_lease_grant(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(arena_done) Arena arena = { 0 };
-        const Etcd__LeaseGrantResponse *response = decode(&etcd__lease_grant_response__descriptor,
-                                                          message, &arena);
+static int read_grant(const void *decoded, EtcdReply *out) {
+        const Etcd__LeaseGrantResponse *response = decoded;
 
-        if (!response)
-                return decode_error(&arena);
         if (response->id == 0 || response->ttl <= 0)
                 return -EBADMSG;
-
-        return reply_make(response->header,
-                          (StoreReply){ .lease = response->id, .lease_ttl_s = response->ttl },
-                          ret_reply);
+        out->reply = (StoreReply){ .lease = response->id, .lease_ttl_s = response->ttl };
+        return reply_complete(&out->reply, response->header);
 }
 
-int etcd_decode_done(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(arena_done) Arena arena = { 0 };
-        const Etcd__Done *response = decode(&etcd__done__descriptor, message, &arena);
-
-        if (!response)
-                return decode_error(&arena);
-        return reply_make(response->header, (StoreReply){ 0 }, ret_reply);
+static int read_done(const void *decoded, EtcdReply *out) {
+        return reply_complete(&out->reply, ((const Etcd__Done *)decoded)->header);
 }
 
-int etcd_decode_lease_query(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(arena_done) Arena arena = { 0 };
-        const Etcd__LeaseTimeToLiveResponse *response = decode(
-                &etcd__lease_time_to_live_response__descriptor, message, &arena);
-        bool is_known;
+static int read_query(const void *decoded, EtcdReply *out) {
+        const Etcd__LeaseTimeToLiveResponse *response = decoded;
+        const bool is_known = response->ttl >= 0 && response->granted_ttl > 0;
 
-        if (!response)
-                return decode_error(&arena);
-        is_known = response->ttl >= 0 && response->granted_ttl > 0;
-        return reply_make(response->header,
-                          (StoreReply){ .lease = response->id,
-                                        .lease_ttl_s = is_known ? response->granted_ttl : 0,
-                                        .lease_left_s = is_known ? response->ttl : 0 },
-                          ret_reply);
+        out->reply = (StoreReply){ .lease = response->id,
+                                   .lease_ttl_s = is_known ? response->granted_ttl : 0,
+                                   .lease_left_s = is_known ? response->ttl : 0 };
+        return reply_complete(&out->reply, response->header);
 }
 
-int etcd_decode_lease_keep_alive(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(arena_done) Arena arena = { 0 };
-        const Etcd__LeaseKeepAliveResponse *response = decode(
-                &etcd__lease_keep_alive_response__descriptor, message, &arena);
+static int read_keep_alive(const void *decoded, EtcdReply *out) {
+        const Etcd__LeaseKeepAliveResponse *response = decoded;
 
-        if (!response)
-                return decode_error(&arena);
-        return reply_make(response->header,
-                          (StoreReply){ .lease = response->id,
-                                        .lease_ttl_s = response->ttl > 0 ? response->ttl : 0 },
-                          ret_reply);
+        out->reply = (StoreReply){ .lease = response->id, .lease_ttl_s = MAX(response->ttl, 0) };
+        return reply_complete(&out->reply, response->header);
 }
 
 /* Joins `errors` into one text in the arena. Returns NULL when out of memory. */
@@ -406,40 +370,55 @@ static const char *join_errors(Arena *arena, char *const *errors, size_t n_error
         return text;
 }
 
-int etcd_decode_status(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(arena_done) Arena arena = { 0 };
-        const Etcd__StatusResponse *response = decode(&etcd__status_response__descriptor, message,
-                                                      &arena);
-        const char *troubles;
-        bool is_ours;
-
-        if (!response)
-                return decode_error(&arena);
-        troubles = join_errors(&arena, response->errors, response->n_errors);
-        if (!troubles)
-                return -ENOMEM;
-
+static int read_status(const void *decoded, EtcdReply *out) {
+        const Etcd__StatusResponse *response = decoded;
+        const char *troubles = join_errors(&out->arena, response->errors, response->n_errors);
         /* fleet's built-in store has no alarms: any error means that writes fail. Its version
          * is not shown. */
-        is_ours = strstr(response->version, STORE_SERVED_MARK);
-        *ret_reply = (EtcdReply){
-                .arena = arena,
-                .reply = {
-                        .revision = header_revision(response->header),
-                        .status = {
-                                .version = is_ours ? "" : response->version,
-                                .troubles = troubles,
-                                .size_bytes = response->db_size,
-                                .used_bytes = response->db_size_in_use,
-                                .quota_bytes = response->db_size_quota,
-                                .has_leader = response->leader != 0,
-                                .is_full = is_ours ? *troubles != 0 : strstr(troubles, "alarm:NOSPACE") != NULL,
-                                .is_corrupt = strstr(troubles, "alarm:CORRUPT"),
-                        },
-                },
+        const bool is_ours = strstr(response->version, STORE_SERVED_MARK);
+
+        if (!troubles)
+                return -ENOMEM;
+        out->reply.revision = header_revision(response->header);
+        out->reply.status = (StoreStatus){
+                .version = is_ours ? "" : response->version,
+                .troubles = troubles,
+                .size_bytes = response->db_size,
+                .used_bytes = response->db_size_in_use,
+                .quota_bytes = response->db_size_quota,
+                .has_leader = response->leader != 0,
+                .is_full = is_ours ? *troubles != 0 : strstr(troubles, "alarm:NOSPACE") != NULL,
+                .is_corrupt = strstr(troubles, "alarm:CORRUPT"),
         };
-        arena = (Arena){ 0 };
         return 0;
+}
+
+static const struct {
+        const ProtobufCMessageDescriptor *type;
+        int (*read)(const void *decoded, EtcdReply *out);
+        bool borrows; /* the reply points into the arena */
+} replies[_STORE_KIND_MAX] = {
+        [STORE_KIND_RANGE] = { &etcd__range_response__descriptor, read_range, .borrows = true },
+        [STORE_KIND_TXN] = { &etcd__txn_outcome__descriptor, read_txn },
+        [STORE_KIND_LEASE_GRANT] = { &etcd__lease_grant_response__descriptor, read_grant },
+        [STORE_KIND_LEASE_KEEP_ALIVE] = { &etcd__lease_keep_alive_response__descriptor,
+                                          read_keep_alive },
+        [STORE_KIND_LEASE_REVOKE] = { &etcd__done__descriptor, read_done },
+        [STORE_KIND_LEASE_QUERY] = { &etcd__lease_time_to_live_response__descriptor, read_query },
+        [STORE_KIND_STATUS] = { &etcd__status_response__descriptor, read_status, .borrows = true },
+        [STORE_KIND_COMPACT] = { &etcd__done__descriptor, read_done },
+};
+
+int etcd_decode_reply(StoreKind kind, const GrpcMessage *message, EtcdReply *ret_reply) {
+        const void *decoded;
+        int r;
+
+        *ret_reply = (EtcdReply){ 0 };
+        decoded = decode(replies[kind].type, message, &ret_reply->arena);
+        r = decoded ? replies[kind].read(decoded, ret_reply) : decode_error(&ret_reply->arena);
+        if (r < 0 || !replies[kind].borrows)
+                arena_done(&ret_reply->arena);
+        return r;
 }
 
 /* Returns 0, or -EBADMSG if the event has no key or no valid revision. */

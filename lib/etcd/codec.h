@@ -57,23 +57,10 @@ int etcd_encode_authenticate(GrpcCall *call, const char *username, const char *p
 int etcd_encode_status(GrpcCall *call);
 /* CompactionRequest. */
 int etcd_encode_compact(GrpcCall *call, int64_t revision);
-/* Decode the reply to a request. Each returns 0, -ENOMEM, or -EBADMSG if the message is not valid.
- * Pointers in `ret_reply` point into its arena. */
-int etcd_decode_range(const GrpcMessage *message, EtcdReply *ret_reply);
-/* TxnOutcome. */
-int etcd_decode_txn(const GrpcMessage *message, EtcdReply *ret_reply);
-/* LeaseGrantResponse: ID and TTL. */
-int etcd_decode_lease_grant(const GrpcMessage *message, EtcdReply *ret_reply);
-/* Done: only the revision. */
-int etcd_decode_done(const GrpcMessage *message, EtcdReply *ret_reply);
-/* LeaseTimeToLiveResponse. reply.lease_ttl_s is 0 if the lease does not exist. */
-int etcd_decode_lease_query(const GrpcMessage *message, EtcdReply *ret_reply);
 
-/* Maintenance's StatusResponse. */
-int etcd_decode_status(const GrpcMessage *message, EtcdReply *ret_reply);
-
-/* LeaseKeepAliveResponse. reply.lease_ttl_s is 0 if the lease does not exist. */
-int etcd_decode_lease_keep_alive(const GrpcMessage *message, EtcdReply *ret_reply);
+/* Decode the reply to a request of this kind. Only that of a range or of the status has an arena to
+ * free. After a keep-alive or a query, reply.lease_ttl_s is 0 if the lease does not exist. */
+int etcd_decode_reply(StoreKind kind, const GrpcMessage *message, EtcdReply *ret_reply);
 
 /* WatchResponse. The events live in `arena`, which several messages may share and which the caller
  * frees, even after an error. */

@@ -153,7 +153,7 @@ static int leases_answer(EtcdLeases *leases, const GrpcMessage *message) {
         EtcdKeepAlive *entry;
         int r;
 
-        r = etcd_decode_lease_keep_alive(message, &reply);
+        r = etcd_decode_reply(STORE_KIND_LEASE_KEEP_ALIVE, message, &reply);
         if (r < 0)
                 return r;
         if (list_is_empty(&leases->sent))

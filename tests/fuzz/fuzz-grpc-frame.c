@@ -19,12 +19,12 @@ static void decode_everything(const GrpcMessage *message) {
         char *token;
 
         (void)etcd_decode_watch(message, &arena, &watch_reply);
-        if (etcd_decode_range(message, &reply) == 0)
+        if (etcd_decode_reply(STORE_KIND_RANGE, message, &reply) == 0)
                 arena_done(&reply.arena);
-        (void)etcd_decode_txn(message, &reply);
-        (void)etcd_decode_lease_grant(message, &reply);
-        (void)etcd_decode_lease_keep_alive(message, &reply);
-        (void)etcd_decode_lease_query(message, &reply);
+        (void)etcd_decode_reply(STORE_KIND_TXN, message, &reply);
+        (void)etcd_decode_reply(STORE_KIND_LEASE_GRANT, message, &reply);
+        (void)etcd_decode_reply(STORE_KIND_LEASE_KEEP_ALIVE, message, &reply);
+        (void)etcd_decode_reply(STORE_KIND_LEASE_QUERY, message, &reply);
         if (etcd_decode_authenticate(message, &token) == 0)
                 free(token);
 }

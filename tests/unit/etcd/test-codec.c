@@ -125,7 +125,7 @@ START_TEST(test_codec_nonsense) {
 
                 message->n_bytes = n;
                 memcpy(message->bytes, nonsense[i], n);
-                ck_assert_int_eq(etcd_decode_range(message, &reply), -EBADMSG);
+                ck_assert_int_eq(etcd_decode_reply(STORE_KIND_RANGE, message, &reply), -EBADMSG);
                 (void)etcd_decode_watch(message, &arena, &watch_reply);
         }
 }
@@ -164,7 +164,7 @@ START_TEST(test_decode_range) {
         response.more = true;
         message = packed(&response.base);
 
-        ck_assert_int_eq(etcd_decode_range(message, &reply), 0);
+        ck_assert_int_eq(etcd_decode_reply(STORE_KIND_RANGE, message, &reply), 0);
         ck_assert_uint_eq(reply.reply.n_kvs, N);
         ck_assert_int_eq(reply.reply.revision, INT64_MAX - 1);
         ck_assert(reply.reply.more);
@@ -211,9 +211,12 @@ static void assert_numbers(size_t i) {
         granted = packed(&grant.base);
         kept = packed(&keep.base);
         listed = packed(&range.base);
-        ck_assert_int_eq(etcd_decode_lease_grant(granted, &reply), numbers[i].granted);
-        ck_assert_int_eq(etcd_decode_lease_keep_alive(kept, &reply), numbers[i].kept);
-        ck_assert_int_eq(etcd_decode_range(listed, &reply), is_good ? 0 : -EBADMSG);
+        ck_assert_int_eq(etcd_decode_reply(STORE_KIND_LEASE_GRANT, granted, &reply),
+                         numbers[i].granted);
+        ck_assert_int_eq(etcd_decode_reply(STORE_KIND_LEASE_KEEP_ALIVE, kept, &reply),
+                         numbers[i].kept);
+        ck_assert_int_eq(etcd_decode_reply(STORE_KIND_RANGE, listed, &reply),
+                         is_good ? 0 : -EBADMSG);
         if (is_good)
                 arena_done(&reply.arena);
 }
@@ -256,7 +259,7 @@ START_TEST(test_txn_answers_stay_undecoded) {
 
         message->n_bytes = sizeof bytes - 1;
         memcpy(message->bytes, bytes, message->n_bytes);
-        ck_assert_int_eq(etcd_decode_txn(message, &reply), 0);
+        ck_assert_int_eq(etcd_decode_reply(STORE_KIND_TXN, message, &reply), 0);
         ck_assert(reply.reply.succeeded);
 }
 END_TEST
@@ -282,7 +285,7 @@ START_TEST(test_decode_status) {
         _cleanup_(freep) GrpcMessage *message = status_message(5000);
         EtcdReply reply;
 
-        ck_assert_int_eq(etcd_decode_status(message, &reply), 0);
+        ck_assert_int_eq(etcd_decode_reply(STORE_KIND_STATUS, message, &reply), 0);
         ck_assert_str_eq(reply.reply.status.version, "3.4.23");
         ck_assert_str_eq(reply.reply.status.troubles,
                          "memberID:10276657743932975437 alarm:NOSPACE; etcdserver: no leader");
@@ -307,7 +310,7 @@ START_TEST(test_decode_served_status) {
 
         message->n_bytes = sizeof bytes - 1;
         memcpy(message->bytes, bytes, message->n_bytes);
-        ck_assert_int_eq(etcd_decode_status(message, &reply), 0);
+        ck_assert_int_eq(etcd_decode_reply(STORE_KIND_STATUS, message, &reply), 0);
         ck_assert_str_eq(reply.reply.status.version, "");
         ck_assert_str_eq(reply.reply.status.troubles, "full");
         ck_assert(reply.reply.status.is_full);
@@ -318,7 +321,7 @@ END_TEST
 
 static int decode_one_status(void *context) {
         EtcdReply reply;
-        int r = etcd_decode_status(context, &reply);
+        int r = etcd_decode_reply(STORE_KIND_STATUS, context, &reply);
 
         if (r == 0)
                 arena_done(&reply.arena);
@@ -340,7 +343,7 @@ static int encode_nested(void *context) {
 
 static int decode_one(void *context) {
         EtcdReply reply;
-        int r = etcd_decode_range(context, &reply);
+        int r = etcd_decode_reply(STORE_KIND_RANGE, context, &reply);
 
         if (r == 0)
                 arena_done(&reply.arena);
