@@ -29,6 +29,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/log.h"
 #include "lib/base/revoked.h"
@@ -89,9 +90,7 @@ static void link_retry_in(EtcdStore *etcd, uint64_t delay_us) {
 }
 
 uint64_t etcd_link_slack_us(const EtcdStore *etcd) {
-        int64_t ttl_s = etcd->leases.ttl_s < ETCD_LONG_TTL_S ? etcd->leases.ttl_s : ETCD_LONG_TTL_S;
-
-        return store_ttl_share_us(ttl_s, STORE_SHARE_LINK);
+        return store_ttl_share_us(MIN(etcd->leases.ttl_s, ETCD_LONG_TTL_S), STORE_SHARE_LINK);
 }
 
 /* The slack for connecting. While the lease can be saved, there must be time for several attempts. */
@@ -99,8 +98,7 @@ static uint64_t link_spread_us(const EtcdStore *etcd) {
         uint64_t now_us = loop_now_us(etcd->store.loop), until_us = etcd->leases.valid_until_us;
         uint64_t slack_us = etcd_link_slack_us(etcd);
 
-        return now_us < until_us && (until_us - now_us) / 3 < slack_us ? (until_us - now_us) / 3
-                                                                       : slack_us;
+        return now_us < until_us ? MIN((until_us - now_us) / 3, slack_us) : slack_us;
 }
 
 /* Stretches the random part of a pause, so that the longest grows by the spread. */

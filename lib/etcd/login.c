@@ -14,6 +14,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
@@ -34,12 +35,10 @@ void etcd_login_on_token_works(EtcdLogin *login) {
 
 /* The TTL says how long the client can afford to wait. One without a lease does not wait. */
 void etcd_login_on_outage_over(EtcdStore *etcd) {
-        uint64_t spread_us = etcd->leases.ttl_s > 0 ? (uint64_t)etcd->leases.ttl_s * US_PER_S / 3
-                                                    : 0;
+        uint64_t spread_us = MIN((uint64_t)etcd->leases.ttl_s * US_PER_S / 3,
+                                 ETCD_LOGIN_SPREAD_MAX_US);
         Loop *loop = etcd->store.loop;
 
-        if (spread_us > ETCD_LOGIN_SPREAD_MAX_US)
-                spread_us = ETCD_LOGIN_SPREAD_MAX_US;
         etcd->login.not_before_us = loop_now_us(loop) + env_random_below(loop_env(loop), spread_us);
 }
 

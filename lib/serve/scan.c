@@ -3,6 +3,8 @@
 /* Reads just enough of the protocol buffers wire format to skip over fields
  * (https://protobuf.dev/programming-guides/encoding/). */
 
+#include <sys/param.h>
+
 #include "lib/builtin/command.h"
 #include "lib/serve/codec.h"
 
@@ -100,10 +102,7 @@ static int count_entries(Wire txn, size_t *ret_n, size_t *n_entries) {
         }
 
         *n_entries += n[TXN_COMPARE] + n[TXN_SUCCESS] + n[TXN_FAILURE];
-        *ret_n = n[TXN_COMPARE];
-        for (size_t i = TXN_SUCCESS; i <= TXN_FAILURE; i++)
-                if (n[i] > *ret_n)
-                        *ret_n = n[i];
+        *ret_n = MAX(n[TXN_COMPARE], MAX(n[TXN_SUCCESS], n[TXN_FAILURE]));
         return 0;
 }
 
