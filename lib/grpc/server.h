@@ -65,6 +65,7 @@ typedef struct GrpcMethod {
         /* The call has ended without the service. Only called if the service has had another
          * callback of the call before. May be NULL. */
         void (*gone)(GrpcServerCall *call, void *service);
+        const void *userdata; /* for callbacks that serve several rows */
 } GrpcMethod;
 
 /* What a server serves. */

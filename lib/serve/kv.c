@@ -11,9 +11,9 @@ static void kv_answer(ServeRequest *request, SqliteReply *reply) {
                      serve_response(&request->arena, request->message, reply->answer, &header));
 }
 
-static void kv_start(Serve *serve, GrpcServerCall *call, GrpcMessage *message,
-                     const ProtobufCMessageDescriptor *type) {
-        ServeRequest *request = serve_request_new(serve, call, message, type, kv_answer);
+void serve_on_command(GrpcServerCall *call, GrpcMessage *message, void *service) {
+        const ProtobufCMessageDescriptor *type = grpc_server_call_method(call)->userdata;
+        ServeRequest *request = serve_request_new(service, call, message, type, kv_answer);
         StoreCommand command;
         int r;
 
@@ -27,22 +27,6 @@ static void kv_start(Serve *serve, GrpcServerCall *call, GrpcMessage *message,
                 serve_request_start(request, (SqliteTask){ CALL_COMMAND, .command = &command });
         else
                 serve_request_end(request, r);
-}
-
-void serve_on_range(GrpcServerCall *call, GrpcMessage *message, void *service) {
-        kv_start(service, call, message, &etcd__range_request__descriptor);
-}
-
-void serve_on_put(GrpcServerCall *call, GrpcMessage *message, void *service) {
-        kv_start(service, call, message, &etcd__put_request__descriptor);
-}
-
-void serve_on_delete(GrpcServerCall *call, GrpcMessage *message, void *service) {
-        kv_start(service, call, message, &etcd__delete_range_request__descriptor);
-}
-
-void serve_on_txn(GrpcServerCall *call, GrpcMessage *message, void *service) {
-        kv_start(service, call, message, &etcd__txn_request__descriptor);
 }
 
 void serve_on_compact(GrpcServerCall *call, GrpcMessage *message, void *service) {

@@ -98,11 +98,8 @@ void serve_answer_done(ServeRequest *request, SqliteReply *reply);
 
 /* ---- the services: GrpcMethod.message and the other callbacks of their rows */
 
-/* kv.c */
-void serve_on_range(GrpcServerCall *call, GrpcMessage *message, void *service);
-void serve_on_put(GrpcServerCall *call, GrpcMessage *message, void *service);
-void serve_on_delete(GrpcServerCall *call, GrpcMessage *message, void *service);
-void serve_on_txn(GrpcServerCall *call, GrpcMessage *message, void *service);
+/* kv.c. The userdata of a command's row is the descriptor of its request. */
+void serve_on_command(GrpcServerCall *call, GrpcMessage *message, void *service);
 void serve_on_compact(GrpcServerCall *call, GrpcMessage *message, void *service);
 
 /* lease.c */

@@ -16,10 +16,14 @@
 #include "lib/serve/private.h"
 
 static const GrpcMethod methods[] = {
-        { "/etcdserverpb.KV/Range", true, serve_on_range, .gone = serve_request_gone },
-        { "/etcdserverpb.KV/Put", true, serve_on_put, .gone = serve_request_gone },
-        { "/etcdserverpb.KV/DeleteRange", true, serve_on_delete, .gone = serve_request_gone },
-        { "/etcdserverpb.KV/Txn", true, serve_on_txn, .gone = serve_request_gone },
+        { "/etcdserverpb.KV/Range", true, serve_on_command, .gone = serve_request_gone,
+          .userdata = &etcd__range_request__descriptor },
+        { "/etcdserverpb.KV/Put", true, serve_on_command, .gone = serve_request_gone,
+          .userdata = &etcd__put_request__descriptor },
+        { "/etcdserverpb.KV/DeleteRange", true, serve_on_command, .gone = serve_request_gone,
+          .userdata = &etcd__delete_range_request__descriptor },
+        { "/etcdserverpb.KV/Txn", true, serve_on_command, .gone = serve_request_gone,
+          .userdata = &etcd__txn_request__descriptor },
         { "/etcdserverpb.KV/Compact", true, serve_on_compact, .gone = serve_request_gone },
         { .path = "/etcdserverpb.Watch/Watch",
           .message = serve_on_watch,
@@ -112,12 +116,9 @@ static int serve_listen(Serve *serve, const ServeOptions *options, Diag *diag) {
 
 static void serve_on_closing(LoopDeferred *deferred) {
         Serve *serve = container_of(deferred, Serve, closing);
-        void (*closed)(Serve * serve, void *userdata) = serve->closed;
 
-        if (!serve->is_shut || !list_is_empty(&serve->requests) || !closed)
-                return;
-        serve->closed = NULL;
-        closed(serve, serve->closed_userdata);
+        if (serve->is_shut && list_is_empty(&serve->requests))
+                serve->closed(serve, serve->closed_userdata);
 }
 
 int serve_new(Serve **ret_serve, Loop *loop, Builtin *builtin, const ServeOptions *options,
