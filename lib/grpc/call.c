@@ -93,7 +93,7 @@ int grpc_call_submit(GrpcCall *call) {
 
         assert(!call->is_open && !channel->is_lost);
 
-        for (size_t i = 0; i < channel->n_metadata; i++)
+        for (size_t i = 0; i < GRPC_METADATA_MAX; i++)
                 if (channel->metadata[i].value)
                         headers[n_headers++] = grpc_header(channel->metadata[i].name,
                                                            channel->metadata[i].value);

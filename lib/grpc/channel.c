@@ -554,7 +554,7 @@ GrpcChannel *grpc_channel_free(GrpcChannel *channel) {
                 grpc_call_reset(container_of(node, GrpcCall, node));
         channel_stop(channel);
         nghttp2_session_del(channel->session);
-        for (size_t i = 0; i < channel->n_metadata; i++)
+        for (size_t i = 0; i < GRPC_METADATA_MAX; i++)
                 free(channel->metadata[i].value);
         free(channel->authority);
         free(channel);
@@ -563,18 +563,17 @@ GrpcChannel *grpc_channel_free(GrpcChannel *channel) {
 
 int grpc_channel_set_metadata(GrpcChannel *channel, const char *name, const char *value) {
         _cleanup_(freep) char *copy = value ? strdup(value) : NULL;
-        size_t i = 0;
 
         if (value && !copy)
                 return -ENOMEM;
+        for (size_t i = 0; i < GRPC_METADATA_MAX; i++) {
+                GrpcMetadata *slot = &channel->metadata[i];
 
-        while (i < channel->n_metadata && !streq(channel->metadata[i].name, name))
-                i++;
-        if (i == GRPC_METADATA_MAX)
-                return -ENOSPC;
-
-        channel->n_metadata += i == channel->n_metadata;
-        free(channel->metadata[i].value);
-        channel->metadata[i] = (GrpcMetadata){ name, TAKE(copy) };
-        return 0;
+                if (!slot->name || streq(slot->name, name)) {
+                        free(slot->value);
+                        *slot = (GrpcMetadata){ name, TAKE(copy) };
+                        return 0;
+                }
+        }
+        return -ENOSPC;
 }

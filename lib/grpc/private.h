@@ -9,7 +9,7 @@
 
 /* A header that goes with every call. */
 typedef struct GrpcMetadata {
-        const char *name; /* static */
+        const char *name; /* static; NULL in the unused slots, which come last */
         char *value;      /* owned; NULL = it is not sent */
 } GrpcMetadata;
 
@@ -21,7 +21,6 @@ struct GrpcChannel {
         void *userdata;
         char *authority; /* owned; the :authority of every call */
         GrpcMetadata metadata[GRPC_METADATA_MAX];
-        size_t n_metadata;
         int error;             /* stream_error(), once the stream has closed */
         List waiting;          /* GrpcCall.node; started, not submitted to HTTP/2 */
         List open;             /* GrpcCall.node; submitted */
