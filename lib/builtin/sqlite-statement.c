@@ -5,9 +5,20 @@
 #include "lib/builtin/rules.h"
 #include "lib/builtin/sqlite-private.h"
 
-/* Rows have the columns key, value, created, id, lease and version. A range at a past revision
- * consists of the changes up to that revision that are still the last of their keys, and those that
- * a later change has superseded. */
+/* A range at a past revision consists of the changes up to that revision that are still the last of
+ * their keys, and those that a later change has superseded. `before_end` is a condition on `key`. */
+#define SELECT_PAST(before_end)                                                             \
+        "SELECT change.key, value, created, id, lease, version FROM "                       \
+        "(SELECT key, change FROM live WHERE key >= ?1 AND " before_end " AND change < ?4 " \
+        "UNION ALL SELECT key, previous FROM change "                                       \
+        "WHERE id >= ?4 AND previous < ?4 AND key >= ?1 AND " before_end " "                \
+        "ORDER BY key LIMIT ?3) AS past JOIN change ON id = past.change ORDER BY change.key"
+#define COUNT_PAST(before_end)                                                                     \
+        "SELECT (SELECT count(*) FROM live WHERE key >= ?1 AND " before_end " AND change < ?4) + " \
+        "(SELECT count(*) FROM change "                                                            \
+        "WHERE id >= ?4 AND previous < ?4 AND key >= ?1 AND " before_end ")"
+
+/* Rows have the columns key, value, created, id, lease and version. */
 static const char *const texts[_STATEMENT_MAX] = {
         [STATEMENT_BEGIN_READ] = "BEGIN",
         [STATEMENT_BEGIN_WRITE] = "BEGIN IMMEDIATE",
@@ -34,29 +45,10 @@ static const char *const texts[_STATEMENT_MAX] = {
                                 "WHERE key >= ?1 AND ?2 IS NULL ORDER BY key LIMIT ?3",
         [STATEMENT_COUNT] = "SELECT count(*) FROM live WHERE key >= ?1 AND key < ?2",
         [STATEMENT_COUNT_OPEN] = "SELECT count(*) FROM live WHERE key >= ?1 AND ?2 IS NULL",
-        [STATEMENT_PAST] = "SELECT change.key, value, created, id, lease, version FROM "
-                           "(SELECT key, change FROM live "
-                           "WHERE key >= ?1 AND key < ?2 AND change < ?4 "
-                           "UNION ALL SELECT key, previous FROM change "
-                           "WHERE id >= ?4 AND previous < ?4 AND key >= ?1 AND key < ?2 "
-                           "ORDER BY key LIMIT ?3) AS past "
-                           "JOIN change ON id = past.change ORDER BY change.key",
-        [STATEMENT_PAST_OPEN] = "SELECT change.key, value, created, id, lease, version FROM "
-                                "(SELECT key, change FROM live "
-                                "WHERE key >= ?1 AND ?2 IS NULL AND change < ?4 "
-                                "UNION ALL SELECT key, previous FROM change "
-                                "WHERE id >= ?4 AND previous < ?4 AND key >= ?1 AND ?2 IS NULL "
-                                "ORDER BY key LIMIT ?3) AS past "
-                                "JOIN change ON id = past.change ORDER BY change.key",
-        [STATEMENT_COUNT_PAST] = "SELECT (SELECT count(*) FROM live "
-                                 "WHERE key >= ?1 AND key < ?2 AND change < ?4) + "
-                                 "(SELECT count(*) FROM change "
-                                 "WHERE id >= ?4 AND previous < ?4 AND key >= ?1 AND key < ?2)",
-        [STATEMENT_COUNT_PAST_OPEN] =
-                "SELECT (SELECT count(*) FROM live "
-                "WHERE key >= ?1 AND ?2 IS NULL AND change < ?4) + "
-                "(SELECT count(*) FROM change "
-                "WHERE id >= ?4 AND previous < ?4 AND key >= ?1 AND ?2 IS NULL)",
+        [STATEMENT_PAST] = SELECT_PAST("key < ?2"),
+        [STATEMENT_PAST_OPEN] = SELECT_PAST("?2 IS NULL"),
+        [STATEMENT_COUNT_PAST] = COUNT_PAST("key < ?2"),
+        [STATEMENT_COUNT_PAST_OPEN] = COUNT_PAST("?2 IS NULL"),
         [STATEMENT_CHANGES] = "SELECT key, value, created, id, lease, version FROM change "
                               "WHERE id >= ?3 AND key >= ?1 AND key < ?2 ORDER BY id",
         [STATEMENT_CHANGES_OPEN] = "SELECT key, value, created, id, lease, version FROM change "
