@@ -212,9 +212,9 @@ static int batch_list_leases(SqliteBatch *batch, SqliteCall *call) {
         _cleanup_(freep) StoreLease **sorted = calloc(leases->n_leases + 1, sizeof(StoreLease *));
         size_t n = 0;
 
-        free(call->leases);
-        call->leases = calloc(leases->n_leases + 1, sizeof(*call->leases));
-        if (!sorted || !call->leases)
+        free(call->reply.leases);
+        call->reply.leases = calloc(leases->n_leases + 1, sizeof(*call->reply.leases));
+        if (!sorted || !call->reply.leases)
                 return -ENOMEM;
 
         for (size_t i = 0; i < leases->n_leases; i++)
@@ -222,8 +222,7 @@ static int batch_list_leases(SqliteBatch *batch, SqliteCall *call) {
                         sorted[n++] = leases->all[i];
         qsort(sorted, n, sizeof(StoreLease *), compare_leases);
         for (size_t i = 0; i < n; i++)
-                call->leases[i] = lease_info(batch->builtin, sorted[i]);
-        call->reply.leases = call->leases;
+                call->reply.leases[i] = lease_info(batch->builtin, sorted[i]);
         call->reply.n_leases = n;
         return 0;
 }

@@ -339,7 +339,7 @@ void builtin_size(Builtin *builtin, int64_t *ret_bytes, int64_t *ret_used_bytes)
                 builtin->engine->size(builtin->file, ret_bytes, ret_used_bytes);
 }
 
-int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *ret_rows) {
-        return builtin->file ? builtin->engine->previous(builtin->file, kv, ret_rows, NULL)
+int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *rows) {
+        return builtin->file ? builtin->engine->previous(builtin->file, kv, rows, NULL)
                              : STORE_E_UNREACHABLE;
 }

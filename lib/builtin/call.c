@@ -22,7 +22,7 @@ void sqlite_call_finish(SqliteCall *call) {
         list_remove(&call->node);
         store_answer_done(&call->answer);
         sqlite_rows_done(&call->reply.keys);
-        free(call->leases);
+        free(call->reply.leases);
         free(call->command);
         free(call);
 }

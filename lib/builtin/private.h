@@ -124,14 +124,13 @@ struct SqliteCall {
                 CALL_ENDING, /* finishes in the next turn, with `status` */
                 CALL_TAKEN,  /* by a batch */
         } state;
-        bool was_tried;          /* in a batch that failed because of the file */
-        bool has_begun;          /* compact: some history has been dropped */
-        bool is_waiting;         /* a later batch has to continue it */
-        int status;              /* the outcome */
-        SqliteReply reply;       /* valid if `status` is 0 */
-        StoreAnswer answer;      /* owned */
-        SqliteLeaseInfo *leases; /* owned */
-        StoreStatus store;       /* for CALL_STATUS */
+        bool was_tried;     /* in a batch that failed because of the file */
+        bool has_begun;     /* compact: some history has been dropped */
+        bool is_waiting;    /* a later batch has to continue it */
+        int status;         /* the outcome */
+        SqliteReply reply;  /* valid if `status` is 0; its keys and leases are owned */
+        StoreAnswer answer; /* owned */
+        StoreStatus store;  /* for CALL_STATUS */
 };
 
 /* Create a call; NULL if out of memory. A command is copied. An invalid one ends with what

@@ -52,12 +52,12 @@ typedef struct SqliteLeaseInfo {
 
 /* The result of a request. Only the members for its kind are set. */
 typedef struct SqliteReply {
-        int64_t revision;      /* all: the store's revision after the request */
-        StoreAnswer *answer;   /* command: the callback may take its rows and answers and
+        int64_t revision;        /* all: the store's revision after the request */
+        StoreAnswer *answer;     /* command: the callback may take its rows and answers and
                                           zero the members; the rest is freed afterwards */
-        SqliteLeaseInfo lease; /* grant, query: complete; keep-alive: without `left_s` */
-        SqliteRows keys;       /* query with keys: in byte order, without values; borrowed */
-        const SqliteLeaseInfo *leases; /* list: ordered by expiry, earliest first; borrowed */
+        SqliteLeaseInfo lease;   /* grant, query: complete; keep-alive: without `left_s` */
+        SqliteRows keys;         /* query with keys: in byte order, without values; borrowed */
+        SqliteLeaseInfo *leases; /* list: ordered by expiry, earliest first; borrowed */
         size_t n_leases;
 } SqliteReply;
 
@@ -104,7 +104,7 @@ void builtin_size(Builtin *builtin, int64_t *ret_bytes, int64_t *ret_used_bytes)
 /* Append a key's contents before the change `kv` (from a watch, for example): one row, or none if the
  * key did not exist or that revision has been compacted. The caller frees the rows. Returns 0, or
  * STORE_E_UNREACHABLE or a negative errno if it cannot be read now. */
-int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *ret_rows);
+int builtin_previous(Builtin *builtin, const StoreKv *kv, SqliteRows *rows);
 
 /* The revision up to which a watch has received all its events. The watch must be active and belong
  * to a client of the built-in store. */

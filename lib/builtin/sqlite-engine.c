@@ -125,7 +125,7 @@ static int engine_changes(SqliteFile *file, const SqliteWindow *window, SqliteRo
         return r;
 }
 
-static int engine_previous(SqliteFile *file, const StoreKv *kv, SqliteRows *ret_rows, Diag *diag) {
+static int engine_previous(SqliteFile *file, const StoreKv *kv, SqliteRows *rows, Diag *diag) {
         _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
         int r = sqlite_statement(file, STATEMENT_PREVIOUS, &s, diag);
 
@@ -135,7 +135,7 @@ static int engine_previous(SqliteFile *file, const StoreKv *kv, SqliteRows *ret_
         sqlite_bind_bytes(s, 1, kv->key);
         sqlite_bind_number(s, 2, kv->mod_revision << CHANGE_BITS);
         sqlite_bind_number(s, 3, (kv->mod_revision + 1) << CHANGE_BITS);
-        return sqlite_collect(file, s, ret_rows, false, diag);
+        return sqlite_collect(file, s, rows, false, diag);
 }
 
 /* Compaction at revision C follows etcd. For each key, the last change at or before C is kept, so

@@ -130,9 +130,9 @@ typedef struct SqliteEngine {
         int (*changes)(SqliteFile *file, const SqliteWindow *window, SqliteRows *ret_rows,
                        int64_t *ret_next, Diag *diag);
 
-        /* Read a key's contents before the change `kv`: no row if it did not exist or that revision
+        /* Append a key's contents before the change `kv`: no row if it did not exist or that revision
          * has been compacted. The caller frees the rows. */
-        int (*previous)(SqliteFile *file, const StoreKv *kv, SqliteRows *ret_rows, Diag *diag);
+        int (*previous)(SqliteFile *file, const StoreKv *kv, SqliteRows *rows, Diag *diag);
 
         /* Drop the history below `revision`, which is at most the current one, or as much of it as
          * takes a few milliseconds. `compacted` returns how far it got. */
