@@ -375,7 +375,6 @@ int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOpti
                 .on_refused = options->on_refused,
                 .on_units_changed = options->on_units_changed,
                 .userdata = options->userdata,
-                .report_interval_us = options->report_interval_us ?: AGENT_REPORT_INTERVAL_US,
                 .machine = strdup(options->machine),
         };
         store_scope_bind(&agent->scope, &agent->write.request);

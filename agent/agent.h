@@ -36,17 +36,15 @@ typedef struct AgentBootRules {
 
 /* Options. Strings are copied. */
 typedef struct AgentOptions {
-        const char *machine;         /* machine ID */
-        const char *boot_id;         /* of the current boot, or NULL if unknown */
-        const char *requests_path;   /* folder that keeps each unit's request until the next boot;
-                                        or NULL */
-        const char *job_path;        /* file that keeps the runs of global jobs until the next boot,
-                                        or NULL */
-        int64_t earlier_lease;       /* lease that an earlier run since this boot reported on; the
-                                        requests its states report as done are not repeated; 0 = no
-                                        earlier run */
-        uint64_t report_interval_us; /* minimum time between reports, on average; 0 =
-                                        AGENT_REPORT_INTERVAL_US */
+        const char *machine;       /* machine ID */
+        const char *boot_id;       /* of the current boot, or NULL if unknown */
+        const char *requests_path; /* folder that keeps each unit's request until the next boot;
+                                      or NULL */
+        const char *job_path;      /* file that keeps the runs of global jobs until the next boot,
+                                      or NULL */
+        int64_t earlier_lease;     /* lease that an earlier run since this boot reported on; the
+                                      requests its states report as done are not repeated; 0 = no
+                                      earlier run */
         /* agent_refused() has changed: publish that, so that the leader finds the unit another
          * machine. NULL = refusals are not published. */
         void (*on_refused)(void *userdata);
@@ -60,11 +58,6 @@ typedef struct AgentOptions {
         void *userdata;
         const struct CipherEngine *cipher; /* for tests; NULL = the installed module, in a child */
 } AgentOptions;
-
-enum {
-        /* On average, a machine writes at most ten state transactions per second. */
-        AGENT_REPORT_INTERVAL_US = 100000,
-};
 
 /* Numbers for /metrics. */
 typedef struct AgentStats {

@@ -3,7 +3,7 @@
 /* The agent: reports.
  *
  * States that differ from the store are gathered and written in one transaction, on average at most
- * one per report_interval_us, with a few at once after a pause. A unit with a step in progress is
+ * one per STATE_INTERVAL_US, with a few at once after a pause. A unit with a step in progress is
  * not reported for a while: others wait for the end of the step, and a report from the middle would
  * only delay it. A unit that keeps changing by itself, such as a service that systemd restarts
  * whenever it dies, is reported once a second with its latest state. Answers to requests, and the
@@ -39,15 +39,16 @@
 
 enum {
         STATE_OPS_MAX = STORE_TXN_OPS_MAX - 8,
-        STATE_TIMEOUT_US = 500 * US_PER_MS, /* after this time, a unit is reported even in the
+        STATE_TIMEOUT_US = 500 * US_PER_MS,  /* after this time, a unit is reported even in the
                                                 middle of a step */
-        STATE_BURST = 4,                    /* reports that may follow each other at once after a
+        STATE_INTERVAL_US = 100 * US_PER_MS, /* between reports, on average */
+        STATE_BURST = 4,                     /* reports that may follow each other at once after a
                                                 pause */
-        STATE_LATE_US = 5 * US_PER_S,       /* a report that has waited this long is late */
-        STATE_FILES_US = 2 * US_PER_S,      /* how long a report waits for further files */
-        STATE_RETRY_US = 400 * US_PER_MS,   /* after the first failed report */
-        AGENT_CLOSE_GRACE_US = US_PER_S,    /* for the last report */
-        AGENT_REPAIR_US = US_PER_S,         /* delay that gathers changes by others to the states */
+        STATE_LATE_US = 5 * US_PER_S,        /* a report that has waited this long is late */
+        STATE_FILES_US = 2 * US_PER_S,       /* how long a report waits for further files */
+        STATE_RETRY_US = 400 * US_PER_MS,    /* after the first failed report */
+        AGENT_CLOSE_GRACE_US = US_PER_S,     /* for the last report */
+        AGENT_REPAIR_US = US_PER_S, /* delay that gathers changes by others to the states */
 
         /* For this many steps in progress, a start gets STATE_TIMEOUT_US more, up to this often. */
         STATE_BUSY_UNITS = 40,
@@ -544,7 +545,7 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
                 return;
         log_line(LOG_DEBUG, "Cannot report states: %s", registry_outcome_to_string(status));
         retry_us = loop_now_us(agent->loop) + registry_retry_us(agent->registry, STATE_RETRY_US);
-        agent->pace.due_us = retry_us + agent->report_interval_us;
+        agent->pace.due_us = retry_us + STATE_INTERVAL_US;
         if (status == REGISTRY_E_CONFLICT)
                 registry_follow_refresh(&agent->follow);
         /* A store that is too busy to answer does not get the list at once, too. */
@@ -566,7 +567,7 @@ static uint64_t states_send(Agent *agent) {
 
         /* Allow a few at once after a pause, so that a user's successive changes do not wait, while
          * a storm of changes does. */
-        pace_take(&agent->pace, loop_now_us(agent->loop), agent->report_interval_us, STATE_BURST);
+        pace_take(&agent->pace, loop_now_us(agent->loop), STATE_INTERVAL_US, STATE_BURST);
         agent->sent_lease = agent->lease;
         agent->stats.n_reports++;
         r = registry_write_commit(&agent->write, on_states_written);

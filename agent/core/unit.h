@@ -210,12 +210,11 @@ struct Agent {
         OwnWrites own;         /* our state writes, to notice changes made by others */
         LoopTimer repair;      /* when set, the states are listed again on expiry */
         LoopTimer state_timer; /* when set, reports wait for it */
-        uint64_t report_interval_us;
-        StorePace store_pace; /* of reports, by how long they take... */
-        Pace pace;            /* ...and by their interval */
-        bool is_rest_checked; /* no marked unit ends the rest, and none was marked since */
-        bool is_report_full;  /* the last one had no room for another state */
-        LoopTimer grace;      /* bounds the last report */
+        StorePace store_pace;  /* of reports, by how long they take... */
+        Pace pace;             /* ...and by their interval */
+        bool is_rest_checked;  /* no marked unit ends the rest, and none was marked since */
+        bool is_report_full;   /* the last one had no room for another state */
+        LoopTimer grace;       /* bounds the last report */
         void (*flushed)(Agent *agent);
 
         /* Leaving the cluster, and closing */
