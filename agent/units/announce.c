@@ -6,7 +6,8 @@
  * Before the agent stops or restarts a unit, it withdraws that unit and those that systemd stops with
  * it, and gives their clients time to notice:
  *
- *                  others exist            written             WITHDRAW_NOTICE_US
+ *     +----- it has Domain= -----+
+ *     |            others exist  v         written             WITHDRAW_NOTICE_US
  *   NONE --> COUNTING ------> WRITING ---------> NOTICE -------------------------------> OVER
  *               |                |                  |  the others were withdrawn, too      ^
  *               |                +------------------+--------------------------------------+
