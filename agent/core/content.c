@@ -388,14 +388,9 @@ static void on_recall(LoopDeferred *deferred) {
         file_end(file, r, r == 0 && !record.is_deleted ? &record : NULL);
 }
 
-static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
-        HashNode *node = hash_map_get(&agent->files, hash);
-        AgentFile *file;
+static AgentFile *file_new(Agent *agent, RecordKind kind, const char *hash) {
+        AgentFile *file = hash_map_put_new(&agent->files, hash, offsetof(AgentFile, key));
 
-        if (node)
-                return container_of(node, AgentFile, node);
-
-        file = hash_map_put_new(&agent->files, hash, offsetof(AgentFile, key));
         if (!file)
                 return NULL;
 
@@ -415,9 +410,12 @@ static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
 }
 
 int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash) {
+        Agent *agent = op->unit->agent;
+        HashNode *node = hash_map_get(&agent->files, hash);
+
         assert(!op->file);
 
-        op->file = agent_file(op->unit->agent, kind, hash);
+        op->file = node ? container_of(node, AgentFile, node) : file_new(agent, kind, hash);
         if (!op->file)
                 return -ENOMEM;
         list_append(&op->file->waiters, &op->file_node);

@@ -105,15 +105,16 @@ static void after_planned(AgentUnit *unit, AgentStep step) {
 }
 
 /* Without memory, the unit starts, or no unit waits for it. */
-static void begin_waiting(AgentUnit *unit) {
+static After *begin_waiting(AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         After *after = after_new(unit);
 
         if (!after)
-                return;
+                return NULL;
         timer_set_in(unit->agent->loop, &after->limit, WAIT_FOR_LIMIT_S * (uint64_t)US_PER_S);
         if (agent_unit_read(unit, &file) == 0)
                 (void)unit_needs_before(file, unit->name, &after->later);
+        return after;
 }
 
 static AgentStep after_filter(AgentUnit *unit, AgentStep step) {
@@ -124,8 +125,7 @@ static AgentStep after_filter(AgentUnit *unit, AgentStep step) {
                 return step;
         earlier = find_earlier(unit);
         if (earlier && !after)
-                begin_waiting(unit);
-        after = after_of(unit);
+                after = begin_waiting(unit);
         if (!earlier || !after)
                 return step;
 

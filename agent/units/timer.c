@@ -258,9 +258,7 @@ static void record_claim(AgentTimer *timer) {
         const uint64_t last_us = timer->runs.record.last_us;
 
         if (!is_up(timer) || timer->ended_us == 0)
-                timer->ended_us = last_us > 0
-                                          ? last_us
-                                          : env_wall_us(loop_env(timer->runs.unit->agent->loop));
+                timer->ended_us = last_us ?: env_wall_us(loop_env(timer->runs.unit->agent->loop));
         if (!is_up(timer) && last_us == 0)
                 timer->first_us = timer->ended_us;
         if (!is_up(timer))
