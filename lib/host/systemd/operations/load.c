@@ -171,7 +171,7 @@ static void load_undo_install(SystemdOp *op) {
                 unit_links_enable(&links);
 }
 
-/* Restores the file from before this load. */
+/* Restores the file from before this operation, if it has written one. */
 static void load_undo(SystemdOp *op) {
         HostSystemd *host = systemd_of_op(op);
         const char *name = host_op_name(&op->base);
@@ -288,8 +288,8 @@ static void unload_finish(SystemdOp *op) {
 static bool load_is_void(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
         const SystemdUnit *unit = systemd_op_unit(op);
 
-        if (op->base.verb != HOST_VERB_LOAD || id != SYSTEMD_STAGE_RELOAD)
-                return op->base.verb == HOST_VERB_LOAD;
+        if (id != SYSTEMD_STAGE_RELOAD)
+                return true;
         return !systemd_error_is_timeout(error) && op->old_text && unit &&
                systemd_unit_is_down(&unit->base.unit);
 }
@@ -381,7 +381,11 @@ void systemd_load_begin(SystemdOp *op) {
         }
         (void)unit_file_parse(op->base.text, op->base.n_bytes, &file, NULL);
         op->has_install = has_install(name, file);
-        r = systemd_probe_admit(op, file, &why) ?: systemd_checks_admit(name, op->base.text, &why) ?: systemd_names_admit(systemd_of_op(op), file, &why);
+        r = systemd_probe_admit(op, file, &why);
+        if (r == 0)
+                r = systemd_checks_admit(name, op->base.text, &why);
+        if (r == 0)
+                r = systemd_names_admit(systemd_of_op(op), file, &why);
         if (r != 0) {
                 host_op_end(&op->base, r, "%s", why.message);
                 return;
