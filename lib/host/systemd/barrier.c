@@ -331,10 +331,7 @@ int systemd_holds_adopt(HostSystemd *host) {
 
 void systemd_holds_clear(HostSystemd *host) {
         systemd_call_drop(&host->holds_call);
-        FOREACH_IN_MAP_SAFE (Hold, hold, &host->holds, node) {
-                hash_map_remove(&host->holds, &hold->node);
-                free(hold);
-        }
+        hash_map_free_all(&host->holds);
 }
 
 /* Batches */

@@ -74,15 +74,15 @@ static bool can_add_command(const UnitFile *file) {
 }
 
 void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitFile *file) {
+        const bool is_oneshot = file && unit_runs_once(file) && !unit_name_is_template(name);
         char text[2 * PATH_MAX];
         bool had_rm;
 
         if (!host->link_directory)
                 return;
-        skip_bind(host, name, file && unit_runs_once(file) && !unit_name_is_template(name));
+        skip_bind(host, name, is_oneshot);
         had_rm = drop_in_remove(host->link_directory, name, rm_drop_in_name) > 0;
-        if (!file || !unit_runs_once(file) || unit_name_is_template(name) ||
-            !can_add_command(file)) {
+        if (!is_oneshot || !can_add_command(file)) {
                 if (drop_in_remove(host->link_directory, name, drop_in_name) > 0 || had_rm)
                         (void)drop_in_remove(host->link_directory, name, marker_name);
                 return;

@@ -42,20 +42,17 @@ enum {
 
 /* Does systemd end the start job of such a service before its program runs? Settings from outside
  * the unit's own file are not considered; at worst they cause a needless short delay. */
-static bool file_needs_proof(const UnitFile *file) {
-        const char *type = unit_file_get_last(file, "Service", "Type");
+bool systemd_proof_is_needed(SystemdOp *op) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        const char *type;
 
+        if (host_read(op->base.request->host, host_op_name(&op->base), &file) != 0)
+                return false;
+        type = unit_file_get_last(file, "Service", "Type");
         if (!type)
                 return unit_file_get_last(file, "Service", "ExecStart") &&
                        !unit_file_get_last(file, "Service", "BusName");
         return STREQ_ANY(type, "simple", "exec", "forking", "idle");
-}
-
-bool systemd_proof_is_needed(SystemdOp *op) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
-
-        return host_read(op->base.request->host, host_op_name(&op->base), &file) == 0 &&
-               file_needs_proof(file);
 }
 
 static bool is_systemd(const char *command) {

@@ -444,7 +444,6 @@ static void host_systemd_free(Host *base) {
         if (host->given_fd >= 0)
                 (void)close(host->given_fd);
         hash_map_done(&host->jobs);
-        hash_map_done(&host->holds);
         intern_done(&host->intern);
         unit_directory_done(&host->directory);
         free(host->link_directory);
