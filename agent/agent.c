@@ -320,10 +320,9 @@ static void on_closed(StoreScope *scope) {
         agent->closed(agent->closed_userdata);
 }
 
-static void on_host_closed(Host *host, void *userdata) {
+static void on_host_closed(void *userdata) {
         Agent *agent = userdata;
 
-        (void)host;
         store_scope_unref(&agent->scope);
 }
 

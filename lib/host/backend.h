@@ -171,9 +171,9 @@ struct Host {
         bool is_closing;          /* host_close() was called */
         bool is_ready;            /* as the backend reported last */
         bool is_ready_reported;   /* as last reported to the listener */
-        const char *lost_why;     /* borrowed, static; why it is not ready */
+        const char *lost_why;     /* borrowed, static; why it is no longer ready, or NULL */
         char *resolver_fault;     /* owned by the backend; see host_resolver_fault() */
-        void (*closed)(Host *host, void *userdata);
+        void (*closed)(void *userdata);
         void *closed_userdata;
 };
 

@@ -216,12 +216,11 @@ static void host_on_report(LoopDeferred *deferred) {
                         host->listener.on_unit(host_origin_show(host, origin),
                                                host->listener.userdata);
         host->is_ready_reported = host->is_ready;
-        host->listener.on_ready(host->is_ready, host->is_ready ? NULL : host->lost_why,
-                                host->listener.userdata);
+        host->listener.on_ready(host->is_ready, host->lost_why, host->listener.userdata);
 }
 
 void host_set_ready(Host *host, bool is_ready, const char *why) {
-        assert(is_ready || why);
+        assert(is_ready == !why);
 
         host->is_ready = is_ready;
         host->lost_why = why;
@@ -489,8 +488,7 @@ static void host_on_finish(LoopDeferred *deferred) {
         assert(host->n_pending == 0);
 
         host_report_changes(host);
-        if (host->closed)
-                host->closed(host, host->closed_userdata);
+        host->closed(host->closed_userdata);
 }
 
 static void host_on_answer(LoopDeferred *deferred) {
@@ -533,7 +531,6 @@ void host_init(Host *host, Loop *loop, const HostVtable *vtable) {
         host->report.fn = host_on_report;
         host->finish.fn = host_on_finish;
         host->answer.fn = host_on_answer;
-        host->lost_why = "not connected yet";
 }
 
 int host_start(Host *host, const HostListener *listener) {
@@ -660,7 +657,7 @@ int host_set_stamp(Host *host, const char *name, uint64_t wall_us) {
         return host->vtable->set_stamp(host, name, wall_us);
 }
 
-void host_close(Host *host, void (*closed)(Host *host, void *userdata), void *userdata) {
+void host_close(Host *host, void (*closed)(void *userdata), void *userdata) {
         assert(!host->is_closing);
 
         host->is_closing = true;

@@ -309,7 +309,7 @@ int host_reboot(Host *host, void (*refused)(const char *why, void *userdata), vo
 
 /* Start closing: pending requests end with -ECANCELED, and the listener is not called any more; no
  * unit is touched. Then `closed` runs once, from the loop, and the host may be freed. */
-void host_close(Host *host, void (*closed)(Host *host, void *userdata), void *userdata);
+void host_close(Host *host, void (*closed)(void *userdata), void *userdata);
 
 /* Free a host that has closed or was never started. Takes NULL; returns NULL. */
 Host *host_free(Host *host);

@@ -183,10 +183,9 @@ int harness_wait(Harness *harness, Ask *ask) {
         return ask->status;
 }
 
-static void on_closed(Host *host, void *userdata) {
+static void on_closed(void *userdata) {
         Harness *harness = userdata;
 
-        ck_assert_ptr_eq(host, harness->host);
         harness->is_closed = true;
 }
 

@@ -78,8 +78,7 @@ void story_host_start(Story *story) {
         ck_assert_int_eq(host_start(story->host, &listener), 0);
 }
 
-static void on_closed(Host *host, void *userdata) {
-        (void)host;
+static void on_closed(void *userdata) {
         ((Story *)userdata)->is_closed = true;
 }
 

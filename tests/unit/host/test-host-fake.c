@@ -67,8 +67,7 @@ static void world_start(World *world) {
         virtual_env_settle(&world->env, world->loop);
 }
 
-static void on_closed(Host *host, void *userdata) {
-        (void)host;
+static void on_closed(void *userdata) {
         ((World *)userdata)->is_closed = true;
 }
 
