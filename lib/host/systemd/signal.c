@@ -5,10 +5,11 @@
  * One filter sees every signal. On the private socket, that is every signal about every unit of the
  * machine, so the order of the checks matters: first path or member, by comparing bytes of the
  * header, then the unit's name in the map; only signals about our units are parsed. There is no
- * match rule per unit. On a message bus, three rules subscribe to the same signals. A fourth
+ * match rule per unit. On a message bus, four rules subscribe to the same signals. A fifth
  * watches systemd's own connection: when that appears or vanishes (a re-execution, a restarted
  * bus), signals may have been lost, so we treat it as a lost connection.
  *
+ *   JobNew             a unit that is down has got a job
  *   JobRemoved         a job has ended: job.c, names.c
  *   PropertiesChanged  ActiveState and SubState of a unit, and its facts: facts.c
  *   Reloading          any reload may change LoadState: all states are read again
