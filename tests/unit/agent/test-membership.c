@@ -10,7 +10,7 @@
 
 /* The membership of a machine: its record and lease can change while it runs, and it does not trust a
  * store that was emptied or restored. Lost leases, restarts and machines that share an ID are in
- * test-agent.c. */
+ * test-rejoin.c. */
 
 static const char plain[] = "[Service]\nExecStart=/bin/true\n";
 static const char machine_key[] = "machine/00000000000000000000000000000000";
