@@ -30,47 +30,27 @@ static const DurationUnit *read_unit(const char **text) {
         return NULL;
 }
 
-/* Reads digits. `*ret_scale` is the power of ten that a fraction's value is to be divided by.
- * Excess digits of a fraction are dropped; those of a whole number overflow. */
-static int read_digits(const char **text, bool is_fraction, uint64_t *ret_value,
-                       uint64_t *ret_scale) {
-        /* 10^-9 is fine enough: even of an hour it is only 3.6 us */
-        const uint64_t scale_max = 1000000000;
-        uint64_t value = 0, scale = 1;
-
-        for (; isdigit((unsigned char)**text); (*text)++) {
-                uint64_t digit = (uint64_t)(**text - '0');
-
-                if (is_fraction && scale >= scale_max)
-                        continue;
-                if (__builtin_mul_overflow(value, 10, &value) ||
-                    __builtin_add_overflow(value, digit, &value))
-                        return -ERANGE;
-                if (is_fraction)
-                        scale *= 10;
-        }
-
-        *ret_value = value;
-        *ret_scale = scale;
-        return 0;
-}
-
 /* Reads one number with its unit, and adds it to the sum. */
 static int read_term(const char **text, uint64_t *sum_ns) {
-        uint64_t whole, fraction = 0, scale = 1, ns;
-        const char *start = *text;
+        /* Further digits of a fraction are dropped. Even of an hour, 10^-9 is only 3.6 us. */
+        const uint64_t scale_max = 1000000000;
+        uint64_t whole = 0, fraction = 0, scale = 1, ns;
+        bool has_digits = isdigit((unsigned char)**text);
         const DurationUnit *unit;
-        bool has_digits;
-        int r = read_digits(text, false, &whole, &scale);
 
-        if (r < 0)
-                return r;
-        has_digits = *text > start;
+        for (; isdigit((unsigned char)**text); (*text)++)
+                if (__builtin_mul_overflow(whole, 10, &whole) ||
+                    __builtin_add_overflow(whole, **text - '0', &whole))
+                        return -ERANGE;
 
-        if (**text == '.') {
-                start = ++*text;
-                (void)read_digits(text, true, &fraction, &scale); /* cannot overflow */
-                has_digits = has_digits || *text > start;
+        if (**text == '.')
+                (*text)++;
+        for (; isdigit((unsigned char)**text); (*text)++) {
+                has_digits = true;
+                if (scale < scale_max) {
+                        fraction = 10 * fraction + (uint64_t)(**text - '0');
+                        scale *= 10;
+                }
         }
 
         unit = has_digits ? read_unit(text) : NULL;
