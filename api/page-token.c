@@ -10,6 +10,7 @@
  */
 
 #include <assert.h>
+#include <endian.h>
 
 #include "api/list.h"
 
@@ -19,6 +20,13 @@ enum {
         TOKEN_KEY_MAX_BYTES = 520, /* a unit name, a slash, a machine ID */
         TOKEN_MAX_CHARS = (TOKEN_HEAD_BYTES + TOKEN_KEY_MAX_BYTES + 2) / 3 * 4,
 };
+
+/* A token before it is encoded. It ends after `page`, or within `key`, which has no NUL. */
+typedef struct __attribute__((packed)) TokenBytes {
+        uint16_t limit, page;
+        uint64_t revision;
+        char key[TOKEN_MAX_CHARS / 4 * 3 - TOKEN_HEAD_BYTES];
+} TokenBytes;
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
@@ -91,70 +99,47 @@ static int base64_decode(const char *text, uint8_t *ret_bytes, size_t *ret_n_byt
         return check_padding(text, n_data, strlen(text), ret_error_at);
 }
 
-static uint64_t read_little_endian(const uint8_t *bytes, size_t n_bytes) {
-        uint64_t value = 0;
-
-        while (n_bytes-- > 0)
-                value = value << 8 | bytes[n_bytes];
-        return value;
-}
-
-static void write_little_endian(uint8_t *bytes, size_t n_bytes, uint64_t value) {
-        for (size_t i = 0; i < n_bytes; i++, value >>= 8)
-                bytes[i] = (uint8_t)value;
-}
-
-static int token_read_place(const uint8_t *bytes, size_t n_bytes, PageToken *token, Diag *diag) {
-        const char *key = (const char *)bytes + TOKEN_HEAD_BYTES;
-
-        if (n_bytes <= TOKEN_HEAD_BYTES)
-                return diag_set(diag, -EINVAL, "unexpected EOF");
-
-        token->revision = (int64_t)read_little_endian(bytes + TOKEN_SHORT_BYTES, sizeof(int64_t));
-        if (token->revision <= 0 || n_bytes - TOKEN_HEAD_BYTES > TOKEN_KEY_MAX_BYTES ||
-            memchr(key, '\0', n_bytes - TOKEN_HEAD_BYTES))
-                return diag_set(diag, -EINVAL, "invalid page token");
-
-        token->after = strndup(key, n_bytes - TOKEN_HEAD_BYTES);
-        return token->after ? 0 : -ENOMEM;
-}
-
 int page_token_decode(const char *text, uint16_t limit, PageToken *ret_token, Diag *diag) {
-        uint8_t bytes[TOKEN_MAX_CHARS];
-        PageToken token = { 0 };
         size_t n_bytes = 0, error_at = 0;
-        int r = 0;
+        TokenBytes bytes = { 0 };
+        PageToken token = { 0 };
 
         if (strlen(text) > TOKEN_MAX_CHARS)
                 return diag_set(diag, -EINVAL, "page token too long");
-        if (base64_decode(text, bytes, &n_bytes, &error_at) < 0)
+        if (base64_decode(text, (uint8_t *)&bytes, &n_bytes, &error_at) < 0)
                 return diag_set(diag, -EINVAL, "illegal base64 data at input byte %zu", error_at);
         if (n_bytes < TOKEN_SHORT_BYTES)
                 return diag_set(diag, -EINVAL, "unexpected EOF");
-        if (read_little_endian(bytes, 2) != limit)
+        if (le16toh(bytes.limit) != limit)
                 return diag_set(diag, -EINVAL, "token limit must be %u", limit);
-
-        token.page = (uint16_t)read_little_endian(bytes + 2, 2);
-        if (token.page == 0)
+        if (bytes.page == 0)
                 return diag_set(diag, -EINVAL, "token page must be greater than zero");
-        if (n_bytes > TOKEN_SHORT_BYTES) {
-                token.page = 0;
-                r = token_read_place(bytes, n_bytes, &token, diag);
+        if (n_bytes == TOKEN_SHORT_BYTES) {
+                *ret_token = (PageToken){ .page = le16toh(bytes.page) };
+                return 0;
         }
-        if (r == 0)
-                *ret_token = token;
-        return r;
+        if (n_bytes <= TOKEN_HEAD_BYTES)
+                return diag_set(diag, -EINVAL, "unexpected EOF");
+
+        n_bytes -= TOKEN_HEAD_BYTES;
+        token.revision = (int64_t)le64toh(bytes.revision);
+        if (token.revision <= 0 || n_bytes > TOKEN_KEY_MAX_BYTES ||
+            memchr(bytes.key, '\0', n_bytes))
+                return diag_set(diag, -EINVAL, "invalid page token");
+        token.after = strndup(bytes.key, n_bytes);
+        if (!token.after)
+                return -ENOMEM;
+
+        *ret_token = token;
+        return 0;
 }
 
 char *page_token_encode(uint16_t limit, int64_t revision, const char *after) {
-        uint8_t bytes[TOKEN_HEAD_BYTES + TOKEN_KEY_MAX_BYTES];
+        TokenBytes bytes = { htole16(limit), htole16(1), htole64((uint64_t)revision) };
         size_t n_key = strlen(after);
 
         assert(n_key <= TOKEN_KEY_MAX_BYTES);
 
-        write_little_endian(bytes, 2, limit);
-        write_little_endian(bytes + 2, 2, 1);
-        write_little_endian(bytes + TOKEN_SHORT_BYTES, sizeof(int64_t), (uint64_t)revision);
-        memcpy(bytes + TOKEN_HEAD_BYTES, after, n_key);
-        return base64_encode(bytes, TOKEN_HEAD_BYTES + n_key);
+        memcpy(bytes.key, after, n_key);
+        return base64_encode((const uint8_t *)&bytes, TOKEN_HEAD_BYTES + n_key);
 }
