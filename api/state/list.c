@@ -38,12 +38,12 @@ typedef struct StatesPair {
 
 typedef struct StatesCall {
         ListCall list;
-        char *machine;      /* owned: machineID=, or NULL */
-        char *unit;         /* owned: unitName=, or NULL */
-        char *from_unit;    /* owned: the last entry of the previous page, or NULL */
-        char *from_machine; /* owned */
-        size_t n_skip;      /* entries to skip, for a token in the form of fleet 1.0 */
-        StatesUnit *units;  /* owned: the chunk */
+        char *machine;            /* owned: machineID=, or NULL */
+        char *unit;               /* owned: unitName=, or NULL */
+        const char *from_unit;    /* in the token: the last entry of the previous page, or NULL */
+        const char *from_machine; /* likewise */
+        size_t n_skip;            /* entries to skip, for a token in the form of fleet 1.0 */
+        StatesUnit *units;        /* owned: the chunk */
         size_t n_units;
         bool more_units;
         bool is_resuming;  /* the chunk is the unit at which the previous page ended */
@@ -80,8 +80,6 @@ static void states_done(ApiCall *call) {
         free(states->entries);
         free(states->machine);
         free(states->unit);
-        free(states->from_unit);
-        free(states->from_machine);
         free(states->chunk_after);
         free(states->chunk_last);
         list_call_done(&states->list);
@@ -352,13 +350,12 @@ static int on_machine_order(ApiCall *call, const RegistryPage *page) {
                           more || !*list->until ? last : list->until);
 }
 
-static int list_states_by_machine(ListCall *list) {
-        _cleanup_(freep) char *unit = list_parameter(list->call.exchange, "unitName");
-        _cleanup_(freep) char *machine = list_parameter(list->call.exchange, "machineID");
+static int list_states_by_machine(StatesCall *states) {
+        ListCall *list = &states->list;
 
         list->is_large = true;
         list_bound_states(list->machine_prefix ? NULL : list->token.after, list->until);
-        if (unit || machine)
+        if (states->unit || states->machine)
                 return api_call_error(
                         &list->call, 400,
                         "order=machine takes unitPrefix and machinePrefix, not unitName or machineID");
@@ -367,37 +364,22 @@ static int list_states_by_machine(ListCall *list) {
 
 /* Requests */
 
-/* Take over the token's position, whose key is "UNIT/MACHINE". Returns 0, -EINVAL or -ENOMEM. */
-static int states_set_place(StatesCall *states, PageToken *token) {
-        char *slash = token->after ? strchr(token->after, '/') : NULL;
-
-        states->n_skip = token->page > 1 ? (size_t)(token->page - 1) * states->list.call.token_limit
-                                         : 0;
-        if (!token->after)
-                return 0;
-        if (!slash)
-                return -EINVAL;
-
-        *slash = '\0';
-        states->from_machine = strdup(slash + 1);
-        states->from_unit = TAKE(token->after);
+/* Splits the token's key, "UNIT/MACHINE", in place. Returns whether it has that form. */
+static bool states_resume(StatesCall *states, char *key) {
+        states->from_unit = strsep(&key, "/");
+        states->from_machine = key;
         states->is_resuming = true;
-        if (!states->from_machine)
-                return -ENOMEM;
-        return unit_name_check(states->from_unit, NULL) < 0 || !*states->from_machine ? -EINVAL : 0;
+        return key && *key && unit_name_check(states->from_unit, NULL) == 0;
 }
 
 static int list_states_by_unit(StatesCall *states) {
-        int r;
+        const PageToken *token = &states->list.token;
 
-        states->machine = list_parameter(states->list.call.exchange, "machineID");
-        states->unit = list_parameter(states->list.call.exchange, "unitName");
         states->chunk = states->list.call.token_limit + 1;
-        r = states_set_place(states, &states->list.token);
-        if (r == -EINVAL)
+        if (token->page > 1)
+                states->n_skip = (size_t)(token->page - 1) * states->list.call.token_limit;
+        if (token->after && !states_resume(states, token->after))
                 return api_call_error(&states->list.call, 400, "invalid page token");
-        if (r < 0)
-                return r;
         if ((states->machine && !record_machine_id_is_valid(states->machine)) ||
             (states->unit && unit_name_check(states->unit, NULL) < 0))
                 return states_reply(states);
@@ -411,8 +393,10 @@ static int states_start(ApiCall *call) {
 
         if (!list_call_begin(&states->list))
                 return 0;
+        states->machine = list_parameter(call->exchange, "machineID");
+        states->unit = list_parameter(call->exchange, "unitName");
         if (list_parameter_is(call->exchange, "order", "machine"))
-                return list_states_by_machine(&states->list);
+                return list_states_by_machine(states);
         return list_states_by_unit(states);
 }
 
