@@ -11,7 +11,7 @@
 /* A step that follows a job of the cipher. */
 typedef int (*CipherStep)(ApiCall *call, const CipherResult *result);
 
-/* A change of one secret. Embed it first. */
+/* A change of one secret that needs the cipher. Embed it first. */
 typedef struct SecretCall {
         ApiCall call;
         CipherCall *cipher; /* owned, or NULL */
@@ -19,13 +19,13 @@ typedef struct SecretCall {
 } SecretCall;
 
 /* The key of the record that names the current version. Borrows from the call. */
-static RecordKey secret_call_current(const SecretCall *secret) {
-        return (RecordKey){ .kind = RECORD_CURRENT, .unit = secret->call.name };
+static RecordKey key_of_current(const ApiCall *call) {
+        return (RecordKey){ .kind = RECORD_CURRENT, .unit = call->name };
 }
 
 /* The key of a version, or with NULL of all. Borrows from both. */
-static RecordKey secret_call_version(const SecretCall *secret, const char *version) {
-        return (RecordKey){ RECORD_SECRET, .machine = secret->call.name, .unit = version };
+static RecordKey key_of_version(const ApiCall *call, const char *version) {
+        return (RecordKey){ RECORD_SECRET, .machine = call->name, .unit = version };
 }
 
 /* Set the action for the log, a static string. If the name is invalid, or the client has come by plain
@@ -191,19 +191,18 @@ static void value_take_current(ValueCall *set, const Record *record) {
         set->stored = record ? record->current : (CurrentRecord){ 0 };
 }
 
-static int value_read_version(ValueCall *set, uint64_t version, ApiRecordStep then) {
+static int value_read_version(ApiCall *call, uint64_t version, ApiRecordStep then) {
         char room[SECRET_VERSION_BYTES];
 
-        return api_call_get(&set->secret.call,
-                            secret_call_version(&set->secret, secret_version_format(version, room)),
-                            then);
+        return api_call_get(call, key_of_version(call, secret_version_format(version, room)), then);
 }
 
-static void value_begin_write(ValueCall *set) {
-        RegistryWrite *txn = &set->secret.call.write;
-        const RecordKey key = secret_call_current(&set->secret);
+static void value_begin_write(ApiCall *call) {
+        const ValueCall *set = value_of(call);
+        RegistryWrite *txn = &call->write;
+        const RecordKey key = key_of_current(call);
 
-        api_call_begin_write(&set->secret.call);
+        api_call_begin_write(call);
         registry_write_if_modified_at(txn, key, set->mod_revision);
         registry_write_put(txn, &(Record){ key, .current = set->wanted });
         if (set->mod_revision > 0)
@@ -229,15 +228,15 @@ static int put_on_written(ApiCall *call) {
 static int put_on_encrypted(ApiCall *call, const CipherResult *result) {
         ValueCall *set = value_of(call);
         char room[SECRET_VERSION_BYTES];
-        const RecordKey key = secret_call_version(&set->secret,
-                                                  secret_version_format(set->wanted.version, room));
+        const RecordKey key = key_of_version(call,
+                                             secret_version_format(set->wanted.version, room));
 
         if (result->status < 0)
                 return api_call_error(call, result->status == -ENOKEY ? 409 : 500,
                                       "cannot encrypt the secret %s: %s", call->name,
                                       result->why.message);
         set->wanted.former = set->stored.version;
-        value_begin_write(set);
+        value_begin_write(call);
         registry_write_put(&call->write,
                            &(Record){ key, .secret = { .key = result->key,
                                                        .data = result->data,
@@ -292,11 +291,11 @@ static int put_on_current(ApiCall *call, const Record *record) {
         value_take_current(set, record);
         if (set->stored.version == 0)
                 return encrypt_value(set);
-        return value_read_version(set, set->stored.version, put_on_version);
+        return value_read_version(call, set->stored.version, put_on_version);
 }
 
 static int put_read(ApiCall *call) {
-        return api_call_get(call, secret_call_current(&value_of(call)->secret), put_on_current);
+        return api_call_get(call, key_of_current(call), put_on_current);
 }
 
 static int put_start(ApiCall *call) {
@@ -331,13 +330,11 @@ const ApiHandler api_secret_put = { put_start, sizeof(ValueCall), .attempt = put
                                     .cancel = secret_call_cancel, .done = value_done };
 
 static int revert_on_version(ApiCall *call, const Record *record) {
-        ValueCall *set = value_of(call);
-
         if (!record || record->is_bad)
                 return api_call_error(call, 409,
                                       "the store no longer has that version of the secret %s",
                                       call->name);
-        value_begin_write(set);
+        value_begin_write(call);
         registry_write_if_present(&call->write, record->key);
         return api_call_commit(call);
 }
@@ -353,11 +350,11 @@ static int revert_on_current(ApiCall *call, const Record *record) {
         if (set->stored.version != set->replaces)
                 return api_call_error(call, 409, "somebody else has set the secret %s meanwhile",
                                       call->name);
-        return value_read_version(set, set->wanted.version, revert_on_version);
+        return value_read_version(call, set->wanted.version, revert_on_version);
 }
 
 static int revert_read(ApiCall *call) {
-        return api_call_get(call, secret_call_current(&value_of(call)->secret), revert_on_current);
+        return api_call_get(call, key_of_current(call), revert_on_current);
 }
 
 static int revert_start(ApiCall *call) {
@@ -405,7 +402,7 @@ static int reencrypt_next(ApiCall *call) {
 
 static int reencrypt_on_encrypted(ApiCall *call, const CipherResult *result) {
         ReencryptCall *self = reencrypt_of(call);
-        Record record = { secret_call_version(&self->secret, self->version),
+        Record record = { key_of_version(call, self->version),
                           .secret = self->record }; /* borrows */
 
         if (result->status < 0)
@@ -447,7 +444,7 @@ static int reencrypt_on_version(ApiCall *call, const RegistryPage *page) {
 
 static int reencrypt_read(ApiCall *call) {
         const ReencryptCall *self = reencrypt_of(call);
-        const RegistryRange range = { .key = secret_call_version(&self->secret, NULL),
+        const RegistryRange range = { .key = key_of_version(call, NULL),
                                       .after = *self->after ? self->after : NULL,
                                       .limit = 1 };
 
@@ -476,14 +473,14 @@ enum {
 };
 
 typedef struct RemoveCall {
-        SecretCall secret;
+        ApiCall call;
         const char *user; /* owned: a unit that has one of `files`, or NULL */
         StrList files;    /* hashes of the contents that pin it */
         bool has_more;    /* versions remain after the present transaction */
 } RemoveCall;
 
 static RemoveCall *remove_of(ApiCall *call) {
-        return container_of(call, RemoveCall, secret.call);
+        return container_of(call, RemoveCall, call);
 }
 
 static void remove_done(ApiCall *call) {
@@ -506,7 +503,7 @@ static int remove_on_versions(ApiCall *call, const RegistryPage *page) {
                                           page->revision);
         registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_CURRENT }, call->name,
                                           call->name, page->revision);
-        registry_write_delete(txn, secret_call_current(&self->secret));
+        registry_write_delete(txn, key_of_current(call));
         for (size_t i = 0; i < page->n_records; i++)
                 registry_write_delete(txn, page->records[i].key);
         self->has_more = page->more;
@@ -515,7 +512,7 @@ static int remove_on_versions(ApiCall *call, const RegistryPage *page) {
 
 static int remove_read_versions(ApiCall *call) {
         const RemoveCall *self = remove_of(call);
-        const RegistryRange range = { .key = secret_call_version(&self->secret, NULL),
+        const RegistryRange range = { .key = key_of_version(call, NULL),
                                       .limit = REMOVALS_MAX,
                                       .keys_only = true };
 
