@@ -217,7 +217,6 @@ void api_call_end(ApiCall *call) {
         for (size_t i = 0; i < ELEMENTSOF(call->api->doctors); i++)
                 if (call->api->doctors[i] == call)
                         call->api->doctors[i] = NULL;
-        free(call->fetch.slots);
         free(call->level_check);
         free_text(call->owner.by);
         strlist_done(&call->scope.sets);

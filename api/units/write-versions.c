@@ -173,15 +173,10 @@ static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
 }
 
 static int change_set(UnitWrite *change) {
-        char *set = NULL;
-
-        if (*change->asked.set && !(set = strdup(change->asked.set)))
-                return -ENOMEM;
         free_text(change->former_set);
-        change->former_set = change->versions.set;
-        change->versions.set = set;
+        change->former_set = TAKE(change->versions.set);
         change->changes_set = true;
-        return 0;
+        return *change->asked.set ? text_copy(change->asked.set, &change->versions.set) : 0;
 }
 
 /* Adds the new content to the versions. */
