@@ -84,7 +84,7 @@ static bool follow_wants(RegistryFollow *follow, const StoreBytes *key) {
 
 /* Reports a record. Returns false if the callback has stopped the watcher. */
 static bool follow_report(RegistryFollow *follow, const StoreKv *kv, bool is_deleted) {
-        bool is_alive = true, *outer = follow->is_alive;
+        bool is_alive = true;
         Record record;
         int r;
 
@@ -103,9 +103,7 @@ static bool follow_report(RegistryFollow *follow, const StoreKv *kv, bool is_del
         follow->fns->on_record(follow, &record);
         record_done(&record);
         if (is_alive)
-                follow->is_alive = outer;
-        else if (outer)
-                *outer = false;
+                follow->is_alive = NULL;
         return is_alive;
 }
 
