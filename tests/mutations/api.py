@@ -140,7 +140,7 @@ MUTATIONS = [
      "tests/unit/api/test-troubles", "a call ends with its client"),
     ("checkup-reads-one-page", "api/doctor/doctor.c",
      "if (!page->more || !last) {", "if (true) {",
-     "tests/unit/api/test-doctor", "doctor sees every record"),
+     "tests/unit/api/test-doctor-run", "doctor sees every record"),
     ("events-never-pause", "api/events/events.c",
      "events->lines.n_bytes > max_bytes", "max_bytes == 0",
      "tests/unit/api/test-events", "a slow client does not fill the daemon's memory"),

@@ -1,58 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET doctor: what a doctor run finds; that it asks the daemons, waits for them, and ends. */
+/* GET doctor: what a doctor run finds. */
 
 #include <stdio.h>
 
 #include "lib/model/entity/event.h"
-#include "tests/unit/api/fixture.h"
+#include "tests/unit/api/checkup.h"
 #include "tests/unit/fault.h"
-
-#define HASH   "da39a3ee5e6b4b0d3255bfef95601890afd80709" /* of an empty file */
-#define UNIT   "{\"desired\":\"launched\",\"file\":\"" HASH "\",\"generation\":4}"
-#define ROW    UNIT
-#define PLACED "{\"generation\":4,\"machine\":\"m1\"}"
-#define STATE(active, hash, generation, more)                                        \
-        "{\"active\":\"" active "\",\"generation\":" #generation ",\"hash\":\"" hash \
-        "\",\"load\":\"loaded\",\"state\":\"launched\",\"sub\":\"running\"" more "}"
-#define HOLD "{\"machine\":\"m1\",\"stop\":4}"
-#define UP   STATE("active", HASH, 4, "")
-
-/* Writes a daemon's answer to any doctor run. */
-static void answer(Fixture *f, const char *key, int64_t ahead_ms, const char *more) {
-        char value[1024];
-
-        (void)snprintf(value, sizeof(value),
-                       "{\"asked\":1000000,\"hostname\":\"web1\",\"late\":0,\"storeVersion\":\"3\","
-                       "\"version\":\"2.0.0\",\"wallMs\":%lld%s}",
-                       (long long)(env_wall_us(&f->env.env) / 1000) + ahead_ms, more);
-        put(f, key, value);
-}
-
-/* A cluster of one machine, which leads and runs a unit. */
-static Fixture *healthy(void) {
-        Fixture *f = fixture_new(100);
-
-        put(f, "/fleet/engine/leader", "{\"epoch\":1,\"machine\":\"m1\"}");
-        put(f, "/fleet/machine/m1",
-            "{\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"version\":\"2.0.0\"}");
-        put(f, "/fleet/file/" HASH, "");
-        put(f, "/fleet/unit/a.service", UNIT);
-        put(f, "/fleet/placement/a.service", PLACED);
-        put(f, "/fleet/schedule/m1/a.service", ROW);
-        put(f, "/fleet/state/m1/a.service", UP);
-        answer(f, "/fleet/report/m1/1", 0, "");
-        return f;
-}
-
-static char *doctor(Fixture *f) {
-        Reply reply = request(f, "GET", "/fleet/v1/doctor", NULL, NULL);
-        char *body = strdup(reply.body);
-
-        ck_assert_int_eq(reply.status, 200);
-        reply_free(&reply);
-        return body;
-}
 
 /* For a healthy cluster every check says so, and there are no findings. */
 START_TEST(test_healthy) {
@@ -65,32 +19,6 @@ START_TEST(test_healthy) {
         ck_assert_ptr_nonnull(strstr(body, "1 machine, 1 answer\""));
         ck_assert_msg(strstr(body, " KiB, of which "), "%s", body);
         free(body);
-        fixture_free(f);
-}
-END_TEST
-
-static uint64_t count_requests(Fixture *f, const char *expected) {
-        const uint64_t n_before = store_stats(f->store).n_requests;
-        char *body = doctor(f);
-
-        ck_assert_msg(strstr(body, expected), "%s", body);
-        free(body);
-        return store_stats(f->store).n_requests - n_before;
-}
-
-START_TEST(test_small_records_get_large_pages) {
-        Fixture *f = healthy();
-        const uint64_t n_least = count_requests(f, "1 content (");
-
-        for (unsigned i = 0; i < 999; i++) {
-                char text[64], key[64], hash[UNIT_HASH_BYTES];
-
-                (void)snprintf(text, sizeof(text), "[Unit]\nDescription=%u\n", i);
-                unit_text_hash(text, strlen(text), hash);
-                (void)snprintf(key, sizeof(key), "/fleet/file/%s", hash);
-                put(f, key, text);
-        }
-        ck_assert_uint_eq(count_requests(f, "1000 contents ("), n_least + 1);
         fixture_free(f);
 }
 END_TEST
@@ -128,13 +56,6 @@ START_TEST(test_finished_job_with_new_content) {
         fixture_free(f);
 }
 END_TEST
-
-static void expect_part(Fixture *f, const char *part) {
-        char *body = doctor(f);
-
-        ck_assert_msg(strstr(body, part), "%s: %s", part, body);
-        free(body);
-}
 
 /* The store has no record of its run. */
 START_TEST(test_finished_global_job) {
@@ -513,58 +434,6 @@ START_TEST(test_versions) {
 }
 END_TEST
 
-/* An answer to an earlier doctor run does not count. A silent daemon is waited for, but not for
- * ever. */
-START_TEST(test_checkup_patience) {
-        Fixture *f = healthy();
-        uint64_t begin_us = f->env.now_us;
-        char *body;
-
-        put(f, "/fleet/report/m1/1", "{\"asked\":1}");
-        body = doctor(f);
-        ck_assert_msg(strstr(body, "web1 (10.0.0.1) did not answer"), "%s", body);
-        ck_assert_uint_ge(f->env.now_us - begin_us, 2 * US_PER_S);
-        ck_assert_uint_le(f->env.now_us - begin_us, 3 * US_PER_S);
-        free(body);
-        fixture_free(f);
-}
-END_TEST
-
-/* With a full store the daemons cannot be asked. The doctor run says so, and still checks everything
- * else. */
-START_TEST(test_checkup_of_a_full_store) {
-        Fixture *f = healthy();
-        char *body;
-
-        put(f, "/fleet/unit/b.service", UNIT);
-        memory_store_set_full(f->memory, true);
-        body = doctor(f);
-        ck_assert_msg(strstr(body, "the store accepts no more writes: full"), "%s", body);
-        ck_assert_msg(strstr(body, "the machines cannot be asked for reports"), "%s", body);
-        ck_assert_msg(strstr(body, "it is scheduled nowhere"), "%s", body);
-        free(body);
-        fixture_free(f);
-}
-END_TEST
-
-/* A status that only root may see is no finding. The refused write still shows a full store. */
-START_TEST(test_status_only_for_root) {
-        for (int is_full = 0; is_full < 2; is_full++) {
-                Fixture *f = healthy();
-                char *body;
-
-                memory_store_hide_status(f->memory);
-                memory_store_set_full(f->memory, is_full);
-                body = doctor(f);
-                ck_assert_msg(strstr(body, "only to root"), "%s", body);
-                ck_assert_msg(strstr(body, is_full ? "cannot be asked" : "\"findings\":[]"), "%s",
-                              body);
-                free(body);
-                fixture_free(f);
-        }
-}
-END_TEST
-
 /* If very many machines share an address, some are named and all are counted. */
 START_TEST(test_many_of_one_address) {
         Fixture *f = healthy();
@@ -607,52 +476,6 @@ START_TEST(test_checkup_many) {
 }
 END_TEST
 
-/* Without a store the machine reports what it knows by itself; every other request is refused. */
-START_TEST(test_checkup_alone) {
-        Fixture *f = healthy();
-        char *body;
-
-        api_set_available(f->api, false);
-        expect(f, "GET", "/fleet/v1/machines", NULL, 503, NULL);
-        expect(f, "PUT", "/fleet/v1/doctor", "{}", 405, NULL);
-        body = doctor(f);
-        ck_assert_msg(
-                strstr(body, "this machine gets no answer from the store: it cannot reach etcd"),
-                "%s", body);
-        ck_assert_msg(strstr(body, "look at etcd, or at the machine that serves"), "%s", body);
-        free(body);
-
-        api_set_closed(f->api, "its records are in http://b now");
-        body = doctor(f);
-        ck_assert_msg(strstr(body, "have this machine use the store that has the records now"),
-                      "%s", body);
-        ck_assert_ptr_null(strstr(body, "look at etcd"));
-        free(body);
-        fixture_free(f);
-}
-END_TEST
-
-/* While a doctor run runs, a second one is refused. A client that disconnects ends its own. */
-START_TEST(test_one_at_a_time) {
-        static const char get[] = "GET /fleet/v1/doctor HTTP/1.1\r\nHost: x\r\n\r\n";
-        Fixture *f = healthy();
-        Client client = client_open(f);
-        char *body;
-
-        put(f, "/fleet/report/m1/1", NULL);
-        client_send(f, &client, get, sizeof(get) - 1);
-        fixture_settle(f, &client);
-        expect(f, "GET", "/fleet/v1/doctor", NULL, 503, NULL);
-        client_close(&client);
-        fixture_settle(f, NULL);
-        answer(f, "/fleet/report/m1/1", 0, "");
-        body = doctor(f);
-        ck_assert_msg(strstr(body, "\"findings\":[]"), "%s", body);
-        free(body);
-        fixture_free(f);
-}
-END_TEST
-
 /* Nothing is wrong with a unit that is inactive, global, or only loaded, or whose states are not
  * known yet. */
 START_TEST(test_no_false_alarms) {
@@ -672,120 +495,6 @@ START_TEST(test_no_false_alarms) {
 }
 END_TEST
 
-/* Every record counts once, however many pages they fill. */
-START_TEST(test_several_pages) {
-        static const char *const records[][2] = { { "unit", UNIT },
-                                                  { "schedule/m1", ROW },
-                                                  { "state/m1", UP } };
-        Fixture *f = healthy();
-        _cleanup_(freep) char *body = NULL;
-        char text[128];
-
-        for (size_t k = 0; k < ELEMENTSOF(records); k++)
-                for (int i = 0; i < STORE_PAGE_KEYS; i++) {
-                        (void)snprintf(text, sizeof(text), "/fleet/%s/u%d.service", records[k][0],
-                                       i);
-                        put(f, text, records[k][1]);
-                }
-        body = doctor(f);
-        (void)snprintf(text, sizeof(text), "%d units, %d assignments, 1 content (0 of them unused)",
-                       STORE_PAGE_KEYS + 1, STORE_PAGE_KEYS + 1);
-        ck_assert_msg(strstr(body, text) && strstr(body, "\"findings\":[]"), "%.900s", body);
-        fixture_free(f);
-}
-END_TEST
-
-/* The store is lost, and the daemon has not noticed yet. */
-START_TEST(test_store_falls_silent) {
-        Fixture *f = healthy();
-        _cleanup_(freep) char *body = NULL;
-
-        store_memory_set_faults(f->store, &(StoreFaults){ .is_cut = true });
-        body = doctor(f);
-        ck_assert_msg(strstr(body, "this machine gets no answer from the store"), "%s", body);
-        fixture_free(f);
-}
-END_TEST
-
-static void on_granted(StoreRequest *request, int status, const StoreReply *reply) {
-        (void)request;
-        (void)reply;
-        ck_assert_int_eq(status, 0);
-}
-
-/* The answers of thousands of daemons hold up the store. A long lease is the sign of such a cluster. */
-START_TEST(test_large_cluster_outlasts_a_pause) {
-        static const char text[] = "GET /fleet/v1/doctor HTTP/1.1\r\nHost: x\r\n\r\n";
-
-        for (uint64_t at_ms = 5; at_ms < 100; at_ms += 20) {
-                Fixture *f = healthy();
-                Client client = client_open(f);
-                StoreRequest grant = { 0 };
-
-                ck_assert_int_eq(store_lease_grant(f->store, &grant, 60, US_PER_S, on_granted), 0);
-                fixture_settle(f, &client);
-                memory_store_set_costs(f->memory, (MemoryCosts){ .request_us = 1 });
-                store_memory_set_faults(f->store, &(StoreFaults){ .latency_us = 10 * US_PER_MS });
-                client_send(f, &client, text, strlen(text));
-                fixture_advance(f, &client, at_ms * US_PER_MS);
-                memory_store_freeze(f->memory, 8 * US_PER_S);
-                fixture_advance(f, &client, 12 * US_PER_S);
-                ck_assert_msg(strstr(client.text, "1 machine, 1 answer"), "%s", client.text);
-                client_close(&client);
-                fixture_free(f);
-        }
-}
-END_TEST
-
-static Fixture *with_many_machines(void) {
-        Fixture *f = healthy();
-        char key[64], value[64];
-
-        for (unsigned i = 2; i <= 1200; i++) {
-                (void)snprintf(key, sizeof(key), "/fleet/machine/m%u", i);
-                (void)snprintf(value, sizeof(value), "{\"address\":\"2001:db8::%u\"}", i);
-                put(f, key, value);
-        }
-        return f;
-}
-
-/* 1,200 machines get 3 s to spread their answers over, and the usual 2 s. */
-START_TEST(test_many_machines_answer_in_turn) {
-        Fixture *f = with_many_machines();
-        Reply reply = request(f, "GET", "/fleet/v1/doctor?progress=true", NULL, NULL);
-        _cleanup_(freep) char *ask = get(f, "/fleet/checkup/ask");
-        const char *progress = strstr(reply.body,
-                                      "\"progress\":\"1199 machines have yet to answer\"}\n");
-
-        ck_assert_msg(strstr(ask, "\"spreadMs\":3000"), "%s", ask);
-        ck_assert_msg(progress && strstr(progress, "did not answer within 5 s"), "%.900s",
-                      reply.body);
-        reply_free(&reply);
-        reply = request(f, "GET", "/fleet/v1/doctor", NULL, NULL);
-        ck_assert_ptr_null(strstr(reply.body, "progress"));
-        reply_free(&reply);
-        fixture_free(f);
-}
-END_TEST
-
-/* The status has been sent by then, so the failure is a finding. */
-START_TEST(test_store_is_lost_after_some_progress) {
-        static const char text[] = "GET /fleet/v1/doctor?progress=true HTTP/1.1\r\nHost: x\r\n\r\n";
-        Fixture *f = with_many_machines();
-        Client client = client_open(f);
-
-        client_send(f, &client, text, strlen(text));
-        fixture_advance(f, &client, 2 * US_PER_S);
-        store_memory_set_faults(f->store, &(StoreFaults){ .is_cut = true });
-        fixture_advance(f, &client, 10 * US_PER_S);
-        ck_assert_msg(strstr(client.text, "\"name\":\"store\",\"problems\":1") &&
-                              strstr(client.text, "could not be read to the end"),
-                      "%s", client.text);
-        client_close(&client);
-        fixture_free(f);
-}
-END_TEST
-
 /* A clock that is behind shows although its daemon has waited for its turn. */
 START_TEST(test_clock_of_a_late_answer) {
         Fixture *f = healthy();
@@ -793,59 +502,6 @@ START_TEST(test_clock_of_a_late_answer) {
         answer(f, "/fleet/report/m1/1", 0, ",\"waitedMs\":4000");
         expect_part(f, "is at least 4.000 s behind");
         fixture_free(f);
-}
-END_TEST
-
-/* The slowness is named, and a quick run is possible meanwhile. */
-START_TEST(test_distant_store) {
-        static const char full[] = "GET /fleet/v1/doctor HTTP/1.1\r\nHost: x\r\n\r\n";
-        static const char quick[] = "GET /fleet/v1/doctor?quick=true HTTP/1.1\r\nHost: x\r\n\r\n";
-        Fixture *f = with_many_machines();
-        Client first = client_open(f), second = client_open(f);
-
-        store_memory_set_faults(f->store, &(StoreFaults){ .latency_us = 1100 * US_PER_MS });
-        client_send(f, &first, full, strlen(full));
-        client_send(f, &second, quick, strlen(quick));
-        fixture_advance(f, &second, 60 * US_PER_S);
-        ck_assert_msg(strstr(second.text, "the store is slow: it took 2200 ms") &&
-                              strstr(second.text, "left-out"),
-                      "%.900s", second.text);
-        client_close(&first);
-        client_close(&second);
-        fixture_free(f);
-}
-END_TEST
-
-START_TEST(test_quick) {
-        static const char *const cases[][2] = {
-                { ",\"view\":true,\"known\":9",
-                  "\"problems\":0,\"summary\":\"9 units, as the leader" },
-                { ",\"view\":true,\"unplaced\":3,\"unplacedUnits\":[\"b.service no tape\"]",
-                  "\"subject\":\"b.service\",\"what\":\"no machine fits: no tape" },
-                { ",\"view\":true,\"unplaced\":3", "\"name\":\"units\",\"problems\":3" },
-                { "", "the leader is still reading" },
-                { NULL, "the leader did not answer" },
-        };
-
-        for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
-                Fixture *f = with_many_machines();
-                _cleanup_(freep) char *ask = NULL;
-                Reply reply;
-
-                put(f, "/fleet/unit/unread.service", "{nonsense");
-                put(f, "/fleet/report/m1/1", "{\"asked\":1}");
-                if (cases[i][0])
-                        answer(f, "/fleet/report/m1/1", 0, cases[i][0]);
-                reply = request(f, "GET", "/fleet/v1/doctor?quick=true", NULL, NULL);
-                ask = get(f, "/fleet/checkup/ask");
-                ck_assert_msg(strstr(ask, "\"quick\":true,\"rings\":\"m1\""), "%s", ask);
-                ck_assert_msg(strstr(reply.body, cases[i][1]) && strstr(reply.body, "left-out") &&
-                                      !strstr(reply.body, "unread") &&
-                                      !strstr(reply.body, "a machine (2001"),
-                              "%.2000s", reply.body);
-                reply_free(&reply);
-                fixture_free(f);
-        }
 }
 END_TEST
 
@@ -902,39 +558,26 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_healthy,
-                test_many_machines_answer_in_turn,
-                test_store_is_lost_after_some_progress,
-                test_clock_of_a_late_answer,
-                test_quick,
-                test_distant_store,
-                test_large_cluster_outlasts_a_pause,
                 test_finished_job,
-                test_units_of_a_lost_machine,
+                test_finished_job_with_new_content,
                 test_finished_global_job,
+                test_failed_run_of_a_loaded_unit,
+                test_missing_attached_file,
+                test_old_podman,
+                test_disk_of_the_built_in_store,
+                test_nobody_compacts,
+                test_older_machines_are_named,
+                test_units_of_a_lost_machine,
                 test_checkup_findings,
                 test_destroyed,
                 test_holds,
                 test_clocks,
                 test_versions,
-                test_finished_job_with_new_content,
-                test_failed_run_of_a_loaded_unit,
-                test_missing_attached_file,
-                test_disk_of_the_built_in_store,
-                test_nobody_compacts,
-                test_old_podman,
-                test_older_machines_are_named,
-                test_checkup_patience,
-                test_a_machine_that_was_just_lost_is_named,
-                test_checkup_of_a_full_store,
-                test_checkup_many,
                 test_many_of_one_address,
-                test_checkup_alone,
-                test_one_at_a_time,
+                test_checkup_many,
                 test_no_false_alarms,
-                test_several_pages,
-                test_small_records_get_large_pages,
-                test_store_falls_silent,
-                test_status_only_for_root,
+                test_clock_of_a_late_answer,
+                test_a_machine_that_was_just_lost_is_named,
         };
 
         return tests_run("api doctor", tests, ELEMENTSOF(tests));
