@@ -1,5 +1,6 @@
-foreach name : ['migrate', 'key', 'registry', 'write', 'follow', 'restore-detect', 'lease', 'own-writes', 'scope']
+watcher = static_library('registry_watcher', 'watcher.c', dependencies: check, include_directories: root)
+foreach name : ['migrate', 'key', 'registry', 'write', 'follow', 'follow-faults', 'restore-detect', 'lease', 'own-writes', 'scope']
   test('registry ' + name,
-    executable('test-registry-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: rig),
+    executable('test-registry-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: [watcher, rig]),
     suite: 'unit', env: ['CK_FORK=no'])
 endforeach
