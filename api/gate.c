@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "lib/base/text.h"
 #include "lib/unit/unit-name.h"
 
 enum { REFUSAL_LINES_MAX = 20 /* lines per minute */ };
@@ -21,13 +22,6 @@ Role api_role(const Api *api, const HttpExchange *exchange) {
 
 unsigned api_share(const HttpExchange *exchange, unsigned n_max) {
         return http_exchange_peer(exchange)->kind == HTTP_PEER_CERT ? n_max - n_max / 8 : n_max;
-}
-
-/* Paths and machine IDs come from clients, and must not forge log lines or control a terminal. */
-static void mask_unprintable(char *text) {
-        for (; *text; text++)
-                if (*text < ' ' || *text > '~')
-                        *text = '?';
 }
 
 /* Refusals */
@@ -78,7 +72,7 @@ void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what)
         char why[512];
 
         (void)snprintf(why, sizeof(why), "%.400s is only for root on the socket", what);
-        mask_unprintable(why);
+        text_mask(why);
         log_refusal(api, &api->refusals, http_exchange_peer(exchange), NULL, why);
         api_reply_error(api, exchange, 403, "%s", why);
 }
@@ -87,7 +81,7 @@ int api_call_refuse(ApiCall *call, int status, const char *why) {
         char line[LOG_TEXT_BYTES];
 
         (void)snprintf(line, sizeof(line), "%s", why);
-        mask_unprintable(line);
+        text_mask(line);
         log_refusal(call->api, &call->api->refusals, http_exchange_peer(call->exchange), NULL,
                     line);
         return api_call_error(call, status, "%s", why);
@@ -106,7 +100,7 @@ void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit,
                 return;
         }
         (void)snprintf(why, sizeof(why), "%.400s needs the role %s", what, role_to_string(needed));
-        mask_unprintable(why);
+        text_mask(why);
         log_refusal(api, &api->refusals, peer,
                     unit && unit_name_check(unit, NULL) == 0 ? unit : NULL, why);
 
@@ -146,7 +140,7 @@ void api_call_author(const ApiCall *call, char ret_author[static ACCESS_USER_BYT
 
         (void)snprintf(ret_author, ACCESS_USER_BYTES, "%s",
                        claimed && *claimed ? claimed : call->user);
-        mask_unprintable(ret_author);
+        text_mask(ret_author);
 }
 
 void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
@@ -156,7 +150,7 @@ void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
         for (size_t i = 0; i < subject.n_units && n < sizeof(what); i++)
                 n += (size_t)snprintf(what + n, sizeof(what) - n, "%s%s", n > 0 ? " " : "",
                                       subject.units[i]);
-        mask_unprintable(what);
+        text_mask(what);
 
         subject.user = call->user;
         log_about(LOG_INFO, &subject, "Request of %s%s%s%s: %s %s", call->user,

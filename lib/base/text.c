@@ -40,6 +40,12 @@ bool text_has_word(const char *words, const char *word) {
         return false;
 }
 
+void text_mask(char *text) {
+        for (; *text; text++)
+                if (*text < ' ' || *text > '~')
+                        *text = '?';
+}
+
 int boolean_parse(const char *text) {
         static const char *const words[][2] = {
                 { "0", "1" },        { "no", "yes" }, { "n", "y" },

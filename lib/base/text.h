@@ -16,6 +16,10 @@ char *text_vformat(const char *format, va_list args) __attribute__((format(print
 /* Continue a digest with more bytes (FNV-1a). It notices changes, but does not resist an adversary. */
 uint64_t text_digest(uint64_t digest, const void *bytes, size_t n_bytes);
 
+/* Replace each byte that is not printable ASCII by '?', so that text from a peer can neither forge a
+ * line of the log nor control a terminal. */
+void text_mask(char *text);
+
 /* Yes or no, as systemd spells it. Returns 1 for 1, yes, y, true, t and on, 0 for their opposites, in
  * upper or lower case, or -EINVAL for anything else. */
 int boolean_parse(const char *text);

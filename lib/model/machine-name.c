@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/text.h"
 
 /* Commands take such a word for an ID, so it could stand for another machine. */
 static bool looks_like_id(const char *hostname) {
@@ -45,9 +46,7 @@ MachineName machine_name_stored(const char *id, const char *name) {
 
         if (name && name[0] != '\0')
                 (void)snprintf(stored.text, sizeof(stored.text), "%s", name);
-        for (char *c = stored.text; *c; c++)
-                if (*c < ' ' || *c > '~')
-                        *c = '?';
+        text_mask(stored.text);
         return stored;
 }
 

@@ -11,6 +11,7 @@
 #include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/revoked.h"
+#include "lib/base/text.h"
 #include "lib/pki/channel.h"
 #include "lib/pki/sign.h"
 
@@ -170,9 +171,8 @@ static int choose_hosts(PkiGrant *grant, const Server *server, const char *given
 static int pass_on(const Server *server, int code, const char *message, Diag *diag) {
         (void)diag_set(diag, code, "the authority at %s %s: %s", server->text,
                        code == -EAGAIN ? "cannot answer now" : "refuses", message);
-        for (char *c = diag ? diag->message : NULL; c && *c; c++)
-                if ((unsigned char)*c < ' ' || (unsigned char)*c > '~')
-                        *c = '?';
+        if (diag)
+                text_mask(diag->message);
         return code;
 }
 

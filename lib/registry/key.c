@@ -96,17 +96,11 @@ static uint64_t digest_bad(const char *key, int64_t revision) {
         return text_digest(digest, key, strlen(key)) ?: 1;
 }
 
-static void make_printable(char *text) {
-        for (; *text; text++)
-                if ((unsigned char)*text < ' ' || (unsigned char)*text >= 0x7f)
-                        *text = '?';
-}
-
 char *record_key_printable(const StoreBytes *key) {
         char *text = strndup(key->data, key->n_bytes);
 
         if (text)
-                make_printable(text);
+                text_mask(text);
         return text;
 }
 
@@ -131,7 +125,7 @@ static void registry_report_bad(Registry *registry, char *key, int64_t revision,
 
         registry->reported[slot] = (RegistryReported){ digest, now_us };
         registry->n_reported++;
-        make_printable(key);
+        text_mask(key);
         if (registry->on_bad)
                 registry->on_bad(key, why, registry->on_bad_userdata);
 }

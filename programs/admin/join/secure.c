@@ -96,9 +96,7 @@ int awaited_note(StrList *awaited, const Machine *machine, const KeyList *keys) 
         (void)snprintf(line, sizeof(line), "%s %.64s (%.45s)", machine->id,
                        name ? name : machine->id,
                        machine->primary_ip ? machine->primary_ip : "no address");
-        for (char *c = line; *c; c++)
-                if ((unsigned char)*c < ' ' || (unsigned char)*c > '~')
-                        *c = '?';
+        text_mask(line);
         for (size_t i = 0; i < awaited->n_items; i++)
                 if (strncmp(awaited->items[i], line, n_id + 1) == 0)
                         known = awaited->items[i];
