@@ -18,6 +18,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/base/text.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -274,12 +275,10 @@ static const char *apply_line(char *line, Folder *folder) {
 }
 
 void states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults) {
-        static const char byte_order_mark[] = "\xef\xbb\xbf";
         _cleanup_(freep) char *copy = xstrdup(text);
         char *rest = copy, *line;
 
-        if (begins_with(rest, byte_order_mark))
-                rest += strlen(byte_order_mark);
+        rest += utf8_mark_bytes(rest);
 
         for (unsigned number = 1; (line = strsep(&rest, "\n")); number++) {
                 const char *fault;

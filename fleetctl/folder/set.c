@@ -4,6 +4,7 @@
 #include "fleetctl/folder/folder.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/base/text.h"
 #include "lib/model/record/versions.h"
 
 int set_name_check(const char *name, Diag *diag) {
@@ -16,13 +17,11 @@ int set_name_check(const char *name, Diag *diag) {
 }
 
 int set_name_read(const char *text, char **ret_name, Diag *diag) {
-        static const char byte_order_mark[] = "\xef\xbb\xbf";
         _cleanup_(freep) char *copy = xstrdup(text);
         char *rest = copy, *line, *name = NULL;
         int r;
 
-        if (begins_with(rest, byte_order_mark))
-                rest += strlen(byte_order_mark);
+        rest += utf8_mark_bytes(rest);
         while ((line = strsep(&rest, "\r\n"))) {
                 line = text_trim(line);
                 if (!*line || *line == '#' || strchr(line, '='))

@@ -13,6 +13,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
+#include "lib/base/text.h"
 
 /* The value without the quotes around it, which are removed in place; NULL if they do not match. */
 static char *unquote(char *value) {
@@ -125,7 +126,6 @@ int config_text_parse(const char *path, char *text, size_t n_bytes, ConfigTextFn
 
 int config_text_lines(const char *path, char *text, size_t n_bytes, ConfigLineFn fn, void *userdata,
                       Diag *diag) {
-        static const char byte_order_mark[] = "\xef\xbb\xbf";
         unsigned number = 0;
         char *end = text + n_bytes, *line = text;
 
@@ -134,8 +134,7 @@ int config_text_lines(const char *path, char *text, size_t n_bytes, ConfigLineFn
                 int r;
 
                 /* Files that were joined have a mark each. */
-                if (begins_with(line, byte_order_mark))
-                        line += strlen(byte_order_mark);
+                line += utf8_mark_bytes(line);
                 number++;
                 next = next ? next : end;
                 *next = '\0';

@@ -27,6 +27,9 @@ int boolean_parse(const char *text);
 /* Is `word` one of `words`, which are separated by spaces? NULL has none. */
 bool text_has_word(const char *words, const char *word);
 
+/* The length of the byte order mark with which the string begins: 3 or 0. */
+size_t utf8_mark_bytes(const char *text);
+
 /* The length of the UTF-8 sequence at `text`, of which `n_bytes` bytes can be read; 0 if it is
  * invalid, cut off, or a NUL. Reads no byte after the first one that does not fit, so for a
  * NUL-terminated string any `n_bytes` from 4 up will do. */

@@ -4,6 +4,7 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/config-text.h"
+#include "lib/base/text.h"
 
 enum { TEXT_MAX_BYTES = 1024 * 1024 };
 
@@ -71,11 +72,9 @@ static int append_assignment(Buf *out, const char *key, const char *value) {
 
 static int rewrite(const char *text, const Found *found, const char *value, bool keeps_former,
                    Buf *out) {
-        static const char byte_order_mark[] = "\xef\xbb\xbf";
         int r = 0;
 
-        if (begins_with(text, byte_order_mark))
-                text += strlen(byte_order_mark);
+        text += utf8_mark_bytes(text);
         for (unsigned number = 1; *text && r == 0; number++) {
                 size_t n = strcspn(text, "\n");
 
