@@ -65,7 +65,7 @@ void api_set_token_limit(Api *api, uint16_t token_limit) {
 }
 
 ApiObstacle api_obstacle(const Api *api) {
-        return api->options.obstacle ? api->options.obstacle(api->options.report_userdata)
+        return api->options.obstacle ? api->options.obstacle(api->options.userdata)
                                      : (ApiObstacle){ 0 };
 }
 

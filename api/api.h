@@ -47,9 +47,8 @@ typedef struct ApiLocal {
 
 /* Options for api_new(). */
 typedef struct ApiOptions {
-        uint16_t token_limit; /* entries of a page, >= 1 (tests/compatibility.md 8) */
-        ApiMetricsFn metrics; /* or NULL */
-        void *metrics_userdata;
+        uint16_t token_limit;   /* entries of a page, >= 1 (tests/compatibility.md 8) */
+        ApiMetricsFn metrics;   /* or NULL */
         const char *machine;    /* ID of this machine; borrowed; NULL = unknown */
         const char *openapi;    /* the answer to GET openapi; borrowed; or NULL */
         ApiReportFn report;     /* or NULL */
@@ -58,13 +57,13 @@ typedef struct ApiOptions {
         int (*local)(ApiLocal *ret_local, void *userdata);
         /* Measures this machine's memory. Set together with `local`. */
         int (*measure)(Usages *ret_usages, void *userdata);
-        void *report_userdata;      /* for all callbacks but `metrics` */
+        void *userdata;             /* for all callbacks */
         unsigned max_logs_requests; /* programs that run at a time for GET journal and GET status */
         bool has_user_manager;      /* units run in the user's systemd */
         const Access *access;       /* borrowed, and may change; NULL = as without access.conf */
         const KeyTable *keys;       /* borrowed, and may change; NULL = an empty one */
-        void (*on_backup)(void *report_userdata); /* its last page is being sent; or NULL */
-        ApiAuthorityFn authority;                 /* or NULL */
+        void (*on_backup)(void *userdata); /* its last page is being sent; or NULL */
+        ApiAuthorityFn authority;          /* or NULL */
         const char *state_directory; /* has the secrets key; borrowed; NULL = /var/lib/fleet */
         const struct CipherEngine *cipher; /* for tests; NULL = the installed module, in a child */
 } ApiOptions;

@@ -119,7 +119,7 @@ void api_reply_metrics(Api *api, HttpExchange *exchange) {
         if (r == 0)
                 r = append_store(&body, api);
         if (r == 0 && api->options.metrics)
-                r = api->options.metrics(&body, api->options.metrics_userdata);
+                r = api->options.metrics(&body, api->options.userdata);
         if (r == 0)
                 api_reply_bytes(api, exchange, 200, "text/plain; version=0.0.4; charset=utf-8",
                                 &body);

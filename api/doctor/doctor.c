@@ -432,7 +432,7 @@ static ReportRecord own_report(const Api *api) {
         ReportRecord report = { 0 };
 
         if (api->options.report)
-                api->options.report(&report, api->options.report_userdata);
+                api->options.report(&report, api->options.userdata);
         return report;
 }
 

@@ -92,8 +92,7 @@ static int put_reply(ApiCall *call, const TokenRecord *token) {
         const ApiOptions *options = &call->api->options;
         _cleanup_(strlist_done) StrList authorities = { 0 };
         char pin[FINGERPRINT_BYTES] = "";
-        int r = options->authority ? options->authority(pin, &authorities, options->report_userdata)
-                                   : 0;
+        int r = options->authority ? options->authority(pin, &authorities, options->userdata) : 0;
 
         if (r < 0)
                 return r;

@@ -104,7 +104,7 @@ static int on_records(ApiCall *call, const RegistryPage *page) {
         if (r < 0)
                 return r;
         if (backup->kind == _RECORD_KIND_MAX && call->api->options.on_backup)
-                call->api->options.on_backup(call->api->options.report_userdata);
+                call->api->options.on_backup(call->api->options.userdata);
         return api_call_reply_as(call, 200, "application/octet-stream", &backup->page);
 }
 

@@ -7,8 +7,7 @@
 #include "api/list.h"
 
 static int read_local(const Api *api, ApiLocal *ret_local) {
-        return api->options.local ? api->options.local(ret_local, api->options.report_userdata)
-                                  : -EAGAIN;
+        return api->options.local ? api->options.local(ret_local, api->options.userdata) : -EAGAIN;
 }
 
 static void local_done(ApiLocal *local) {
@@ -88,7 +87,7 @@ static int reply_units(ApiCall *call, const ApiLocal *local) {
 static int reply_memory(ApiCall *call) {
         _cleanup_(usages_done) Usages usages = { 0 };
         const ApiOptions *options = &call->api->options;
-        const int r = options->measure(&usages, options->report_userdata);
+        const int r = options->measure(&usages, options->userdata);
 
         return r ?: api_call_reply_value(call, &usages_schema, &usages);
 }
