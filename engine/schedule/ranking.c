@@ -57,7 +57,7 @@ struct Ranking {
 typedef struct Entrant {
         const char *values[REQUIREMENTS_SPREAD_MAX];
         uint32_t rank;
-        uint32_t node; /* the root of the subtree that begins with this machine */
+        uint32_t node; /* root of the subtree whose first leaf is this machine */
 } Entrant;
 
 static Score in_field(size_t number, size_t field) {

@@ -102,7 +102,7 @@ void variables_finish(Folder *folder, StrList *ret_faults);
 
 /* --- faults.c: what is wrong with a folder: everything at once, so that it can be fixed in one go. */
 
-/* Append "PATH: what is wrong". Control characters become '?': file names are untrusted. */
+/* Append "PATH: what is wrong". Control characters are escaped: file names are untrusted. */
 void faults_add(StrList *faults, const char *path, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 

@@ -384,8 +384,8 @@ static void minimize(Predictor *p) {
         } while (n < n_before);
 }
 
-/* Successors for which no pruned unit must go need the room that earlier successors have left. They
- * wait for the same predecessors. */
+/* If no further pruned unit has to go for these successors, they use room that was freed for earlier
+ * successors. So they wait for the same pruned units as those. */
 static void swap(Predictor *p) {
         const bool follows_others = gather_going(p, p->n_pruned) == 0;
 

@@ -3,7 +3,7 @@
 /* fleet-quadlet: all that fleet does with podman. fleetd has systemd run it
  * (lib/host/systemd/helper.c), and they exchange files (lib/host/files/generated.h).
  *
- *   prepare   generate the unit's service, install those of what it names, pull its images
+ *   prepare   generate the services of the unit and of its networks and volumes; pull its images
  *   explain   find what podman said when the unit failed to start
  *   remove    forget the unit, and remove what only it has used
  *   address   record the address of a container or pod; its own service runs this

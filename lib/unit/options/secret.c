@@ -327,7 +327,7 @@ static int add_uses(const UnitFile *file, const char *section, SecretUses *uses,
                 if (section == container_section && version == 0)
                         continue;
                 fault = read_use(&words, &use);
-                /* The word is not quoted: someone may have written the value there. */
+                /* The message leaves out the rest of the word, which may be the secret's value. */
                 if (fault)
                         return diag_set(diag, -EINVAL, "Secret=%s: %s", words.name, fault);
                 use.version = version;
