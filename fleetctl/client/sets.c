@@ -29,18 +29,10 @@ int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag)
 }
 
 int sets_put(Client *client, const char *set, const SetRecord *record, Diag *diag) {
-        _cleanup_(freep) char *body = NULL;
-        ClientCall call = { "PUT", "sets", set };
         SetRecord sent = *record; /* borrows */
-        int r;
+        ClientCall call = { "PUT", "sets", set, .sends = { &set_record_schema, &sent } };
 
         sent.by = record->by ?: client->author;
-        r = set_record_encode(&sent, &body);
-        if (r < 0)
-                return diag_set(diag, r, "cannot encode the record of set %s: %s", set,
-                                strerror(-r));
-        call.body = body;
-        call.n_body_bytes = strlen(body);
         return call_run(client, &call, FEATURE_SET_RECORDS, diag);
 }
 
