@@ -160,17 +160,17 @@ static int read_wanted(Scope *scope, const char *set) {
 
 /* --- global units --- */
 
-/* Is the unit in the folder, or an instance of one of its templates? */
-static bool is_own(const Scope *scope, const Unit *unit) {
-        return folder_find(scope->folder, unit->name) ||
-               folder_find(scope->folder, service_name(unit->name).text);
+/* The folder's file for the unit: its own, or its template; or NULL. */
+static const FolderUnit *find_own(const Scope *scope, const Unit *unit) {
+        return folder_find(scope->folder, unit->name)
+                       ?: folder_find(scope->folder, service_name(unit->name).text);
 }
 
 static bool needs_states(const Scope *scope, const Unit *unit) {
         for (size_t i = 0; i < scope->awaited.n_items; i++)
                 if (wait_for_means(scope->awaited.items[i], unit->name))
                         return true;
-        return is_own(scope, unit) || unit_runs_once(unit->options) ||
+        return find_own(scope, unit) || unit_runs_once(unit->options) ||
                (scope->set && streq_optional(unit->set, scope->set));
 }
 
@@ -188,15 +188,6 @@ static int read_global_states(Scope *scope, const StrList *gone) {
 
 /* --- units on the same machines --- */
 
-static bool may_start_first(const Scope *scope, const Unit *unit) {
-        const FolderUnit *wanted = folder_find(scope->folder, unit->name)
-                                           ?: folder_find(scope->folder,
-                                                          service_name(unit->name).text);
-        UpdateOptions options;
-
-        return update_options_read(wanted->file, &options, NULL) == 0 && options.starts_first;
-}
-
 /* The machines of units that others may activate, join, or keep from starting first. Of a global
  * service, one stands for all. */
 static int find_machines(const Scope *scope, StrList *ret_machines) {
@@ -207,14 +198,16 @@ static int find_machines(const Scope *scope, StrList *ret_machines) {
                 const char *reporter = state ? state->machine_id : NULL;
                 const char *machine = unit->machine_id ?: reporter;
                 const bool is_pod = quadlet_kind(unit->name) == QUADLET_POD;
-                const FolderUnit *wanted = folder_find(scope->folder, unit->name);
+                const FolderUnit *wanted = find_own(scope, unit);
+                UpdateOptions options;
 
-                if (!machine || !is_own(scope, unit))
+                if (!machine || !wanted)
                         continue;
+                (void)update_options_read(wanted->file, &options, NULL);
                 if (is_pod && !unit->machine_id)
                         return SELECTION_E_WHOLE;
                 if (is_pod || unit_desired(unit) == JOB_STATE_LOADED ||
-                    (wanted && wanted->desired == JOB_STATE_LOADED) || may_start_first(scope, unit))
+                    wanted->desired == JOB_STATE_LOADED || options.starts_first)
                         xstrlist_add_once(ret_machines, machine);
         }
         return 0;

@@ -319,6 +319,19 @@ class Updates(DependencyTest):
         for name in (*others, "db", "web"):
             self.assert_runs(name, 2)
 
+    def test_a_plan_in_a_large_cluster_sees_a_user_that_keeps_a_unit_from_starting_first(self):
+        self.cluster.put_unit("filler@.service", server())
+        self.cluster.fleetctl("submit", "filler@{1..2001}").ok()
+        wait_for(lambda: self.home.api("GET", "/fleet/v1/selection").status == 200, 60, "parts of the cluster can be read")
+        folder = self.home.root / "root/units/first"
+        folder.mkdir()
+        text = "[Service]\nExecStart=/bin/sleep {}\n[X-Fleet]\nUpdateOrder=start-first\n"
+        (folder / "db.service").write_text(text.format("1d"))
+        self.home.fleetctl("apply", "--healthy-for=0", "first").ok()
+        self.cluster.start({"web.service": server(*needs("db"))}).ok()
+        (folder / "db.service").write_text(text.format("2d"))
+        self.assertIn("another unit on its machine depends on it", self.home.fleetctl("plan", "first").out)
+
     def test_an_update_succeeds_where_barriers_do_not_work(self):
         drop_in = self.home.root / "etc/systemd/system/fleet-barrier-.service.d/broken.conf"
         drop_in.parent.mkdir()
