@@ -340,7 +340,7 @@ static int check_values(const StrList *values, const Release *present, Diag *dia
                 if (!present || !variables_find(&present->variables.deployable, *value))
                         return diag_set(
                                 diag, -EPERM,
-                                "%.*s is not deployable: an admin must apply the set with a line Deploy= for it in fleet.set",
+                                "%.*s is not deployable: an admin must apply the set with a line Deploy= for it in fleet.set, and that apply must succeed",
                                 (int)strcspn(*value, "="), *value);
                 if (variables_find(values, *value) != value)
                         return diag_set(diag, -EINVAL, "%.*s is given twice",

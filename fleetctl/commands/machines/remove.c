@@ -433,7 +433,7 @@ static void report_removed(const Remove *self) {
                 stdout, "%s",
                 self->has_left
                         ? "It stops its units and disables fleet by itself, unless it was cut off just now"
-                        : "The cluster cannot reach it, so it may keep running units, except Exclusive ones; and those, too, if it had the store before a restore. Switch it off, or run 'systemctl disable fleet' there and reboot it");
+                        : "The cluster cannot reach it, so it may keep running units. Exclusive units stop by themselves, unless it had the store before a restore. Switch it off, or run 'systemctl disable fleet' there and reboot it");
         if (self->removal.n_data > 0)
                 text_print_line(
                         stdout,
