@@ -72,6 +72,7 @@ class Serving(JoinedTest, EntryTest):
         self.assertEqual(redirect, "308 https://shop.test/a?b")
         self.assertEqual([self.status("http://other.test/"), self.status("https://other.test/", "--insecure")], ["404", "404"])
         self.assertRegex(self.entry.fleetctl("list-endpoints").ok(), r"DOMAINS\nchat.* chat.test,shop.test/api\n".replace(" ", r"\s"))
+        self.assertNotIn("DOMAINS", self.entry.fleetctl("list-endpoints", "--fields=name,unit,address,ports").ok())
         self.assertRegex(self.entry.fleetctl("why", "shop.service").ok(), r"Domain:? +https://shop.test\n")
 
     def check_protocols(self):

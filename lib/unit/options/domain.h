@@ -26,8 +26,8 @@ void domain_claims_done(DomainClaims *claims);
 /* Does the file have Domain=, valid or not? */
 bool domain_is_used(const UnitFile *file);
 
-/* Check Domain= of the unit `name`, and append its claims. A template has none, because its
- * instances may have other ports. Returns 0, -ENOMEM, or -EINVAL with the reason in `diag`, which may be NULL. */
+/* Check Domain= of the unit `name`, and append its claims; a template has none. Returns 0, -ENOMEM, or
+ * -EINVAL with the reason in `diag`, which may be NULL. */
 int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag);
 
 /* Only check it. If `name` is NULL, values with specifiers are not checked. */
