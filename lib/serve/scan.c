@@ -125,7 +125,7 @@ static int scan_op(Wire op, size_t max_ops, size_t *n_entries) {
 /* The recursion is limited by `max_ops`, because each level uses up at least one. */
 static int scan_txn(Wire txn, size_t max_ops, size_t *n_entries) {
         WireField field;
-        size_t n;
+        size_t n = 0;
         int r;
 
         r = count_entries(txn, &n, n_entries);
