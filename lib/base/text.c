@@ -64,10 +64,6 @@ int boolean_parse(const char *text) {
  * out overlong forms, surrogates, and code points beyond U+10FFFF. Nothing is decoded: no caller
  * needs the code points.
  */
-size_t utf8_mark_bytes(const char *text) {
-        return begins_with(text, "\xef\xbb\xbf") ? 3 : 0;
-}
-
 size_t utf8_sequence_bytes(const char *text, size_t n_bytes) {
         const unsigned char *bytes = (const unsigned char *)text;
         unsigned char second_min = 0x80, second_max = 0xbf;
@@ -109,4 +105,8 @@ uint8_t utf8_unfinished_bytes(const char *text, size_t n_bytes) {
                         return byte >= least_first[n - 1] ? (uint8_t)n : 0;
         }
         return 0;
+}
+
+size_t utf8_mark_bytes(const char *text) {
+        return begins_with(text, "\xef\xbb\xbf") ? 3 : 0;
 }
