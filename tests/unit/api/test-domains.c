@@ -121,6 +121,7 @@ START_TEST(test_a_wait_ends_with_a_change_that_concerns_the_entry) {
         Fixture *f = set_up();
         Client client = wait_for_change(f);
 
+        ck_assert(!api_is_followed(f->api));
         put(f, "/fleet/current/password", "{\"version\":100000000001}");
         fixture_advance(f, &client, US_PER_S);
         ck_assert_uint_eq(client.n_bytes, 0);
