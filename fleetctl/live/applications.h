@@ -15,8 +15,8 @@ typedef struct Application {
         HealthGroup health; /* of that update; GROUP_ACTIVE without one */
 
         /* Private. */
-        uint64_t digest; /* of its services' contents and updates */
-        ReleasesRecord releases;
+        StrList images;
+        uint64_t unfinished; /* the release that `update` brings, or 0 */
 } Application;
 
 /* Zeroed is empty. */
@@ -25,6 +25,8 @@ typedef struct Applications {
         size_t n_items;
         ServiceList services;
         StrList resources; /* the volumes, networks and images that running units name; sorted */
+        bool is_updating; /* an update is under way; it can end or lose its client without an event */
+        uint64_t digest; /* private: while it stays the same, only the services are read */
 } Applications;
 
 /* Free everything; it is empty afterwards. */

@@ -5,7 +5,6 @@
 #include "fleetctl/live/live.h"
 
 #include "fleetctl/print/text.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 
@@ -156,15 +155,6 @@ static void measure(Live *live, Client *client) {
         live->meter.tried_ms = date_now_ms();
 }
 
-/* An update can end, or lose its client, without an event. */
-static bool may_applications_differ(const Live *live) {
-        FOREACH_IN_ARRAY (const Application, application, live->applications.items,
-                          live->applications.n_items)
-                if (application->health == GROUP_UNSETTLED)
-                        return true;
-        return live->n_changes != live->n_read_changes;
-}
-
 static void read_applications(Live *live, Client *client) {
         const uint64_t n_changes = live->n_changes;
 
@@ -202,7 +192,7 @@ int live_tick(Live *live, Client *client) {
         if (live->feed.state != FEED_CURRENT || is_silent || live->is_asking)
                 return 0;
         if (now_ms - live->read_ms >= interval_ms / READS_PER_INTERVAL &&
-            may_applications_differ(live))
+            (live->applications.is_updating || live->n_changes != live->n_read_changes))
                 return ask(live, client, read_applications);
         if (!live->feed.is_store_full && meter_is_due(&live->meter, interval_ms, now_ms))
                 return ask(live, client, measure);

@@ -298,11 +298,10 @@ typedef enum Likeness {
 static Likeness likeness(const Row *row, const Target *target) {
         if (row->machine)
                 return streq(row->machine->id, target->machine) ? LIKE_SAME : LIKE_NOT;
-        if (row->application || target->kind == TARGET_APPLICATION)
-                return row->application && target->kind == TARGET_APPLICATION &&
-                                       streq(row->application->set, target->group)
-                               ? LIKE_SAME
-                               : LIKE_NOT;
+        if ((row->application != NULL) != (target->kind == TARGET_APPLICATION))
+                return LIKE_NOT;
+        if (row->application)
+                return streq(row->application->set, target->group) ? LIKE_SAME : LIKE_NOT;
         if (target->kind == TARGET_GROUP)
                 return row->is_group && streq(row->group->name, target->group) ? LIKE_SAME
                                                                                : LIKE_NOT;

@@ -46,7 +46,7 @@ class Shop(ShopTest):
 
         image = self.registry.push("shop:2", {"/www/cgi-bin/orders": ORDERS})
         other.exec("sed", "-i", "s/shop:1/shop:2/", "/root/units/shop/web.container").ok()
-        other.fleetctl("apply", "--set=shop", "shop").ok()
+        other.fleetctl("apply", "shop").ok()
         self.assertEqual(self.get(home, ""), "shop:2")
         self.assertRegex(other.fleetctl("top").ok(), r"\.volume +- +in use")
 
@@ -63,7 +63,7 @@ class Shop(ShopTest):
         other.fleetctl("unload", "web.container", "db.container").ok()
         self.assertRegex(other.fleetctl("start", "db.container").err, "its data is on .* drained")
         other.fleetctl("undrain", home.name).ok()
-        other.fleetctl("apply", "--set=shop", "shop").ok()
+        other.fleetctl("apply", "shop").ok()
         self.assertEqual(self.get(home), orders)
 
 

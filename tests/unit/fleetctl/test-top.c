@@ -10,8 +10,6 @@
 #include "lib/base/env.h"
 #include "tests/unit/fault.h"
 
-#define HASH "0123456789012345678901234567890123456789"
-
 static Live live;
 static View view;
 static char screen[32 * 1024], changes[1024];
@@ -303,29 +301,38 @@ START_TEST(test_a_silent_daemon_makes_the_screen_stale) {
 }
 END_TEST
 
-/* The set shop has web, whose release uses a volume, and an update that is paused. */
+static const char *failing_route, *updates;
+static unsigned n_requests;
+
+static int give_container(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
+        static const char text[] = "[Container]\nImage=r.test/shop:1.4\nVolume=data.volume:/d\n";
+
+        (void)client;
+        return streq(names->items[0], "web@.container")
+                       ? unit_file_parse(text, strlen(text), &ret_units->options, diag)
+                       : 0;
+}
+
+/* The set shop has web, and a release that was interrupted. */
 static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
-        static const char *const bodies[][2] = {
+        const char *const bodies[][2] = {
                 { "services", "{'services':[{'name':'a.service'},{'name':'b.service'},"
                               "{'name':'data.volume','set':'shop'},{'name':'log.service'},"
                               "{'name':'spare.volume','set':'shop'},"
                               "{'name':'web@.container','set':'shop','running':1},"
                               "{'name':'web@.service','set':'shop'}]}" },
-                { "releases",
-                  "{'serial':3,'to':7,'outcome':'interrupted',"
-                  "'releases':[{'number':7,'outcome':'interrupted'}],"
-                  "'contents':[{'file':'" HASH "','units':['web@1.container'],'options':["
-                  "{'section':'Container','name':'Image','value':'r.test/shop:1.4'},"
-                  "{'section':'Container','name':'Volume','value':'data.volume:/d'}]}]}" },
+                { "releases", "{'serial':3,'to':7,'outcome':'interrupted',"
+                              "'releases':[{'number':7,'outcome':'interrupted'}]}" },
                 { "domains",
                   "{'domains':[{'domain':'shop.test','target':'t','unit':'web@1.service'}]}" },
-                { "updates", "{}" },
+                { "updates", updates ?: "{}" },
         };
 
         (void)client;
         (void)diag;
+        n_requests++;
         http->reply = buf_make(1024);
-        http->status = 200;
+        http->status = failing_route && strstr(http->path, failing_route) ? 503 : 200;
         for (size_t i = 0; i < ELEMENTSOF(bodies); i++)
                 if (strstr(http->path, bodies[i][0]))
                         ck_assert_int_eq(buf_append_string(&http->reply, bodies[i][1]), 0);
@@ -334,14 +341,14 @@ static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
         return 0;
 }
 
-START_TEST(test_top_groups_units_by_set_and_puts_a_stopped_update_first) {
-        static const ClientVtable vtable = { .send = answer_about_shop };
+static const ClientVtable shop_vtable = { .get_units = give_container, .send = answer_about_shop };
 
+START_TEST(test_top_groups_units_by_set_and_puts_a_stopped_update_first) {
         set_up();
         happen((Event){ EVENT_REQUESTED, .unit = "data.volume", .desired = "inactive" });
         happen((Event){ EVENT_REQUESTED, .unit = "spare.volume", .desired = "inactive" });
         live.feed.heard_ms = UINT64_MAX / 2;
-        ck_assert_int_eq(live_tick(&live, &(Client){ &vtable }), 0);
+        ck_assert_int_eq(live_tick(&live, &(Client){ &shop_vtable }), 0);
         assert_shown(
                 ">set shop release 7: shop:1.4 release 7: interrupted shop.test\n data.volume - in use");
         assert_shown(" spare.volume - on demand - - 0\n no set\n a.service");
@@ -353,6 +360,40 @@ START_TEST(test_top_groups_units_by_set_and_puts_a_stopped_update_first) {
         press("q/sho\n");
         assert_shown("web@* 3/3");
         assert_hidden("log 2/2");
+        tear_down();
+}
+END_TEST
+
+START_TEST(test_applications_are_read_whole_or_not_at_all_and_then_only_checked) {
+        static const char *const routes[] = { "services", "releases", "domains", "updates" };
+        Client client = { &shop_vtable };
+
+        set_up();
+        for (size_t i = 0; i < ELEMENTSOF(routes); i++) {
+                failing_route = routes[i];
+                applications_refresh(&live.applications, &client);
+                assert_hidden("set shop");
+        }
+        failing_route = NULL;
+        applications_refresh(&live.applications, &client);
+        assert_shown("set shop");
+
+        n_requests = 0;
+        applications_refresh(&live.applications, &client);
+        ck_assert_uint_eq(n_requests, 1);
+        tear_down();
+}
+END_TEST
+
+START_TEST(test_top_shows_a_paused_update_of_units_without_a_set) {
+        set_up();
+        updates = "{'updates':[{'number':4,'kind':'secret','state':'paused','by':'anna',"
+                  "'request':'0123456789012345678901234567890123456789',"
+                  "'description':'0123456789012345678901234567890123456789','command':'c'}]}";
+        applications_refresh(&live.applications, &(Client){ &shop_vtable });
+        updates = NULL;
+        assert_shown("no set update 4 (c, by anna) is paused");
+        ck_assert_int_eq(applications_find(&live.applications, "a.service")->health, GROUP_FAILING);
         tear_down();
 }
 END_TEST
@@ -385,17 +426,21 @@ START_TEST(test_top_fits_every_terminal) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_keys_of_top,
-                                       test_the_selection_stays_on_its_unit,
-                                       test_a_confirmation_acts_on_what_it_named,
-                                       test_top_refuses_changes_that_would_surprise,
-                                       test_top_shows_the_progress_of_rollouts,
-                                       test_top_shows_memory_and_cpu,
-                                       test_measurements_are_rare_and_on_demand,
-                                       test_a_silent_daemon_makes_the_screen_stale,
-                                       test_top_groups_units_by_set_and_puts_a_stopped_update_first,
-                                       test_top_tells_machines_with_one_host_name_apart,
-                                       test_top_fits_every_terminal };
+        const TTest *const tests[] = {
+                test_keys_of_top,
+                test_the_selection_stays_on_its_unit,
+                test_a_confirmation_acts_on_what_it_named,
+                test_top_refuses_changes_that_would_surprise,
+                test_top_shows_the_progress_of_rollouts,
+                test_top_shows_memory_and_cpu,
+                test_measurements_are_rare_and_on_demand,
+                test_a_silent_daemon_makes_the_screen_stale,
+                test_top_groups_units_by_set_and_puts_a_stopped_update_first,
+                test_applications_are_read_whole_or_not_at_all_and_then_only_checked,
+                test_top_shows_a_paused_update_of_units_without_a_set,
+                test_top_tells_machines_with_one_host_name_apart,
+                test_top_fits_every_terminal
+        };
 
         return tests_run("fleetctl top", tests, ELEMENTSOF(tests));
 }
