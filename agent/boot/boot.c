@@ -32,10 +32,10 @@
 
 enum {
         BOOT_RETRY_US = US_PER_S,
-        BOOT_LEADER_US = 2 * US_PER_S, /* the longest delay of a shutdown */
+        BOOT_LEADER_US = 2 * US_PER_S, /* longest time that a shutdown waits for the leader */
 };
 
-static const char start_prefix[] = "+"; /* of the links */
+static const char start_prefix[] = "+"; /* of the names of links that record a start */
 
 typedef enum BootPhase {
         BOOT_WAITING,
@@ -50,11 +50,11 @@ typedef struct Boot {
         void (*on_copy)(AgentCopyEvent event, const char *extra, void *userdata);
         uint64_t wait_us;
         BootPhase phase;
-        LoopTimer timer;          /* WAITING: set until the time is up */
-        uint64_t leader_until_us; /* of agent_boot_awaits_leader(); 0 = not asked yet */
+        LoopTimer timer; /* runs during WAITING, and while a shutdown waits for the leader */
+        uint64_t leader_until_us; /* end of the wait for the leader; 0 = not begun */
         AgentDiskTask task;
         char *text; /* owned: the file, while RUNNING */
-        Copy copy;  /* of that text */
+        Copy copy;  /* `text`, parsed */
 } Boot;
 
 DEFINE_AGENT_STATE(boot_slot, Boot *, boot_feature)
@@ -124,8 +124,8 @@ static int recall(const Agent *agent, RecordKind kind, const char *key, Record *
         return 0;
 }
 
-/* Does the machine know better than the disk? The store may have answered for a moment, or the file may
- * have missed a change before the daemon was restarted. */
+/* Does this machine have newer information about the unit than the schedule on disk? The store may have
+ * answered for a moment, or the file may have missed a change before the daemon was restarted. */
 static bool is_superseded(const AgentUnit *unit, const ScheduleRecord *assignment) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
@@ -164,7 +164,7 @@ static bool take_unit(const Boot *boot, AgentUnit *unit, const BootUnit *chosen)
         }
 
         unit->origin = AGENT_ORIGIN_DISK;
-        /* Nobody can say whether its former machine has stopped it. */
+        /* Do not wait for the unit's previous machine: without the store, its state is unknown. */
         unit->move = AGENT_MOVE_OVER;
         if (unit->done_generation == 0 && was_started(unit)) {
                 unit->reached = unit->assignment.desired;
@@ -355,7 +355,7 @@ void agent_delete_copy(Agent *agent) {
 }
 
 /* During a shutdown systemd stops the units in parallel with fleetd, so they may be gone before the
- * leader has answered. The leader answers by removing each assignment, or by marking it as leaving. */
+ * leader reacts to this machine's leaving, by removing each assignment or marking it as leaving. */
 bool agent_boot_awaits_leader(Agent *agent) {
         Boot *boot = boot_of(agent);
 
@@ -396,7 +396,7 @@ static void boot_turn(Agent *agent) {
                 set_phase(boot, BOOT_OVER);
         if (boot->phase == BOOT_WAITING)
                 check_store(boot);
-        /* A machine that shuts down will be back. */
+        /* Delete the file when the machine leaves for good, but keep it over a shutdown. */
         if (agent->stay == AGENT_EMPTIES && !agent->is_shutdown)
                 agent_delete_copy(agent);
         if (boot->phase == BOOT_OVER)
@@ -409,13 +409,13 @@ static void boot_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         agent_copy_outdated(unit->agent);
 }
 
-/* Templates have no assignment: they follow the files that are loaded. */
+/* While running from disk, skip units not taken from it, except templates (never assigned). */
 static bool boot_update(AgentUnit *unit) {
         return !unit->agent->recall || unit->origin == AGENT_ORIGIN_DISK ||
                unit_name_is_template(unit->name);
 }
 
-/* A unit without an assignment has been handed over. */
+/* Stopping a unit without an assignment ends its handover, so it can be dropped from the file. */
 static int boot_begin(AgentOp *op) {
         if (op->step == AGENT_STEP_STOP && op->unit->assignment_state == AGENT_ASSIGNMENT_NONE)
                 agent_copy_outdated(op->unit->agent);
@@ -432,7 +432,7 @@ static bool boot_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         return false;
 }
 
-/* The schedule on disk is outdated: the unit has passed its WaitFor=, or the files that it names may
+/* Rewrite the schedule on disk: the unit may have passed its WaitFor=, or the files that it names may
  * have changed. */
 static void boot_request_done(AgentUnit *unit) {
         agent_copy_outdated(unit->agent);
@@ -443,7 +443,7 @@ static void boot_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = boot_verdict_to_string(*verdict_of(unit));
 }
 
-/* A machine that shuts down has stopped and unloaded the unit, but the writer needs its assignment. */
+/* Do not free a unit that was unloaded for a shutdown: the writer still needs its assignment. */
 static unsigned boot_uses(const AgentUnit *unit) {
         return boot_of(unit->agent) && unit->assignment_state != AGENT_ASSIGNMENT_NONE
                        ? AGENT_USES_OBJECT

@@ -11,17 +11,17 @@
 int agent_boot_new(Agent *agent, const AgentOptions *options,
                    void (*assign)(AgentUnit *unit, const Record *record));
 
-/* The agent starts: so does the wait for the store. */
+/* Start the timer that limits the wait for the store. Call when the agent starts. */
 void agent_boot_start(Agent *agent);
 
 /* The store has begun to list the schedule: nothing more is taken from the disk. */
 void agent_boot_end(Agent *agent);
 
-/* The machine shuts down and has no unit left. Must it stay a moment, to learn which of them the leader
- * has moved? The loop turns when that is over. */
+/* Call when the machine is shutting down and has no unit left. Returns true while it must wait to learn
+ * which units the leader has moved. A timer wakes the loop when that wait ends. */
 bool agent_boot_awaits_leader(Agent *agent);
 
-/* The agent is closing. Its scope waits for the last write. */
+/* Call when the agent closes. Agent.scope stays open until the last write of the file has ended. */
 void agent_boot_close(Agent *agent);
 
 /* Free the state. */

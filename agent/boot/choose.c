@@ -15,8 +15,8 @@
 typedef struct Facts {
         UnitNeeds needs;
         StrList pulls;       /* the units that systemd starts along with it */
-        StrList pulled_by;   /* the reverse, from [Install] */
-        StrList required_by; /* those of them that do not start without it */
+        StrList pulled_by;   /* the units that start this one, from [Install] */
+        StrList required_by; /* the units that require this one, from [Install] */
         StrList aliases;
         bool is_oneshot;
         bool waits; /* it has WaitFor=, or needs a unit that waits */
@@ -115,8 +115,8 @@ static bool needs(const BootUnit *units, const Facts *facts, size_t a, size_t b)
                is_among(&facts[b].required_by, &units[a], &facts[a]);
 }
 
-/* A oneshot service that is only loaded may be run by a timer, path or socket, as on a machine that is
- * cut off. If the start of another unit would run it, it is a job of that start. */
+/* Marks as BOOT_JOB each oneshot service that the start of another unit would run. Other oneshot
+ * services that are only loaded stay usable: a timer, path or socket may run them without the store. */
 static void find_pulled_jobs(BootUnit *units, const Facts *facts, size_t n) {
         for (size_t b = 0; b < n; b++)
                 for (size_t a = 0; facts[b].is_oneshot && units[b].verdict == BOOT_USE && a < n;
@@ -126,7 +126,7 @@ static void find_pulled_jobs(BootUnit *units, const Facts *facts, size_t n) {
                                 units[b].verdict = BOOT_JOB;
 }
 
-/* `queue` has room for all units. */
+/* Finds units that have or inherit WaitFor= and never passed it. `queue` has room for `n`. */
 static void find_never_started(const Copy *copy, BootUnit *units, Facts *facts, size_t n,
                                size_t *queue) {
         size_t n_queued = 0;

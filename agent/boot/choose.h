@@ -5,34 +5,34 @@
 
 #include "agent/boot/copy.h"
 
-/* What becomes of a unit. All but the first wait for the store, and are not even loaded: systemd would
- * start them for a unit that wants them. */
+/* Whether a unit starts from the schedule on disk, or why not. Except with BOOT_USE, it waits for the
+ * store and is not even loaded, since systemd would start it for any unit that wants it. */
 typedef enum BootVerdict {
         BOOT_USE, /* it is loaded, and started if its assignment says so */
         BOOT_INCOMPLETE,
         BOOT_EXCLUSIVE,
         BOOT_JOB,
         BOOT_PERSISTENT_TIMER,
-        BOOT_NEVER_STARTED, /* its WaitFor= has no time limit yet */
+        BOOT_NEVER_STARTED, /* this version has never passed its WaitFor= on this machine */
         BOOT_NEEDS_OTHER,
 } BootVerdict;
 
-/* A unit of that schedule. */
+/* A unit of the schedule on disk. */
 typedef struct BootUnit {
-        const char *name; /* borrowed from its text */
+        const char *name; /* borrowed from the text of the file */
         ScheduleRecord assignment;
         uint64_t revision;
         BootVerdict verdict;
-        const char *needed; /* BOOT_NEEDS_OTHER: the name of that one */
+        const char *needed; /* BOOT_NEEDS_OTHER: the needed unit that waits for the store */
 } BootUnit;
 
-/* Zeroed is empty. */
+/* All units of the schedule on disk, with their verdicts. Zeroed is empty. */
 typedef struct BootChoice {
         BootUnit *units; /* owned; sorted by name */
         size_t n_units;
 } BootChoice;
 
-/* Decide on each unit. Returns 0, -ENOMEM, or -EBADMSG for an assignment that is none. Call
+/* Decide on each unit. Returns 0, -ENOMEM, or -EBADMSG for a malformed assignment. Call
  * boot_choice_done() in any case. */
 int boot_choose(const Copy *copy, BootChoice *ret_choice);
 

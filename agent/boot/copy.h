@@ -23,7 +23,7 @@
 /* Limits. */
 enum {
         COPY_MAX_BYTES = 64 * 1024 * 1024, /* of the file */
-        COPY_KEY_BYTES = 320,              /* a word, and the name of a unit */
+        COPY_KEY_BYTES = 320,              /* a prefix such as "schedule/", and a unit name */
 };
 
 /* An entry. It borrows from the text. */
@@ -32,16 +32,16 @@ typedef struct CopyEntry {
         uint64_t number;
         const char *value; /* a NUL follows it */
         size_t n_bytes;
-        bool is_used; /* scratch of copy_merge() */
+        bool is_used; /* set by copy_merge(): the entry goes into the next file */
 } CopyEntry;
 
-/* Zeroed is empty. */
+/* The parsed entries of a schedule on disk. Zeroed is empty. */
 typedef struct Copy {
         CopyEntry *entries; /* owned; sorted by key */
         size_t n_entries;
 } Copy;
 
-/* Whose schedule it must be. */
+/* The machine and cluster that a schedule on disk must belong to. */
 typedef struct CopyOwner {
         const char *machine;
         const char *prefix;
@@ -51,22 +51,22 @@ typedef struct CopyOwner {
 /* Free and zero. */
 void copy_done(Copy *copy);
 
-/* Append an entry with the key `word` and `name` together. Returns as buf_append(); `out` is unchanged
+/* Append an entry whose key is `word` followed by `name`. Returns as buf_append(); `out` is unchanged
  * after an error. */
 int copy_append(Buf *out, const char *word, const char *name, uint64_t number, const char *value,
                 size_t n_bytes);
 
-/* Append the first line of a file; and its checksum, after the entries. Return as buf_append(). */
+/* Append the file's first line, and its closing checksum. Both return as buf_append(). */
 int copy_begin(Buf *out);
 int copy_end(Buf *out);
 
-/* Add the entries of a text that has nothing else. Returns 0, -ENOMEM or -EBADMSG. */
+/* Parse entries without a first line or checksum, and add them. Returns 0, -ENOMEM or -EBADMSG. */
 int copy_add_entries(Copy *copy, const char *text, size_t n_bytes);
 
-/* Add those of a file. Returns likewise. */
+/* Check a whole file's first line and checksum, and add its entries. Returns as above. */
 int copy_parse(Copy *copy, const char *text, size_t n_bytes);
 
-/* The entry with the key `word` and `name` together, or NULL. */
+/* The entry whose key is `word` followed by `name`, or NULL. */
 CopyEntry *copy_find(const Copy *copy, const char *word, const char *name);
 
 /* The rest of the entry's key if that begins with `word`, else NULL. */
@@ -78,26 +78,26 @@ int copy_list_contents(const UnitFile *file, StrList *ret_keys);
 /* Is it the schedule of this machine, in this cluster? */
 bool copy_is_of(const Copy *copy, const CopyOwner *owner);
 
-/* The time since its last contact with the store. 0 if that is in the future: a machine without a
- * battery boots in the past. */
+/* Seconds since the last contact with the store that the file records. 0 if that time is in the future,
+ * as when a machine without a clock battery has just booted. */
 uint64_t copy_age_s(const Copy *copy, uint64_t now_s);
 
-/* merge.c: makes the next schedule on disk from the former one and what is new. Pure.
+/* merge.c: builds the next schedule on disk from the previous file and the new entries. Pure.
  *
- * The daemon remembers nothing about the file. It hands over its assignments; the merge follows them to
- * all that they need, and says what is missing. The daemon fetches that and tries again. What no
- * assignment needs is left behind. */
+ * The daemon keeps nothing of the file in memory. It passes in its assignments; the merge looks up all
+ * content that they need, and lists what is missing. The daemon fetches that and tries again. Entries
+ * that no assignment needs are dropped. */
 
 enum {
-        MERGE_ABSENT = 1,        /* the number of a new entry that the store does not have */
-        MERGE_MISSING_MAX = 512, /* keys that one merge asks for */
+        MERGE_ABSENT = 1,        /* CopyEntry.number of a new entry whose record the store lacks */
+        MERGE_MISSING_MAX = 512, /* most missing keys that one merge lists */
 };
 
-/* `news` has the entries from `machine` to `started/`, and the contents fetched so far. An empty
- * assignment stands for the former one, and so does a missing `extra`. Files are taken from `former`;
- * secrets and unit/ may have changed, and are asked for each time.
+/* `news` has the entries from `machine` to `started/` in the table above, and the contents fetched so
+ * far. An empty assignment or a missing `extra` keeps the entry of `former`, the previous file. Files
+ * are reused from `former`; secrets and unit/ may have changed, and are asked for each time.
  *
- * Appends either keys to `ret_missing`, or the file to `out`. With `is_last` nothing counts as missing:
- * a unit whose new content is incomplete keeps its former assignment. Contents that do not fit into
- * `out` are left out. Returns 0, -ENOMEM or -ENOBUFS. */
+ * Appends either keys to `ret_missing`, or the file to `out`. With `is_last` nothing is asked for: a
+ * unit whose new content is incomplete keeps its previous assignment. Attached files that do not fit
+ * into `out` are left out. Returns 0, -ENOMEM or -ENOBUFS. */
 int copy_merge(Copy *news, Copy *former, bool is_last, StrList *ret_missing, Buf *out);

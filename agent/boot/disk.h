@@ -10,23 +10,23 @@
 typedef struct AgentDisk AgentDisk;
 typedef struct AgentDiskTask AgentDiskTask;
 
-/* Work that may block. It and its input stay unchanged until it has ended or is cancelled. */
+/* Work that may block. The task and its input must not change until it ends or is cancelled. */
 struct AgentDiskTask {
-        /* Runs once, perhaps in another process: it changes nothing but the file and `answer`, an
-         * empty buffer with the limit below. */
+        /* Runs once, perhaps in another process, so it may change only the file and `answer`, an empty
+         * buffer limited to `max_answer_bytes`. */
         int (*run)(const AgentDiskTask *task, AgentDisk *disk, Buf *answer);
-        /* Runs once, from the loop, with what `run` has returned and answered; or with a negative errno
-         * if it has not come to its end. `answer` is borrowed. May begin the next task. */
+        /* Runs once, from the loop, with the return value and answer of `run`; or with a negative errno
+         * if `run` did not finish. `answer` is borrowed. May begin the next task. */
         void (*done)(AgentDiskTask *task, int status, const char *answer, size_t n_bytes);
         size_t max_answer_bytes;
 };
 
-/* Embed it in the implementation. */
+/* The interface of a disk. Embed it in the implementation. */
 struct AgentDisk {
         /* Begin a task; there is one at a time. Returns 0, or a negative errno, and then neither of its
          * functions runs. */
         int (*begin)(AgentDisk *disk, AgentDiskTask *task);
-        /* Give up the task in progress: `done` does not run, and `run` may or may not have. */
+        /* Cancel the task in progress: `done` does not run; `run` may already have run. */
         void (*cancel)(AgentDisk *disk);
 
         /* Only for `run`: append the file to `out`. Returns 0, -ENOENT if there is none, or another

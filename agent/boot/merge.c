@@ -14,7 +14,7 @@ typedef struct Merge {
         Copy *news, *former;
         bool is_last;
         StrList *missing;
-        StrList named; /* grows while it is visited */
+        StrList named; /* templates and Quadlet files to visit; grows during the visit */
         int error;
 } Merge;
 
@@ -71,7 +71,7 @@ static void visit_file(Merge *merge, const char *name, const char *hash) {
                         note(merge, strlist_add_once(&merge->named, named.items[i]));
 }
 
-/* As in agent/core/content.c, its template stands in for a name that the cluster lacks. */
+/* Adds a file that a unit names. If the cluster lacks it, uses its template (as core/content.c). */
 static void visit_named(Merge *merge, const char *name) {
         const CopyEntry *entry = need(merge, "unit/", name);
         _cleanup_(freep) char *template = NULL;
@@ -104,8 +104,8 @@ static bool decode(Merge *merge, const CopyEntry *entry, ScheduleRecord *ret_ass
         return r == 0;
 }
 
-/* Is the former assignment kept, because the new one's content is incomplete? Not if the new one stops
- * the unit, or lets it run only under a lock. */
+/* Should the previous assignment be kept, because the content of the new one is incomplete? Never if
+ * the new one stops the unit or is Exclusive. */
 static bool falls_back(Merge *merge, const ScheduleRecord *assignment) {
         return merge->is_last && assignment->desired == JOB_STATE_LAUNCHED &&
                assignment->exclusive_s == 0 && !is_complete(merge, assignment->file);
@@ -128,7 +128,7 @@ static void visit_assignment(Merge *merge, CopyEntry *entry, const char *name) {
         visit_file(merge, name, assignment.file);
 }
 
-/* Attached files come last, since they are what may not fit. */
+/* Appends the used entries: either the attached files, as far as they fit, or all the others. */
 static int append_used(const Copy *copy, bool is_attached, Buf *out) {
         FOREACH_IN_ARRAY (const CopyEntry, entry, copy->entries, copy->n_entries) {
                 int r;

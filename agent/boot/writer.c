@@ -7,8 +7,8 @@
 #include "lib/base/log.h"
 
 enum {
-        /* Changes are gathered, so that the units that they start have the machine to themselves. After
-         * a slow round the delay is a multiple of its time. */
+        /* A write is delayed to gather changes, and not to compete with the units that they start. The
+         * delay is DELAY_FACTOR times the duration of the last round, within these bounds. */
         DELAY_MIN_US = US_PER_S,
         DELAY_MAX_US = 10 * US_PER_S,
         DELAY_FACTOR = 4,
@@ -18,9 +18,9 @@ enum {
         RETRY_MAX_US = 60 * US_PER_S,
         HANGS_US = 30 * US_PER_S,
         CLOSE_GRACE_US = 700 * US_PER_MS,
-        CONTACT_S = 3600,   /* between rounds, which also find secrets that were re-encrypted */
-        STALE_S = 6 * 3600, /* an older contact is reason enough to write: SD cards wear out */
-        MERGES_MAX = 64,    /* of one round */
+        CONTACT_S = 3600, /* longest time between rounds; they also pick up re-encrypted secrets */
+        STALE_S = 6 * 3600, /* rewrite an unchanged file only at this age: SD cards wear out */
+        MERGES_MAX = 64,    /* most merges in one round */
         STATUS_MISSING = 1,
 };
 
@@ -35,7 +35,7 @@ CopyOwner writer_owner(const Writer *writer) {
 
 /* The task */
 
-/* A former file that cannot be used counts as empty. */
+/* Reads the previous file. One that is missing, damaged or foreign is treated as empty. */
 static int read_former(const Writer *writer, AgentDisk *disk, Buf *text, Copy *ret_former) {
         const CopyOwner owner = writer_owner(writer);
         int r = disk->read(disk, text);
@@ -58,7 +58,7 @@ static int read_news(const Writer *writer, Buf *extra, Copy *ret_news) {
         return r ?: copy_add_entries(ret_news, writer->fetched.data, writer->fetched.n_bytes);
 }
 
-/* Would the new file only note a contact that is not much later? */
+/* Can the write be skipped, because only the time of the last store contact differs, and little? */
 static bool is_needless(const Writer *writer, const Copy *former, const Buf *out) {
         const uint64_t part_s = writer->max_age_us / US_PER_S / 16;
         const uint64_t stale_s = writer->max_age_us > 0 && part_s < STALE_S ? part_s : STALE_S;
@@ -112,7 +112,7 @@ static bool has_started(const AgentUnit *unit) {
                (agent_unit_is_done(unit) || agent_unit_is_running(unit));
 }
 
-/* Without an assignment, a unit stays in the file until it has been handed over. */
+/* Keep the unit's old entry? Yes if its assignment is unreadable, or while it is handed over. */
 static bool keeps_former(const AgentUnit *unit) {
         return unit->assignment_state == AGENT_ASSIGNMENT_BAD ||
                (unit->agent->stay != AGENT_EMPTIES && unit->move != AGENT_MOVE_OVER &&
@@ -210,7 +210,7 @@ static void round_end(Writer *writer, int status) {
 
 /* Fetching */
 
-/* What could not be fetched is left to a later round. */
+/* Merges what has been fetched so far, and leaves the rest to a later round. */
 static void merge_last(Writer *writer) {
         if (writer->need == WRITER_NOTHING)
                 writer->need = WRITER_COMPLETE;
@@ -359,8 +359,8 @@ void writer_delete(Writer *writer) {
         writer->phase = WRITER_IDLE;
 }
 
-/* Notes the contact, and returns whether there is one. This needs no timer: the lease's renewals turn
- * the loop. */
+/* If the store is reachable and the schedule is current, records the time and returns true. This needs
+ * no timer, because each renewal of the lease wakes the loop. */
 static bool note_contact(Writer *writer) {
         const Agent *agent = writer->agent;
         const uint64_t part_s = writer->max_age_us / US_PER_S / 4 + 1;
@@ -377,7 +377,7 @@ static bool note_contact(Writer *writer) {
         return true;
 }
 
-/* Only the host knows which units without an assignment still run. */
+/* A write waits for the host, which alone knows whether units without an assignment still run. */
 static bool must_write(const Writer *writer) {
         return writer->need == WRITER_DELETE ||
                (writer->need == WRITER_WRITE && writer->contact_s > 0 && writer->knows_host);

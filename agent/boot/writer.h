@@ -26,12 +26,12 @@ typedef enum WriterPhase {
 /* What the next round does. */
 typedef enum WriterNeed {
         WRITER_NOTHING,
-        WRITER_COMPLETE, /* fetch what the last one could not, once the store is back */
+        WRITER_COMPLETE, /* fetch what the last round could not, once the store is back */
         WRITER_WRITE,
         WRITER_DELETE,
 } WriterNeed;
 
-/* Set the first members, and zero the rest. */
+/* The writer's state. Set the members above "Private", and zero the rest. */
 typedef struct Writer {
         Agent *agent;    /* borrowed */
         AgentDisk *disk; /* borrowed */
@@ -42,29 +42,29 @@ typedef struct Writer {
         /* Private */
         WriterPhase phase;
         WriterNeed need;
-        WriterNeed doing; /* the round in progress */
+        WriterNeed doing; /* what the round in progress does */
         LoopTimer timer;  /* ends DUE; in WRITING, reports a disk that hangs */
         LoopTimer grace;  /* set while the agent's close waits for the last round */
         AgentDiskTask task;
         RegistryRead read;
         Buf head;          /* the assignments of this round */
-        Buf fetched;       /* and the contents fetched for them */
-        StrList missing;   /* those still to fetch, the next one last */
+        Buf fetched;       /* the contents fetched for those assignments */
+        StrList missing;   /* keys still to fetch, taken from the end */
         unsigned n_merges; /* of this round */
-        bool is_last;      /* the next merge makes do with what is there */
+        bool is_last;      /* the next merge writes the file even if contents are missing */
         bool keeps_extra;
-        bool knows_host; /* it has been ready */
+        bool knows_host; /* the host has been ready at least once */
         bool is_deleted; /* nothing is written any more */
         uint64_t begun_us, delay_us;
-        uint64_t contact_s, noted_s; /* the last contact with the store; as of the last round */
+        uint64_t contact_s, noted_s; /* last store contact; its value when the last round began */
         unsigned n_failures;
-        int error; /* the last one that was logged */
+        int error; /* the last error that was logged, or 0 */
 } Writer;
 
-/* Whose schedule it writes. Borrowed. */
+/* The machine and cluster that the file is written for. The strings are borrowed. */
 CopyOwner writer_owner(const Writer *writer);
 
-/* The schedule has changed. */
+/* Note that the schedule has changed, so that the file is written again. */
 void writer_outdate(Writer *writer);
 
 /* Delete the file, and write none from now on. */
@@ -73,7 +73,7 @@ void writer_delete(Writer *writer);
 /* Call every turn in which the disk has no other task. */
 void writer_turn(Writer *writer);
 
-/* The agent closes: write what is unwritten. Its scope waits for that, for a moment at most. */
+/* Write pending changes because the agent closes. Agent.scope waits for that, but only briefly. */
 void writer_close(Writer *writer);
 
 /* Free the members. */
