@@ -36,9 +36,9 @@ typedef struct AgentFile {
         HashNode node; /* Agent.files, by key */
         Agent *agent;  /* back pointer */
         RegistryRead read;
-        LoopDeferred recall; /* in place of the read */
+        LoopDeferred recall; /* takes the content from Agent.recall instead of reading it */
         RecordKind kind;
-        bool is_queued; /* its read waits for the end of another */
+        bool is_queued; /* its read starts only when another read has ended */
         List waiters;   /* AgentOp.file_node */
         char key[];     /* a hash; or a unit's name, if its record gives the hash; or a secret's
                            NAME/VERSION */
@@ -88,7 +88,7 @@ static int source_is_missing(AgentOp *op, const char *name, Diag *why) {
         return fetch(op, RECORD_UNIT, template);
 }
 
-/* `record` is NULL if there is none. */
+/* Takes the record of the next named Quadlet file; `record` is NULL if the store has none. */
 static int source_take(AgentOp *op, const Record *record, Diag *why) {
         const char *name = op->named.items[op->n_named];
 
@@ -107,8 +107,8 @@ static int sources_begin(AgentOp *op, Diag *why) {
         return source_add(op, op->unit->name, op->text, op->n_bytes, why);
 }
 
-/* Secrets. A key may arrive later, and so may a record, by a restore. So their absence counts as a lack
- * of resources, and is tried again. */
+/* Secrets. A missing key may arrive later, and a restore may bring back a missing record. So both are
+ * treated as a lack of resources (HOST_E_LACK), and the step is tried again. */
 
 /* The use of the secret that is being fetched, or NULL. */
 static const SecretUse *current_use(const AgentOp *op) {
@@ -123,7 +123,7 @@ static void secret_fail(AgentOp *op, int status, const char *reason) {
         agent_op_on_content(op, status, why);
 }
 
-/* Is it a use of the current secret whose file the host lacks? */
+/* Does `use` refer to the secret that is being fetched, and is its file missing on the host? */
 static bool host_lacks(const AgentOp *op, const SecretUse *use) {
         return streq(use->name, current_use(op)->name) &&
                !host_has_secret(op->unit->agent->host, op->unit->name, use);
@@ -152,7 +152,7 @@ static int secrets_next(AgentOp *op, Diag *why) {
         return fetch(op, RECORD_SECRET, key);
 }
 
-/* Runs in the child. A file that exists may be mounted in a container, and stays. */
+/* Runs in the child process. Existing files are not rewritten: a container may have them mounted. */
 static int secret_put(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
         const AgentOp *op = userdata;
         int r = 0;
@@ -175,7 +175,7 @@ static void on_decrypted(const CipherResult *result, void *userdata) {
                 secret_fail(op, result->status == -EILSEQ ? HOST_E_LOAD : HOST_E_LACK,
                             result->why.message);
         else {
-                /* A container's new files get their owners when it is prepared. */
+                /* Prepare a container again: that gives the new secret files their owners. */
                 op->unit->is_prepared = false;
                 op->i_secret++;
                 stage_ended(op, secrets_next(op, &why), &why);
@@ -268,7 +268,7 @@ bool agent_awaits_first_content(const AgentUnit *unit) {
 static void content_take(AgentOp *op, int status, const Record *record) {
         Diag why = { 0 };
 
-        /* The step gets its full time before it is reported as unfinished. */
+        /* Restart the report's timeout, so that the fetch does not count against the step. */
         if (status == 0 && agent_awaits_first_content(op->unit) && op->unit->state_since_us > 0)
                 op->unit->state_since_us = loop_now_us(op->unit->agent->loop);
         op->file = NULL;
@@ -422,7 +422,7 @@ int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash) {
         return 0;
 }
 
-/* An instance has no folder of File= contents; those of its template stand in. */
+/* Instances that systemd creates have no folder of File= contents, so point to the template's. */
 int agent_content_adapt_template(AgentOp *op) {
         static const char own[] = "fleet/files/%n", shared[] = "fleet/files/%p@.service";
         _cleanup_(requirements_freep) Requirements *requirements = NULL;

@@ -35,9 +35,9 @@ typedef struct AgentEndpoint {
 
 /* Flags: how features are using a unit. */
 enum {
-        AGENT_USES_OBJECT = 1 << 0, /* it must not be freed */
+        AGENT_USES_OBJECT = 1 << 0, /* the AgentUnit must not be freed */
         AGENT_USES_TIME = 1 << 1, /* its request is in progress, so its report may wait a little */
-        AGENT_USES_NO_STATE = 1 << 2, /* the store must have no state of it */
+        AGENT_USES_NO_STATE = 1 << 2, /* no state record of the unit may be in the store */
 };
 
 /* Every member is optional. Hooks are called for all units, whether the feature concerns them or
@@ -70,15 +70,15 @@ struct AgentFeature {
         /* The step is about to begin. Returns 0; 1 if the feature has started op->request itself; or a
          * negative errno, to try again later. */
         int (*begin)(AgentOp *op);
-        /* The step has ended; unit->op is still set, except for DONE and FORGET. True means that the
-         * feature settles the request: neither the core nor a later feature sees the outcome. */
+        /* The step has ended; unit->op is still set, except for DONE and FORGET. Return true to handle
+         * the outcome alone: neither the core nor a later feature then sees it. */
         bool (*ended)(AgentUnit *unit, AgentStep step, AgentOutcome outcome);
         /* The unit's request has ended (agent_set_done()). */
         void (*request_done)(AgentUnit *unit);
 
         /* Add to the state that is reported. Set `waits` only if no earlier feature has. */
         void (*report)(const AgentUnit *unit, StateRecord *state);
-        /* Is the unit to be announced, and how? After a change, mark its state. */
+        /* Return true and fill in the endpoint to announce it. Call agent_mark_state() on a change. */
         bool (*endpoint)(const AgentUnit *unit, AgentEndpoint *ret_endpoint);
         /* Returns AGENT_USES_* flags. */
         unsigned (*uses)(const AgentUnit *unit);
@@ -94,7 +94,7 @@ struct AgentFeature {
         for (const AgentFeature *const *feature = (agent)->features; *feature; feature++) \
                 if ((*feature)->hook)
 
-/* Lay out the features' state behind a unit, or behind the agent. */
+/* Compute the offsets of the features' state, which follows an AgentUnit or the Agent in memory. */
 AgentLayout agent_layout(const AgentFeature *const *features, bool is_unit);
 
 /* The feature's private state in a unit, and in the agent. */
@@ -119,5 +119,5 @@ void *agent_state(const Agent *agent, const AgentFeature *feature);
                 return *name##_slot(unit);              \
         }
 
-/* Call the `ended` hooks. Returns whether one of them settles the request. */
+/* Call the `ended` hooks until one returns true. Returns whether one did. */
 bool agent_features_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome);

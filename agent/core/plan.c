@@ -36,7 +36,7 @@ bool agent_step_loads(AgentStep step) {
         return step == AGENT_STEP_LOAD || step == AGENT_STEP_REPLACE || step == AGENT_STEP_INSTALL;
 }
 
-/* A restart on this machine alone is a request, too. */
+/* A restart that concerns only this machine also counts as a request. */
 uint64_t agent_request(const ScheduleRecord *assignment) {
         if (assignment->keeps == 0)
                 return assignment->generation;
@@ -80,7 +80,7 @@ static AgentStep plan_launched(const AgentSituation *situation) {
         if ((situation->is_restart_due || situation->may_run_old) &&
             agent_is_running(situation->active))
                 return AGENT_STEP_RESTART;
-        /* A program that keeps failing is up now and then. The host does not take that for a start. */
+        /* A program that keeps failing is up now and then, so start it if its last start failed. */
         if (active_state_is_up(situation->active) && !situation->is_failed)
                 return AGENT_STEP_DONE;
         return when_free(situation, AGENT_STEP_START);
@@ -88,8 +88,8 @@ static AgentStep plan_launched(const AgentSituation *situation) {
 
 /* The machine has the unit with other content than desired. */
 static AgentStep plan_change(const AgentSituation *situation) {
-        /* Unlike a load, this leaves open that a job has ended while no daemon ran
-         * (agent/units/job.c). */
+        /* INSTALL, not LOAD: after a LOAD, agent/units/job.c would no longer check whether the job has
+         * ended while no daemon ran. */
         if (!must_stop(situation) && situation->assignment->keeps > 0)
                 return when_free(situation, AGENT_STEP_INSTALL);
         /* A socket may start the service again after each stop, so it is stopped only once for a
@@ -104,9 +104,9 @@ static AgentStep plan_change(const AgentSituation *situation) {
         return AGENT_STEP_STOP;
 }
 
-/* The same, and the assignment only changes content. The guard cannot stop a unit that was started
- * without it, so a new lock waits for the end of a run; a service that would never end is
- * restarted. */
+/* Like plan_change(), for an assignment that only changes content. The guard cannot stop a unit that
+ * was not started as Exclusive, so content that needs a new lock waits until the current run ends. A
+ * launched unit that is up would never end, so it is restarted. */
 static AgentStep plan_install(const AgentSituation *situation) {
         if (!situation->lacks_lock)
                 return when_free(situation, AGENT_STEP_INSTALL);
@@ -149,7 +149,7 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
                 return AGENT_STEP_DONE;
         if (agent_assignment_starts(assignment))
                 return plan_launched(situation);
-        /* What Upholds= starts again is not stopped a second time for one request. */
+        /* If Upholds= has started the unit again, do not stop it a second time for one request. */
         if (situation->was_stopped && !situation->must_stop &&
             agent_progress(situation->active) > 0)
                 return AGENT_STEP_DONE;

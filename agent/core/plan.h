@@ -18,14 +18,14 @@ typedef enum AgentStep {
                                the change */
         AGENT_STEP_INSTALL, /* install it, whatever runs */
         AGENT_STEP_REPAIR,  /* restore the unit file, without touching the unit */
-        AGENT_STEP_WAIT,    /* none yet: it may not be loaded or started here */
+        AGENT_STEP_WAIT,    /* wait: the unit may not be loaded or started here yet */
         AGENT_STEP_START,
         AGENT_STEP_RESTART, /* restart the running unit */
-        AGENT_STEP_KEEP,    /* none yet: another machine must run it first */
+        AGENT_STEP_KEEP,    /* keep it running until another machine runs it */
         AGENT_STEP_STOP,
-        AGENT_STEP_STOP_SERVICE, /* of a socket that is to start (agent/units/socket.c) */
+        AGENT_STEP_STOP_SERVICE, /* stop a socket's service first (agent/units/socket.c) */
         AGENT_STEP_UNLOAD,       /* unload the stopped unit */
-        AGENT_STEP_FORGET,       /* neither scheduled nor on the host */
+        AGENT_STEP_FORGET,       /* drop the unit: it is neither scheduled nor on the host */
         AGENT_STEP_DEFER,        /* never planned: a feature postpones the step (feature.h) */
         _AGENT_STEP_MAX,
 } AgentStep;
@@ -55,25 +55,25 @@ typedef struct AgentSituation {
         const char *hash;         /* of the unit file on the host; NULL or empty = none */
         const char *active;       /* systemd's ActiveState; "" = unknown */
         uint64_t done_generation; /* last request that was completed, successfully or not */
-        bool is_failed;           /* ...it failed */
-        bool is_lacking;     /* ...it failed for lack of a resource: the unit file must still be
-                                installed */
+        bool is_failed;           /* that request failed */
+        /* That request failed for lack of a resource: the unit file must still be installed. */
+        bool is_lacking;
         bool is_restart_due; /* a requested restart is outstanding: restart the unit if it runs, even
                                 while it is still starting */
         bool must_prepare;   /* it has secrets or is a Quadlet unit, and is not prepared yet */
         bool is_outdated;    /* its file now generates a service other than the loaded one */
-        bool is_reload_open; /* HostUnit.is_reload_open: `hash` does not say what runs */
+        bool is_reload_open; /* a reload was interrupted, so `hash` does not say what runs */
         bool must_wait;      /* do not load or start it yet */
         bool must_restart;   /* what runs cannot take over the new file without a restart */
-        bool is_let_go;    /* without an assignment: stop it without waiting for another machine */
-        bool is_barred;    /* it must leave the host, whatever the assignment says */
-        bool must_stop;    /* stop it even if `active` says that it does not run, unless it is to
-                                run */
+        bool is_let_go; /* without an assignment: stop it without waiting for another machine */
+        bool is_barred; /* it must leave the host, whatever the assignment says */
+        /* Stop it even if `active` says that it is down, unless the assignment starts it. */
+        bool must_stop;
         bool is_kept;      /* the assignment only changes content, and agent_request() is done */
-        bool is_under_way; /* ...or it is not, but the job runs for it */
-        bool lacks_lock;   /* it is to be Exclusive, but was not started under that lock */
+        bool is_under_way; /* agent_request() is not done yet, but its job is running */
+        bool lacks_lock;   /* the assignment is Exclusive, but it runs without that lock */
         bool is_differing; /* it runs later content than a restored store has: leave it alone */
-        bool was_stopped;  /* for this request */
+        bool was_stopped;  /* the agent has already stopped it for this request */
         bool may_run_old;  /* what runs may have been started before the file was installed */
 } AgentSituation;
 
@@ -85,10 +85,9 @@ bool agent_is_running(const char *active);
  * 2 = up. */
 unsigned agent_progress(const char *active);
 
-/* Decide on the next step. A running unit that is no longer scheduled here keeps running until it is
- * let go. Each request, identified by its generation, is carried out once: if the unit later changes
- * by itself or an operator changes it, that is not undone (rule 7.2 of tests/compatibility.md).
- * Changed content is loaded only after the old copy has stopped, so a stop always completes before
- * its successor starts. It is prepared before that stop. An assignment that only changes
- * content has it installed under whatever runs. */
+/* Decide on the next step. A running unit that is no longer scheduled here keeps running until
+ * `is_let_go`. Each request, identified by its generation, is carried out once: if the unit later
+ * changes by itself or an operator changes it, that is not undone (rule 7.2 of tests/compatibility.md).
+ * For changed content the order is: prepare it, stop the old copy, load it, start the new copy. If an
+ * assignment only changes content, the file is installed without stopping the unit. */
 AgentStep agent_plan(const AgentSituation *situation);

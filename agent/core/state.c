@@ -42,15 +42,14 @@ enum {
         STATE_TIMEOUT_US = 500 * US_PER_MS,  /* after this time, a unit is reported even in the
                                                 middle of a step */
         STATE_INTERVAL_US = 100 * US_PER_MS, /* between reports, on average */
-        STATE_BURST = 4,                     /* reports that may follow each other at once after a
-                                                pause */
-        STATE_LATE_US = 5 * US_PER_S,        /* a report that has waited this long is late */
-        STATE_FILES_US = 2 * US_PER_S,       /* how long a report waits for further files */
-        STATE_RETRY_US = 400 * US_PER_MS,    /* after the first failed report */
-        AGENT_CLOSE_GRACE_US = US_PER_S,     /* for the last report */
-        AGENT_REPAIR_US = US_PER_S, /* delay that gathers changes by others to the states */
+        STATE_BURST = 4,              /* reports that may follow each other at once after a pause */
+        STATE_LATE_US = 5 * US_PER_S, /* a report that has waited this long is late */
+        STATE_FILES_US = 2 * US_PER_S,    /* how long a report waits while unit files are fetched */
+        STATE_RETRY_US = 400 * US_PER_MS, /* delay after the first failed report */
+        AGENT_CLOSE_GRACE_US = US_PER_S,  /* how long closing waits for the last report */
+        AGENT_REPAIR_US = US_PER_S, /* delay before listing states that someone else has changed */
 
-        /* For this many steps in progress, a start gets STATE_TIMEOUT_US more, up to this often. */
+        /* A start gets one more STATE_TIMEOUT_US for each 40 steps in progress, 6 more at most. */
         STATE_BUSY_UNITS = 40,
         STATE_MORE_MAX = 6,
 
@@ -61,7 +60,7 @@ enum {
         STATE_UNIT_BURST = 12,
 
         STATE_FACTS_US = 4 * US_PER_S, /* how long new facts wait for a change of state */
-        DIGEST_FACTS_BITS = 24,        /* the low bits of a digest are those of the facts */
+        DIGEST_FACTS_BITS = 24,        /* the low bits of a state's digest cover its UnitFacts */
 };
 
 /* What a unit with AGENT_FAILURE_LACK waits for. The next run of the daemon recognises this text
@@ -72,8 +71,8 @@ static const char *lack_text(const AgentUnit *unit) {
                        : "waits for its machine to prepare it";
 }
 
-/* What is reported of a unit that has restarted unexpectedly since its last request, even if it is up
- * again, and if the cause is not known. */
+/* Reported for a unit that has restarted unexpectedly since its last request, if the cause is not
+ * known. It is reported even when the unit is up again. */
 static const char restarted_text[] = "it did not keep running: systemd had to start it again";
 
 /* What the unit waits for if no feature makes it wait; or NULL. */
@@ -107,8 +106,8 @@ static bool unit_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint) {
         return false;
 }
 
-/* Is it a successor that has yet to pass its healthy period, and gets no clients until then? One that
- * has been taken back has no assignment any more. */
+/* Is this a new copy that must pass its healthy period before it is announced, while the old copy still
+ * serves? Also checked without an assignment, because the move may have been undone. */
 static bool is_on_trial(const AgentUnit *unit, const StateRecord *state) {
         if (unit->is_announced || (agent_assignment(unit) && !unit->assignment.is_on_trial))
                 return false;
@@ -129,8 +128,8 @@ static const char *unit_why(const AgentUnit *unit) {
         return host_check_reason(unit->agent->host, unit->name);
 }
 
-/* Why the unit has ended or restarted since its last request, or NULL. A failed unit needs no such
- * reason if `why` has one. */
+/* Why the unit has failed or restarted since its last request, or NULL. A failure is not reported here
+ * if `unit->why` already explains it. */
 static const char *unit_fell(const AgentUnit *unit, const HostUnit *host_unit) {
         if (host_unit->n_auto_restarts != unit->n_auto_restarts)
                 return host_unit_failure(host_unit) ?: restarted_text;
@@ -165,7 +164,7 @@ static StateRecord unit_state(const AgentUnit *unit) {
                 state.fell = unit_fell(unit, host_unit);
                 state.is_stopped = host_unit->was_stopped && agent_unit_is_to_run(unit) &&
                                    agent_unit_is_done(unit);
-                /* Until its job has run, nobody can tell whether it is only restarted. */
+                /* Until systemd's job has run, this may be a restart, so report the request as open. */
                 if (state.is_stopped && host_unit->has_job)
                         state.generation = 0;
                 state.facts = host_unit_facts(host_unit);
@@ -194,7 +193,7 @@ static uint64_t digest_string(uint64_t digest, const char *string) {
         return text_digest(digest, string ? string : "", string ? strlen(string) + 1 : 1);
 }
 
-/* FNV-1a over the fields; never 0. The words of `fell` follow from the facts. */
+/* FNV-1a over the fields; never 0. The text of `fell` is left out: it follows from the facts. */
 static uint64_t state_digest(const StateRecord *state) {
         uint64_t digest = UINT64_C(0xcbf29ce484222325);
         UnitFacts facts = state->facts;
@@ -245,7 +244,7 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
         unit->origin = AGENT_ORIGIN_EARLIER_RUN;
         unit->done_generation = state->generation;
         unit->reached = state->state;
-        /* This run's host counts from 0. */
+        /* This run's host counts restarts from 0. UINT32_MAX differs, so `fell` stays reported. */
         unit->n_auto_restarts = state_has_restarts(state) ? UINT32_MAX : 0;
         host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
         if (state->is_stopped)
@@ -353,7 +352,7 @@ static bool report_has_only_facts(const AgentUnit *unit, const HostUnit *host_un
         return difference != 0 && difference >> DIGEST_FACTS_BITS == 0;
 }
 
-/* Has systemd stopped the unit since its last report? An apply that follows must know, to start it. */
+/* Has systemd stopped the unit since its last report? The next apply must know, to start it again. */
 static bool report_has_stop(const AgentUnit *unit, const HostUnit *host_unit) {
         StateRecord state;
 
@@ -377,8 +376,8 @@ static uint64_t unit_paced_us(const AgentUnit *unit, const HostUnit *host_unit) 
 }
 
 /* How long a report waits for the end of the step. systemd takes seconds for hundreds of starts, and
- * reports of their progress would slow it down. A first report never waits longer: a machine that the
- * unit moves to relies on it. */
+ * progress reports would slow it down, so the wait grows with their number. A first report gets no
+ * extra time: if the unit moves, its next machine relies on seeing that report. */
 static uint64_t unit_timeout_us(const AgentUnit *unit) {
         const uint64_t n_more = unit->agent->stats.n_busy / STATE_BUSY_UNITS;
 
@@ -399,11 +398,11 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
          * it is announced again. */
         if (unit->is_announced && !unit->op && unit_state(unit).endpoint == 0)
                 return 0;
-        /* The store is slow, and there is nothing to report yet. */
+        /* The unit's first content is still being fetched, so there is nothing to report yet. */
         if (agent_awaits_first_content(unit))
                 return loop_now_us(unit->agent->loop) + STATE_TIMEOUT_US;
-        /* A rollout waits for a pod, then for its containers: their old answers must be gone by
-         * then. */
+        /* Report at once that a container's request is open again: a rollout waits for a pod and then
+         * for its containers, and must not see their old results. */
         if (unit->generation > 0 && unit->generation == unit->assignment.generation &&
             quadlet_kind(unit->name) == QUADLET_CONTAINER && unit_state(unit).generation == 0)
                 return 0;
@@ -423,8 +422,8 @@ static size_t states_count_room(const Agent *agent) {
                               STATE_OPS_MAX);
 }
 
-/* Adds the marked units that are due to the transaction. Returns when the next of the others is
- * due. */
+/* Adds the marked units that are due to the transaction. Returns the earliest time at which one of the
+ * remaining units is due. */
 static uint64_t states_fill(Agent *agent) {
         uint64_t now_us = loop_now_us(agent->loop), next_us = UINT64_MAX;
         const size_t n_ops_max = states_count_room(agent);
@@ -489,7 +488,8 @@ static void flush_end(LoopTimer *grace) {
         agent->flushed(agent);
 }
 
-/* Files that arrive one by one would cause a report each. */
+/* When the pause in reporting ends. Reports pause after a slow write, and while unit files arrive one
+ * by one, which would otherwise cause a report each. */
 static uint64_t states_rest_until_us(const Agent *agent) {
         const AgentUnit *first = FOREACH_FIRST(list, AgentUnit, &agent->states_due, state_node);
         const uint64_t files_us = first && agent_reads_content_in_turns(agent)
@@ -500,8 +500,9 @@ static uint64_t states_rest_until_us(const Agent *agent) {
                    store_pace_until_us(&agent->store_pace, registry_store(agent->registry)));
 }
 
-/* The earliest time of the next report. If a unit has lost its assignment before its first report,
- * its successor takes the lack of a state for its end (agent/moves/wait.h): that ends a rest. */
+/* The earliest time of the next report. The pause is skipped if a unit lost its assignment before its
+ * first report: its next machine would take the missing state to mean that it has stopped
+ * (moves/wait.h). */
 static uint64_t states_due_us(Agent *agent) {
         const uint64_t rest_until_us = states_rest_until_us(agent);
 
@@ -548,7 +549,7 @@ static void on_states_written(RegistryWrite *write, int status, int64_t revision
         agent->pace.due_us = retry_us + STATE_INTERVAL_US;
         if (status == REGISTRY_E_CONFLICT)
                 registry_follow_refresh(&agent->follow);
-        /* A store that is too busy to answer does not get the list at once, too. */
+        /* The store may be overloaded, so wait before listing the states again. */
         if (status == REGISTRY_E_UNKNOWN) {
                 agent->repair.fn = on_repair;
                 timer_set_at(agent->loop, &agent->repair, retry_us);
@@ -589,7 +590,7 @@ void agent_write_states(Agent *agent) {
         if (loop_now_us(agent->loop) >= states_due_us(agent) || agent->is_closing)
                 next_us = states_send(agent);
 
-        /* A full transaction leaves units that may go with the next one. */
+        /* If the transaction was full, the remaining units are due as soon as the pace allows. */
         due_us = states_due_us(agent);
         if (next_us < due_us || next_us == UINT64_MAX)
                 next_us = due_us;

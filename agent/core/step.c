@@ -22,7 +22,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
 
-enum { STEP_REFUSED_US = 3 * US_PER_S /* for the leader to move a refused unit */ };
+enum { STEP_REFUSED_US = 3 * US_PER_S /* time for the leader to move a refused unit */ };
 
 /* The end of a step */
 
@@ -50,7 +50,7 @@ static void op_abandon(AgentOp *op) {
         op_end(op);
 }
 
-/* The unit was started again, successfully or not, so every restart requested before is done. */
+/* After a start, successful or not, marks all restarts requested before it as done. */
 static void op_set_restarted(const AgentOp *op) {
         if (agent_step_starts(op->step))
                 op->unit->may_run_old = false;
@@ -94,8 +94,8 @@ static void op_note_failure(AgentOp *op, const char *why) {
         if (op->step == AGENT_STEP_LOAD)
                 unit->reached = JOB_STATE_INACTIVE;
         op_note_start(op, false);
-        /* An Exclusive unit whose time ran out meanwhile: the guard refused it, and the request is
-         * carried out once it may run here again. */
+        /* An Exclusive unit was barred meanwhile, and the guard refused its start. Leave the request
+         * open, so that it is carried out once the unit may run here again. */
         if ((agent_step_starts(op->step) || op->reloads) && unit->bar != AGENT_BAR_NONE)
                 return;
         op_set_restarted(op);
@@ -123,9 +123,9 @@ static void op_fail(AgentOp *op, const char *why) {
         op_end(op);
 }
 
-/* The machine has a unit of its own of this name. The agent reports that, and the leader takes the unit
- * away. If it is still here after a while, because it is global or the leader is the 2.0.0
- * preview, the request fails. */
+/* Refuses the unit, usually because this machine has its own unit of this name. The agent reports that,
+ * and the leader moves the unit away. If it is still here after a while, because it is global or the
+ * leader is the 2.0.0 preview, the request fails. */
 static void op_refuse(AgentOp *op, const char *why) {
         AgentUnit *unit = op->unit;
         Agent *agent = unit->agent;
@@ -209,7 +209,7 @@ static void op_succeed(AgentOp *op) {
         op_note_start(op, false);
         if (agent_step_loads(op->step))
                 unit_end_lack(unit);
-        /* A service that ends just after its reload has failed, and is not simply started again. */
+        /* A reload completes the request: a service that ends right after it is not restarted. */
         if (!agent_features_ended(unit, op->step, AGENT_SUCCEEDED) &&
             (agent_step_starts(op->step) || (op->reloads && op->step == AGENT_STEP_REPLACE)))
                 agent_set_done(unit, op->generation, NULL);
@@ -237,8 +237,8 @@ void agent_op_on_host(HostRequest *request, int status, const char *why) {
                 break;
         case -ECANCELED:
         case -ENOTCONN:
-                /* The next decision sees the outcome. If the connection to systemd is lost, it
-                 * waits until that is back. */
+                /* The next decision finds out what became of the step. If the connection to systemd is
+                 * lost, that decision waits until it is back. */
                 op_note_start(op, true);
                 op_abandon(op);
                 break;
@@ -251,7 +251,7 @@ void agent_op_on_host(HostRequest *request, int status, const char *why) {
                 op_refuse(op, why);
                 break;
         case HOST_E_LACK:
-                /* A start can lack the reload that an interrupted load left undone. */
+                /* A start may lack resources for a daemon-reload that an interrupted load skipped. */
                 if (agent_step_loads(op->step) || op->step == AGENT_STEP_START ||
                     op->step == AGENT_STEP_PREPARE)
                         op_lack(op, why);
@@ -273,14 +273,14 @@ static bool op_is_current(const AgentOp *op) {
                op->unit->bar == AGENT_BAR_NONE;
 }
 
-/* Has the service reload its files, if it is up. Returns as op_compare(). */
+/* Decides whether the service must reload its files, and sets op->reloads. Returns as op_compare(). */
 static int op_choose_reload(AgentOp *op, const UnitFile *file) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         AgentUnit *unit = op->unit;
         const HostUnit *host_unit = agent_host_unit(unit);
 
         if (op->step == AGENT_STEP_INSTALL && !active_state_is_up(host_unit->active))
-                /* One that is starting may have read the old files. */
+                /* A service that is starting may have read the old files: try again later. */
                 return agent_progress(host_unit->active) > 0 && !host_unit_is_restarting(host_unit)
                                ? -EBUSY
                                : 0;
@@ -297,8 +297,8 @@ static int op_choose_reload(AgentOp *op, const UnitFile *file) {
         return 0;
 }
 
-/* How does the unit that runs here take over this content? Returns 0, -EAGAIN if it cannot without a
- * restart, or another negative errno to try again later. */
+/* Decides how the running unit gets the new content. Returns 0, -EAGAIN if that needs a restart, or
+ * another negative errno to try again later. */
 static int op_compare(AgentOp *op) {
         _cleanup_(unit_file_freep) UnitFile *old_file = NULL, *new_file = NULL;
         AgentUnit *unit = op->unit;
@@ -406,13 +406,13 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
         case AGENT_STEP_START:
         case AGENT_STEP_RESTART:
                 unit->reached = op->desired;
-                /* A restart takes along the units that need this one, even if this one is down. */
+                /* Even if this unit is down, use a restart: it also restarts the units that need it. */
                 if (op->step == AGENT_STEP_RESTART ||
                     (unit->is_restarted_here && op->restart > unit->restarted))
                         return host_unit_restart(host, &op->request, unit->name, agent_op_on_host);
                 return host_unit_start(host, &op->request, unit->name, agent_op_on_host);
         case AGENT_STEP_STOP:
-                /* The start that its assignment keeps is undone, and must be carried out again. */
+                /* This stop undoes the start that counted as done, so the start must be repeated. */
                 if (unit->is_kept) {
                         unit->is_kept = false;
                         unit->done_generation = 0;
@@ -472,10 +472,10 @@ void agent_give_up_start(AgentUnit *unit) {
 void agent_reconsider_op(AgentUnit *unit) {
         AgentOp *op = unit->op;
 
-        /* A pull or a reload may take long, and nothing else happens to the unit meanwhile. */
+        /* Cancel an outdated pull or reload: it may take long, and blocks all other steps. */
         if (op && (op->step == AGENT_STEP_PREPARE || op->reloads) && !op_is_current(op))
                 host_cancel(&op->request);
-        /* The load may never end, and the unit's next machine waits for our lock. */
+        /* On an unhealthy host the load may never end, while the next machine waits for our lock. */
         if (op && op->step == AGENT_STEP_LOAD && !agent_assignment(unit) &&
             host_health(unit->agent->host) != HOST_HEALTHY)
                 host_cancel(&op->request);
@@ -485,7 +485,7 @@ void agent_reconsider_op(AgentUnit *unit) {
          * restart is not cancelled for the next one, because systemd would merge the two. */
         if (!op || !agent_step_starts(op->step))
                 return;
-        /* Content alone waits for the end of the start, unless nobody waits for its outcome. */
+        /* If only the content has changed, let the start of a launched unit finish; cancel others. */
         if (agent_assignment(unit) && unit->assignment.keeps > 0 &&
             agent_request(&unit->assignment) == op->asked) {
                 if (unit->assignment.desired != JOB_STATE_LAUNCHED)

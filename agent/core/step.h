@@ -11,26 +11,26 @@ struct AgentOp {
         AgentUnit *unit; /* back pointer */
         HostRequest request;
         AgentStep step;
-        bool reloads;        /* a REPLACE or INSTALL that has the service reload its files */
+        bool reloads;        /* a REPLACE or INSTALL that makes the service reload its files */
         int status;          /* of the request or the fetch, once that has ended */
         uint64_t generation; /* of the assignment that asked for it; 0 = none */
         uint64_t asked;      /* agent_request() of that assignment */
-        uint64_t restart;    /* of that assignment */
-        JobState desired;    /* of that assignment */
+        uint64_t restart;    /* ScheduleRecord.restart of that assignment */
+        JobState desired;    /* desired state in that assignment */
 
-        /* What it loads, as far as that has been fetched (content.c) */
+        /* The content to load, as far as it has been fetched (content.c) */
         struct AgentFile *file; /* content being fetched, or NULL */
         ListNode file_node;     /* AgentFile.waiters */
         char *text;             /* owned: the unit file, once it is there */
         size_t n_bytes;         /* of the text */
-        size_t n_attached;      /* attached files that the host has */
-        SecretUses secrets;     /* of the unit file */
-        size_t i_secret;        /* the use that is being fetched */
+        size_t n_attached;      /* number of attached files already handed to the host */
+        SecretUses secrets;     /* the secrets that the unit file uses */
+        size_t i_secret;        /* index in `secrets` of the one being fetched */
         CipherCall *decryption; /* owned, or NULL */
-        Buf sources;    /* of a Quadlet unit that is being prepared, as host_prepare() takes them */
-        StrList named;  /* the files that they name */
-        size_t n_named; /* of these, how many are among the sources */
-        bool reads_template; /* the cluster lacks the next one, so its template is being read */
+        Buf sources;            /* Quadlet files fetched so far, in the format of host_prepare() */
+        StrList named;          /* the files that `sources` refer to */
+        size_t n_named;         /* how many of `named` are already in `sources` */
+        bool reads_template;    /* the cluster lacks the next of `named`: its template is read */
 };
 
 /* Decide on every marked unit and begin its next step (work.c). */
@@ -39,8 +39,8 @@ void agent_work(Agent *agent);
 /* Begin a step, for a unit that has none in progress. Its end marks the unit for work. */
 void agent_begin(AgentUnit *unit, AgentStep step);
 
-/* What the step loads has been fetched: op->text is set and the status 0; or it is HOST_E_LOAD or
- * HOST_E_LACK with the reason, or a negative errno. */
+/* Continue the step after the fetch of its content. `status` is 0, and op->text is set; or HOST_E_LOAD
+ * or HOST_E_LACK, with the reason in `why`; or a negative errno. */
 void agent_op_on_content(AgentOp *op, int status, const char *why);
 
 /* The callback of op->request. */
@@ -67,8 +67,8 @@ int agent_content_read(Agent *agent, RegistryRead *read, RecordKind kind, const 
  * template is Exclusive. */
 int agent_content_adapt_template(AgentOp *op);
 
-/* Is content being read, and one file at a time because the store is slow or the cluster large? */
+/* Are files being fetched one at a time, because the store is slow or the cluster is large? */
 bool agent_reads_content_in_turns(const Agent *agent);
 
-/* Is the unit neither on the host nor reported, and waits for the store to send content? */
+/* Is the unit waiting for its content from the store, and neither on the host nor reported yet? */
 bool agent_awaits_first_content(const AgentUnit *unit);

@@ -207,7 +207,7 @@ void agent_begin_swap(const AgentUnit *unit, RegistryWrite *write, RecordKind ki
 
 /* The features (feature.h) */
 
-/* The size of a type is a multiple of its alignment, so state is laid out by falling alignment. */
+/* A type's size is a multiple of its alignment, so the size gives a safe alignment (8 at most). */
 static size_t alignment_of(size_t n_bytes) {
         return n_bytes % 8 == 0 ? 8 : n_bytes & -n_bytes;
 }

@@ -32,12 +32,12 @@ typedef enum AgentAssignmentState {
         AGENT_ASSIGNMENT_BAD, /* its assignment cannot be read: leave the unit alone */
 } AgentAssignmentState;
 
-/* The progress of a move: the unit comes here from other machines, or goes to them because it has no
- * assignment here any more. */
+/* The progress of a move. Either the unit comes here from other machines, or it goes to another machine
+ * because it has no assignment here any more. */
 typedef enum AgentMove {
-        AGENT_MOVE_OPEN,  /* they may still have it, or do not run it yet */
-        AGENT_MOVE_OVER,  /* they have released it, or no longer need our copy */
-        AGENT_MOVE_STUCK, /* its successor has failed: our copy keeps running */
+        AGENT_MOVE_OPEN,  /* the old machine may have it, or the new one does not run it yet */
+        AGENT_MOVE_OVER,  /* the old machine has released it, or our copy is no longer needed */
+        AGENT_MOVE_STUCK, /* it has failed on the new machine, so our copy keeps running */
 } AgentMove;
 
 /* What remains to be done with a unit that is barred from this machine, such as an Exclusive one
@@ -59,14 +59,14 @@ typedef enum AgentJobKind {
 typedef enum AgentFailure {
         AGENT_FAILURE_REQUEST, /* the request as a whole; also if nothing has failed */
         AGENT_FAILURE_LACK,    /* the machine lacks a resource; the load is retried */
-        AGENT_FAILURE_CONTENT, /* only the new content, of an assignment that `is_kept` */
+        AGENT_FAILURE_CONTENT, /* only installing the new content failed (see `is_kept`) */
 } AgentFailure;
 
-/* What this run of the daemon began a unit with, besides the store's schedule. It cannot be both: the
- * schedule on disk is used only if there was no earlier run on a lease since the boot. */
+/* Where the daemon's first knowledge of a unit came from, besides the store's schedule. Only one can
+ * apply: the schedule on disk is used only if no earlier run had a lease since the boot. */
 typedef enum AgentOrigin {
         AGENT_ORIGIN_NONE,
-        /* done_generation, reached and why are an earlier run's; until the first decision */
+        /* Set until the first decision: done_generation, reached and why are from an earlier run. */
         AGENT_ORIGIN_EARLIER_RUN,
         AGENT_ORIGIN_DISK, /* it was brought up from the schedule on disk */
 } AgentOrigin;
@@ -75,7 +75,7 @@ typedef enum AgentOrigin {
 typedef enum AgentReport {
         AGENT_REPORT_IDLE,
         AGENT_REPORT_SENT,  /* in Agent.states_sent */
-        AGENT_REPORT_STALE, /* ...and the unit has changed since */
+        AGENT_REPORT_STALE, /* being written, and the unit has changed since */
 } AgentReport;
 
 /* A unit that is scheduled here, present on the host, or has a state in the store. The state of the
@@ -86,9 +86,9 @@ struct AgentUnit {
         char *name;
 
         /* What the schedule asks for */
-        ScheduleRecord assignment;   /* all zero if it has none; the last readable one */
-        int64_t assignment_revision; /* of that record */
-        int64_t put_revision;        /* of its last write, even if it has been deleted since */
+        ScheduleRecord assignment;   /* the last readable assignment; all zero if there is none */
+        int64_t assignment_revision; /* revision of that record */
+        int64_t put_revision;        /* revision of its last write, kept after it is deleted */
 
         /* What the steps have achieved (work.c, step.c) */
         ListNode work_node;       /* Agent.to_work */
@@ -104,17 +104,17 @@ struct AgentUnit {
         uint64_t digest;          /* of the state in the store */
         uint64_t sent_digest;     /* of the state being written */
         uint64_t state_since_us;  /* when a change was first noticed; 0 = none pending */
-        uint64_t sent_since_us;   /* the same for the report in flight */
+        uint64_t sent_since_us;   /* state_since_us of the report in flight */
         uint64_t generation;      /* of the state in the store */
         uint64_t sent_generation; /* of the state being written */
-        Pace pace;                /* of unsolicited reports */
+        Pace pace;                /* limits the reports of changes that no request caused */
         int64_t state_revision;   /* of the state record in the store; 0 = none */
         int64_t state_lease;      /* lease of the state record */
 
         /* Small members, packed: a machine may have thousands of units. */
-        uint32_t n_retries;       /* consecutive ones, for the back-off */
+        uint32_t n_retries;       /* consecutive retries, for the back-off */
         uint32_t n_auto_restarts; /* HostUnit.n_auto_restarts at the last step */
-        uint32_t falls_before;    /* the same when seems_healthy was set */
+        uint32_t falls_before;    /* HostUnit.n_auto_restarts when seems_healthy was set */
         uint32_t reloaded_from;   /* a global unit: agent_hash_mark() of its file before a reload */
         unsigned reached : 2;     /* the JobState that our steps brought it to */
         AgentStep last_step : 5;  /* to back off when a step changes nothing */
@@ -126,15 +126,15 @@ struct AgentUnit {
         AgentFailure failure : 2;
         AgentOrigin origin : 2;
 
-        /* About the assignment. These are independent: an update may be prepared, then found to need
-         * a restart, and then stop the unit. */
-        bool is_listed : 1;     /* the current listing contains it */
-        bool is_kept : 1;       /* it only changes content, and the request before it is done */
-        bool is_unsteady : 1;   /* the unit kept ending when it came, so a reload is not enough */
-        bool is_prepared : 1;   /* AGENT_STEP_PREPARE has succeeded for its generation */
-        bool is_unprepared : 1; /* that step has failed, and `why` is its reason */
-        bool must_restart : 1;  /* its content needs a restart: a reload is not enough */
-        bool was_stopped : 1;   /* the unit was stopped for its generation */
+        /* About the assignment. Several can be true at once: an update may be prepared, then found to
+         * need a restart, and then stop the unit. */
+        bool is_listed : 1;         /* the current listing contains it */
+        bool is_kept : 1;           /* it only changes content, and the request before it is done */
+        bool is_unsteady : 1;       /* the unit was crash-looping before: restart, do not reload */
+        bool is_prepared : 1;       /* AGENT_STEP_PREPARE has succeeded for its generation */
+        bool is_unprepared : 1;     /* AGENT_STEP_PREPARE has failed, and `why` has the reason */
+        bool must_restart : 1;      /* its content needs a restart: a reload is not enough */
+        bool was_stopped : 1;       /* the unit was stopped for its generation */
         bool is_restarted_here : 1; /* its restart was requested while it was down on this machine */
 
         /* About the unit on the host */
@@ -142,27 +142,27 @@ struct AgentUnit {
         bool seems_healthy : 1; /* it is up although its start failed; checked again soon */
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
         bool may_start : 1;     /* we gave up waiting for a start that may still happen */
-        bool may_run_old : 1;   /* a connection may have started it just before its file changed */
+        bool may_run_old : 1;   /* a socket may have started it just before its file changed */
 
         /* About its endpoint */
-        bool is_announced : 1;   /* the store may have it */
-        bool sent_announced : 1; /* the report in flight writes it */
+        bool is_announced : 1;   /* the store may have the endpoint */
+        bool sent_announced : 1; /* the report in flight writes the endpoint */
 };
 
-/* What this machine does with its units. */
+/* Whether this machine stays in the cluster, or how far it has got with leaving. */
 typedef enum AgentStay {
         AGENT_STAYS,
-        AGENT_HANDS_OVER, /* each unit is stopped once its successor runs */
+        AGENT_HANDS_OVER, /* each unit is stopped once it runs on another machine */
         AGENT_EMPTIES,    /* every unit is stopped */
 } AgentStay;
 
 /* Where each feature's state lies, in bytes from the start of an AgentUnit or the Agent. */
 typedef struct AgentLayout {
         uint16_t offsets[AGENT_FEATURES_MAX];
-        uint16_t n_bytes; /* of the object and all that state */
+        uint16_t n_bytes; /* total size, including the state of all features */
 } AgentLayout;
 
-/* The state of the features follows it in the same allocation. */
+/* The agent. The state of the features follows it in the same allocation. */
 struct Agent {
         Registry *registry;                  /* borrowed */
         Host *host;                          /* borrowed */
@@ -185,21 +185,21 @@ struct Agent {
         Refusals refused;                         /* units that this machine cannot run */
         void (*on_refused)(void *userdata);       /* or NULL */
         void (*on_units_changed)(void *userdata); /* or NULL */
-        void *userdata;                           /* of both */
+        void *userdata;                           /* for both callbacks */
 
         /* The schedule, and membership */
         RegistryFollow follow;
-        int64_t first_revision;   /* of the first complete list of the schedule */
-        int64_t view_revision;    /* of the last one */
-        int64_t member_revision;  /* at which the machine became a member */
+        int64_t first_revision;   /* revision of the first complete list of the schedule */
+        int64_t view_revision;    /* revision of the last complete list */
+        int64_t member_revision;  /* revision at which the machine became a member */
         int64_t lease;            /* 0 = none */
-        int64_t earlier_lease;    /* of an earlier run since boot; 0 = none */
+        int64_t earlier_lease;    /* lease of an earlier run since boot; 0 = none */
         uint64_t member_since_us; /* since when we are a member on this lease */
         bool was_synced;          /* the schedule was complete at least once */
         bool was_member;          /* there was a lease at least once, so the machine ID is ours */
-        /* Set while the schedule on disk stands in for the store: looks up a FILE, BLOB,
-         * UNIT or SECRET ("NAME/VERSION"). The record borrows, until the loop turns. Returns 0, or
-         * -ENOENT if it does not have that. */
+        /* Set while the schedule on disk replaces the store. Looks up a FILE, BLOB, UNIT or SECRET
+         * ("NAME/VERSION"). The record's strings are valid until control returns to the loop. Returns
+         * 0, or -ENOENT if the file lacks the entry. */
         int (*recall)(const Agent *agent, RecordKind kind, const char *key, Record *ret_record);
 
         /* Reports (state.c) */
@@ -210,11 +210,11 @@ struct Agent {
         OwnWrites own;         /* our state writes, to notice changes made by others */
         LoopTimer repair;      /* when set, the states are listed again on expiry */
         LoopTimer state_timer; /* when set, reports wait for it */
-        StorePace store_pace;  /* of reports, by how long they take... */
-        Pace pace;             /* ...and by their interval */
-        bool is_rest_checked;  /* no marked unit ends the rest, and none was marked since */
-        bool is_report_full;   /* the last one had no room for another state */
-        LoopTimer grace;       /* bounds the last report */
+        StorePace store_pace;  /* delays reports after the store was slow to answer */
+        Pace pace;             /* limits the rate of reports */
+        bool is_rest_checked;  /* cache of states_due_us(): no marked unit ends the pause early */
+        bool is_report_full;   /* the last report had no room for another state */
+        LoopTimer grace;       /* limits how long closing waits for the last report */
         void (*flushed)(Agent *agent);
 
         /* Leaving the cluster, and closing */
@@ -245,7 +245,7 @@ void agent_mark_work(AgentUnit *unit);
 /* Include the unit's state in the next report if it differs from the store. */
 void agent_mark_state(AgentUnit *unit);
 
-/* Do both, for one unit or for all. */
+/* agent_mark_work() and agent_mark_state(), for one unit or for all. */
 void agent_mark(AgentUnit *unit);
 void agent_mark_all(Agent *agent);
 
@@ -255,7 +255,7 @@ void agent_retry_later(AgentUnit *unit);
 /* Set the timer for the next try of a read or write that has failed. */
 void agent_retry_request(const Agent *agent, LoopTimer *timer);
 
-/* For a timer that only makes the loop turn, so that the hooks run. */
+/* A timer callback that does nothing: the timer only wakes the loop, so that the hooks run. */
 void agent_wake(LoopTimer *timer);
 
 /* The request of this generation has ended. `why` says why it failed (it may be unit->why), or is
@@ -289,7 +289,7 @@ bool agent_unit_has_type(const AgentUnit *unit, const char *type);
 const HostUnit *agent_host_unit(const AgentUnit *unit);
 int agent_unit_read(const AgentUnit *unit, UnitFile **ret_file);
 
-/* A number that stands for a hash where a rare confusion does little harm. Never 0. */
+/* A 32-bit digest of a content hash, for uses where a rare collision does little harm. Never 0. */
 uint32_t agent_hash_mark(const char *hash);
 
 /* Its ActiveState, or "" if that is unknown. */

@@ -24,7 +24,7 @@
 #include "lib/host/host.h"
 #include "lib/unit/quadlet.h"
 
-enum { WORK_RECOVERED_US = 2 * US_PER_S /* a unit that runs for this long keeps running */ };
+enum { WORK_RECOVERED_US = 2 * US_PER_S /* a unit that stays up this long has recovered */ };
 
 /* After a successful step, the host may still show the unit's old state: back off, and give it time
  * to catch up. */
@@ -72,14 +72,14 @@ static void unit_recover(AgentUnit *unit, const HostUnit *host_unit) {
 static void unit_adopt(AgentUnit *unit) {
         FOREACH_FEATURE (feature, unit->agent, adopt)
                 (*feature)->adopt(unit);
-        /* The earlier run may have refused it, and no leader learned of that. This run's record of the
-         * machine does not say so until it has refused the unit itself. */
+        /* The earlier run may have refused the unit without the leader noticing. Repeat the request, so
+         * that this run refuses it too and puts that into the machine's record. */
         if (unit->why && !agent_host_unit(unit))
                 unit->done_generation = 0;
         unit->origin = AGENT_ORIGIN_NONE;
 }
 
-/* While the unit lacks a resource, its request counts as done whatever it was before. */
+/* Updates `is_kept`, except while a resource is lacking: done_generation is misleading then. */
 static void unit_check_kept(AgentUnit *unit) {
         if (unit->failure != AGENT_FAILURE_LACK)
                 unit->is_kept = unit->assignment.keeps > 0 &&
@@ -121,7 +121,7 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
         return may_start || !agent_step_brings_up(step) ? step : AGENT_STEP_NONE;
 }
 
-/* New content does not make up for a start that has failed. */
+/* Completes the request. If it only changed content, an earlier failed start stays reported. */
 static void unit_finish(AgentUnit *unit) {
         const bool stays_failed = unit->is_kept && unit->why &&
                                   unit->failure != AGENT_FAILURE_CONTENT &&
@@ -134,7 +134,7 @@ static void unit_finish(AgentUnit *unit) {
 }
 
 static void unit_take_step(AgentUnit *unit, const HostUnit *host_unit, AgentStep step) {
-        /* Restoring the file is no request. */
+        /* A repair of the file is not a request, so it does not reset the count of restarts. */
         if (step != AGENT_STEP_REPAIR)
                 unit->n_auto_restarts = host_unit ? host_unit->n_auto_restarts : 0;
         if (step == AGENT_STEP_FORGET)
