@@ -12,7 +12,7 @@ enum {
         CHECK_WAIT_AGAIN_US = 10 * US_PER_S,
 };
 
-/* A unit that runs, and whose check has no result. */
+/* A unit that runs, and whose health check has no result yet. */
 typedef struct CheckWait {
         AgentUnit *unit; /* back pointer */
         LoopTimer timer;
@@ -54,7 +54,7 @@ static void check_wait_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) 
         }
 }
 
-/* Nothing waits for the result of a unit that has been confirmed. */
+/* Report the wait only while the unit is starting or in its healthy period. */
 static void check_wait_report(const AgentUnit *unit, StateRecord *state) {
         if (wait_of(unit) && wait_of(unit)->generation == unit->assignment.generation &&
             !state->waits && (state->is_provisional || !active_state_is_up(state->active)))

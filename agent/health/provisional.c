@@ -21,12 +21,12 @@ enum {
 typedef struct AgentPeriod {
         AgentUnit *unit; /* back pointer */
         LoopTimer timer;
-        uint64_t wait_us; /* for the answer to the ping; 0 = there was none yet */
+        uint64_t wait_us; /* delay between polls for the ping's answer; 0 = no ping sent yet */
 } AgentPeriod;
 
 typedef struct UnitPeriod {
         AgentPeriod *period; /* owned: the healthy period, while it runs; or NULL */
-        bool owes_period;    /* the unit has yet to be up for that long */
+        bool owes_period;    /* the unit has yet to be up for ScheduleRecord.healthy_ms */
 } UnitPeriod;
 
 DEFINE_UNIT_STATE(state_of, UnitPeriod, provisional_feature)
@@ -47,7 +47,7 @@ static void period_free(AgentUnit *unit) {
         free(TAKE(state_of(unit)->period));
 }
 
-/* Somebody waits for this report, so the unit's pace does not apply. */
+/* Ends the healthy period. A client waits for this report, so it skips the unit's rate limit. */
 static void unit_confirm(AgentUnit *unit) {
         period_free(unit);
         state_of(unit)->owes_period = false;
@@ -62,7 +62,7 @@ static bool awaits_check(const AgentUnit *unit) {
                host_unit->check != HOST_CHECK_PASSING;
 }
 
-/* A host that is ready again after a lost connection has read all states again. */
+/* The period is over: ping systemd, then poll. (After a reconnect the host has reread all states.) */
 static void on_timer(LoopTimer *timer) {
         AgentPeriod *period = container_of(timer, AgentPeriod, timer);
         Agent *agent = period->unit->agent;
@@ -80,8 +80,8 @@ static void on_timer(LoopTimer *timer) {
         timer_set_in(agent->loop, timer, period->wait_us);
 }
 
-/* Notes whether the program keeps failing. Such a program is up now and then, but must be restarted: it
- * would end during a reload, which would then restore the files that make it fail. */
+/* Sets `is_unsteady` if the program keeps failing. It is up now and then, but needs a restart: if it
+ * ended during a reload, the reload would be undone, restoring the files that make it fail. */
 static void provisional_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
@@ -90,7 +90,7 @@ static void provisional_on_assignment(AgentUnit *unit, const ScheduleRecord *for
                             (unit->why || state_of(unit)->owes_period);
 }
 
-/* If the unit is not up, the time so far does not count. */
+/* If the unit goes down, its healthy period starts over. */
 static void provisional_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         (void)host_unit;
         if (state_of(unit)->period && !is_up(unit))

@@ -15,18 +15,19 @@
 #include "agent/feature-table.h"
 #include "lib/host/host.h"
 
-/* The health is as of the last check. If the ping is younger than this, systemd has answered since. */
+/* host_health() is as of the last check. If the pending ping is younger than this, systemd has answered
+ * an earlier one since then, and does not count as silent. */
 enum { SILENCE_MIN_US = 500 * US_PER_MS };
 
 /* Has systemd shown a sign of life for the unit's request? */
 typedef enum __attribute__((packed))
 Proof { PROOF_NONE,
         PROOF_AWAITED, /* the request seems fulfilled, and systemd was pinged */
-        PROOF_GIVEN,   /* systemd has answered since the request, and since the last decision */
+        PROOF_GIVEN,   /* systemd has answered since both the request and the last decision */
 } Proof;
 
 typedef struct Silence {
-        bool awaits_answer; /* some unit does */
+        bool awaits_answer; /* some unit is in PROOF_AWAITED */
         bool is_stale;      /* systemd is silent, and the states say so */
 } Silence;
 

@@ -9,7 +9,7 @@
 
 enum { WITHHELD_US = US_PER_S /* between checks whether a withheld start may begin */ };
 
-/* The unit is down, and no start is on its way. An Exclusive unit is excepted: its lock is kept until
+/* Is the unit down, with no start pending? Never true for an Exclusive unit: its lock is kept until
  * systemd has unloaded it. */
 static bool is_at_rest(const AgentUnit *unit) {
         return !agent_unit_is_running(unit) && !unit->may_start && !agent_has_lock(unit) &&
@@ -42,8 +42,8 @@ Refusals agent_list_unstarted(const Agent *agent) {
         return units;
 }
 
-/* Is only the file of the unit left, which this unhealthy machine may be unable to unload? Then it
- * reports no state, because its next machine would wait for that to disappear. */
+/* Is the unit unassigned and down, on an unhealthy machine that may be unable to unload it? Then no
+ * state is reported, because the unit's next machine would wait for that state to disappear. */
 static bool is_left_behind(const AgentUnit *unit) {
         return host_health(unit->agent->host) != HOST_HEALTHY &&
                unit->assignment_state == AGENT_ASSIGNMENT_NONE && agent_host_unit(unit) &&
@@ -56,7 +56,7 @@ static void unstarted_on_assignment(AgentUnit *unit, const ScheduleRecord *forme
                 agent_mark_state(unit);
 }
 
-/* No start is sent while systemd is silent: it cannot be taken back, and would keep the unit here. */
+/* Send no start while systemd is silent: it could not be cancelled, so the unit could not move. */
 static AgentStep unstarted_filter(AgentUnit *unit, AgentStep step) {
         const Host *host = unit->agent->host;
 
