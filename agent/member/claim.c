@@ -53,7 +53,7 @@ static void on_lease_queried(StoreRequest *request, int status, const StoreReply
 static void on_deadline(LoopTimer *timer) {
         Claim *claim = container_of(timer, Claim, deadline);
 
-        /* The request has not been sent yet, so nobody can have reacted: wait again. */
+        /* A request is still pending, so the time for a reaction has not begun: wait again. */
         if (registry_write_is_pending(&claim->write) || store_request_is_pending(&claim->query)) {
                 claim_wait(claim);
                 return;
@@ -77,7 +77,7 @@ static void on_moved(RegistryWrite *write, int status, int64_t revision) {
                 return;
         }
 
-        /* The owner reads the record again to learn whether it was moved, and by whom. */
+        /* The move failed, or its outcome is unknown. `changed` reads the record again to find out. */
         timer_clear(&claim->deadline);
         claim->state = CLAIM_NONE;
         claim->changed(claim);

@@ -16,9 +16,9 @@
 typedef enum ClaimState {
         CLAIM_NONE,     /* no dispute about the ID */
         CLAIM_ASKING,   /* the record was moved, or is being moved */
-        CLAIM_QUERYING, /* no reaction: asking how long the other lease may last */
-        CLAIM_GRANTED,  /* no reaction: the ID belongs to this machine */
-        CLAIM_REFUSED,  /* a reaction: another machine has the ID */
+        CLAIM_QUERYING, /* nobody moved it back: asking how long the other lease may last */
+        CLAIM_GRANTED,  /* nobody moved it back: the ID belongs to this machine */
+        CLAIM_REFUSED,  /* it was moved back: another machine has the ID */
 } ClaimState;
 
 typedef struct Claim Claim;
@@ -26,10 +26,10 @@ typedef struct Claim Claim;
 /* A claim; embed it, and zero it before claim_init(). Members are read-only for the owner. */
 struct Claim {
         Registry *registry;  /* borrowed */
-        const char *machine; /* borrowed: its ID */
+        const char *machine; /* borrowed: the machine ID */
         void (*changed)(Claim *claim);
         RegistryWrite write;
-        StoreRequest query; /* of the other lease */
+        StoreRequest query; /* asks how much time `other_lease` has left */
         LoopTimer deadline;
         ClaimState state;
         int64_t other_lease;    /* lease that the record was found on */
@@ -54,14 +54,14 @@ int claim_ask(Claim *claim, const MachineRecord *record, int64_t revision, int64
  * or on another one. */
 void claim_on_record(Claim *claim, int64_t revision, bool is_own_lease);
 
-/* This machine is a member, and someone moved its record to `lease`. Was that the machine that did
- * not react in time, so that this one must give way? If so, the state becomes CLAIM_REFUSED. */
+/* Call when this machine is a member and someone moved its record to `lease`. Returns whether that was
+ * the late reaction of the ID's previous owner. If so, the state becomes CLAIM_REFUSED. */
 bool claim_must_yield(Claim *claim, int64_t lease);
 
 /* This machine is no longer a member: a granted claim ends. */
 void claim_lapse(Claim *claim);
 
-/* Give way to the machine that has the record. */
+/* Leave the ID to the other machine: the state becomes CLAIM_REFUSED. */
 void claim_give_way(Claim *claim);
 
 /* Cancel everything in progress; no callback runs afterwards. The memory must stay valid until the

@@ -20,7 +20,7 @@
 
 enum {
         IDENTITY_CHANGE_RETRY_US = US_PER_S,
-        IDENTITY_CHANGE_LOCKS = 32, /* per transaction: four operations each, of at most 128 */
+        IDENTITY_CHANGE_LOCKS = 32, /* locks per transaction: 4 operations each, of 128 allowed */
 };
 
 static Loop *loop_of(const IdentityChange *change) {
@@ -49,7 +49,7 @@ static void on_retry(LoopTimer *timer) {
 
 static void take_locks(IdentityChange *change);
 
-/* After a conflict, everything is read again. */
+/* After a conflict or another failure, the retry reads everything again. */
 static void on_taken(RegistryWrite *write, int status, int64_t revision) {
         IdentityChange *change = container_of(write, IdentityChange, write);
 

@@ -25,7 +25,7 @@ struct IdentityChange {
         void (*changed)(IdentityChange *change);
         EarlierRun run;
         uint64_t guarded_until_us;
-        int64_t old_revision; /* of the old ID's record, which is on the old lease */
+        int64_t old_revision; /* revision of the old ID's record, which is on the old lease */
         int64_t revision;     /* of the last write that moved locks; 0 = none */
         RegistryRead read;
         RegistryWrite write;

@@ -20,7 +20,7 @@
 
 enum { TEXT_BYTES = 1024 /* a lease ID, a machine ID, and a prefix of at most 256 bytes */ };
 
-/* fleetd 2.0.0 takes it for a missing file. */
+/* Replaces the lease in the file. fleetd 2.0.0 cannot parse it, and acts as if there were no file. */
 static const char set_back_note[] = "set back\n";
 
 /* Removes the first line from the text and returns it. */

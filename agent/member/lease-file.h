@@ -22,7 +22,7 @@ typedef struct EarlierRun {
  * keys) are the identity of this run. */
 EarlierRun lease_file_read(const char *path, const char *machine, const char *prefix);
 
-/* Replace the lease in the file by a note for `was_set_back`. If that fails, the file is removed. */
+/* Replace the file by a note that sets `was_set_back` in the next run. On failure, remove it. */
 void lease_file_note_set_back(const char *path);
 
 /* Write the file atomically. Returns 0 or a negative errno. */

@@ -23,9 +23,9 @@ static bool is_still_member(const MembershipSituation *situation) {
         return situation->is_valid && situation->claim != CLAIM_REFUSED;
 }
 
-/* Does the new lease end sooner than we have said that the old one will? That happens if the TTL
- * was reduced. The guard of Exclusive units relies on what we said, even if this daemon dies, so the
- * record stays on the old lease until a renewal of the new one lasts as long. */
+/* Could the new lease expire before the time that we gave on_kept() for the old one? That happens if
+ * the TTL was reduced. The guard of Exclusive units relies on that time, even if this daemon dies, so
+ * the record stays on the old lease until a renewal makes the new one last as long. */
 static bool is_too_early(const MembershipSituation *situation) {
         return is_member(situation) && situation->place == MEMBERSHIP_PLACE_LAST &&
                situation->is_shorter;

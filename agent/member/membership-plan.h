@@ -10,7 +10,7 @@
 typedef enum MembershipState {
         MEMBERSHIP_OUT,
         MEMBERSHIP_MEMBER, /* registered on the lease that we hold */
-        MEMBERSHIP_MOVING, /* registered on a lease that another one is to replace */
+        MEMBERSHIP_MOVING, /* registered on a lease that is being replaced */
         MEMBERSHIP_STOPPED,
 } MembershipState;
 
@@ -38,10 +38,10 @@ typedef struct MembershipSituation {
         MembershipState state;
         MembershipPlace place;
         ClaimState claim;
-        bool has_lease;   /* we hold one that the store has confirmed */
-        bool is_replaced; /* it differs from the one we were last registered on... */
-        bool is_shorter;  /* ...and may expire before the time that we promised for that one */
-        bool is_valid;    /* that time has not come */
+        bool has_lease;   /* we hold a lease that the store has confirmed */
+        bool is_replaced; /* that lease is not the one we were last registered on */
+        bool is_shorter;  /* that lease may expire before the time last given to on_kept() */
+        bool is_valid;    /* the time last given to on_kept() has not passed */
         bool is_known;    /* the records have been read and are up to date */
         bool is_stored;   /* the record in the store has the content that it should have */
         bool must_wait;   /* the store is closed, or an answer or a timer is outstanding */

@@ -12,15 +12,15 @@
 #include "lib/registry/write.h"
 
 enum {
-        /* Each change of the TTL creates another lease, and the record follows later. */
+        /* Leases to remember: each TTL change creates a lease, and the record moves to it later. */
         MEMBERSHIP_LEASES = 4,
 };
 
 /* What we know of the records that concern us: ours, and those about the store itself. */
 typedef enum MembershipView {
         MEMBERSHIP_VIEW_OPEN,     /* they are being read, so nothing is decided */
-        MEMBERSHIP_VIEW_COMPLETE, /* and up to date */
-        MEMBERSHIP_VIEW_SET_BACK, /* the store lacks what it once had: we stay away from it */
+        MEMBERSHIP_VIEW_COMPLETE, /* they have been read, and are up to date */
+        MEMBERSHIP_VIEW_SET_BACK, /* the store was emptied or restored: we stay out */
 } MembershipView;
 
 struct Membership {
@@ -29,17 +29,17 @@ struct Membership {
         const char *machine;    /* owned */
         const char *lease_path; /* owned, or NULL */
         MachineRecord record;
-        char *json; /* owned: the record, encoded; without the TTL, which goes with the lease */
+        char *json; /* owned: `record` as JSON, without the TTL, which depends on the lease */
         MembershipListener listener;
         Lease lease;
         RegistryFollow follow; /* our record */
         RegistryWrite write;
         LoopTimer retry;
-        Claim claim;                    /* to our ID, if the record is on an unknown lease */
-        IdentityChange identity_change; /* from an earlier run's, if that differs */
+        Claim claim; /* our claim to the ID, if its record is on an unknown lease */
+        IdentityChange identity_change; /* if an earlier run had another ID or cluster */
         StoreRequest revoke;            /* revokes the lease */
         LoopDeferred leaving;           /* calls `left` if there is no lease to revoke */
-        /* The last ones we held, the newest first; at the start, that of an earlier run. */
+        /* The last leases we held, newest first; at startup, the lease of an earlier run. */
         int64_t leases[MEMBERSHIP_LEASES];
         void (*left)(void *userdata);
         void *left_userdata;
@@ -48,13 +48,13 @@ struct Membership {
         int64_t record_lease; /* lease the record is on */
         char *why_closed;     /* owned: why the store is closed, or NULL */
         MachineRecord other;  /* the record in the store, if it is not ours */
-        char *other_name;     /* the same as text for people, or NULL */
-        unsigned n_defences;  /* since the last renewal */
+        char *other_name;     /* `other` as text for people, or NULL */
+        unsigned n_defences;  /* times we put our record back since the last renewal */
         MembershipState state;
-        int64_t up_lease;        /* that a member is registered on */
-        uint64_t valid_until_us; /* up_lease cannot expire before */
-        int64_t sent_lease;      /* that the write in flight registers us on */
-        int64_t logged_revision; /* of the other machine's record that was last logged */
+        int64_t up_lease;        /* the lease that we are, or last were, registered on */
+        uint64_t valid_until_us; /* up_lease cannot expire before this time */
+        int64_t sent_lease;      /* the lease that the write in flight registers us on */
+        int64_t logged_revision; /* revision of the other machine's record when last logged */
         unsigned logged_causes;  /* logged causes why we have no lease: a bit per STORE_E_*, the
                                     lowest for errors; 0 = the lease is held and renewed */
         /* Versions of our record, which begin with 1: the current one, that of the write in flight,
@@ -63,9 +63,9 @@ struct Membership {
         unsigned sent_version;
         unsigned stored_version;
         uint32_t configured_ttl_s; /* agent_ttl; 0 = the cluster's */
-        uint32_t listed_ttl_s;     /* the cluster's, as last listed; 0 = the leader named none */
-        uint32_t up_ttl_s;         /* as granted to up_lease */
-        uint32_t next_ttl_s;       /* that we move to at `move_us`; 0 = no move is planned */
+        uint32_t listed_ttl_s; /* the cluster's TTL, as last listed; 0 = the leader named none */
+        uint32_t up_ttl_s;     /* the TTL granted to up_lease */
+        uint32_t next_ttl_s;   /* the TTL that we move to at `move_us`; 0 = no move is planned */
         uint64_t move_us;
         MembershipView view;
         unsigned listed; /* kinds of records seen since the last list began: a bit per RecordKind */

@@ -9,8 +9,8 @@
 #include "lib/model/cluster-ttl.h"
 
 enum {
-        /* How often, between two renewals of the lease, we put our record back on it. Whoever moves
-         * it more often than that will not stop, so we give way. */
+        /* How often, between two renewals, we put our record back on our lease after someone moved it.
+         * Beyond that we assume that the other machine will never stop, and leave the ID to it. */
         MEMBERSHIP_DEFENCES_MAX = 8,
 };
 
@@ -60,7 +60,7 @@ static void membership_on_closed_record(Membership *membership, const Record *re
 
 /* The records */
 
-/* A store that was rolled back counts as such until everything has been read. */
+/* Marks the records as being read. SET_BACK is kept until a list is complete. */
 static void membership_open_view(Membership *membership) {
         if (membership->view == MEMBERSHIP_VIEW_COMPLETE)
                 membership->view = MEMBERSHIP_VIEW_OPEN;
@@ -93,15 +93,14 @@ static void membership_set_other(Membership *membership, const MachineRecord *re
                                              record->address ?: "-");
 }
 
-/* If someone moves our record while this machine is a member, we put it back, which tells them that
- * the ID is in use. The exception: we took the place of a slow member, and this is its late
- * reaction. */
+/* If someone moves our record while this machine is a member, we put it back, which shows them that the
+ * ID is in use. The exception: we took the ID from a slow machine, and this is its late reaction. */
 static void membership_check_claim(Membership *membership) {
         bool has_record = membership_place(membership) != MEMBERSHIP_PLACE_UNKNOWN;
 
         if (membership_is_member(membership) && !has_record) {
-                /* The write in flight compares an older revision and cannot succeed, and its answer
-                 * may take long. */
+                /* Cancel the write in flight: it compares an older revision, so it cannot succeed, and
+                 * its answer may take long. */
                 registry_write_cancel(&membership->write);
                 if (!claim_must_yield(&membership->claim, membership->record_lease) &&
                     ++membership->n_defences > MEMBERSHIP_DEFENCES_MAX)
@@ -110,7 +109,7 @@ static void membership_check_claim(Membership *membership) {
                 claim_on_record(&membership->claim, membership->revision, has_record);
 }
 
-/* Is it the record that we would write on its lease? Without memory, it is written again. */
+/* Does the stored record equal the one we would write on that lease? False if out of memory. */
 static bool membership_is_same(const Membership *membership, const Record *record) {
         MachineRecord ours = membership->record;
         _cleanup_(freep) char *json = NULL;
@@ -199,8 +198,8 @@ static void note_restored(const Membership *membership) {
                 membership->listener.on_restored(membership->listener.userdata);
 }
 
-/* Continuing with this older store would stop every unit that it does not know, so that decision is
- * left to whoever restarts us. */
+/* The store was emptied or restored. Continuing with it would stop every unit that it does not know, so
+ * we stay out until someone restarts the daemon. */
 static void on_set_back(RegistryFollow *follow, int64_t revision, int64_t lost) {
         Membership *membership = container_of(follow, Membership, follow);
 
@@ -217,8 +216,8 @@ static void on_set_back(RegistryFollow *follow, int64_t revision, int64_t lost) 
         log_set_back(membership, revision, lost);
         if (membership_is_member(membership))
                 membership_drop(membership, "etcd is not what it was");
-        /* The snapshot may have our lease. Renewing it would keep this machine a member for the
-         * machines that continue, and perhaps their leader, although it does nothing for them. */
+        /* The restored store may contain our lease. Renewing it would make the other machines see this
+         * one as a member, and perhaps as their leader, although it does nothing. */
         lease_renounce(&membership->lease);
         membership_prepare_grant(membership);
         note_restored(membership);

@@ -44,8 +44,8 @@
 
 enum {
         MEMBERSHIP_RETRY_US = 750 * US_PER_MS,
-        /* Machines move to a longer lease within that lease's TTL. A shorter one is not urgent, and a
-         * daemon that was restarted while nobody led must have time to hear of the cluster's TTL. */
+        /* Machines move to a longer TTL within that TTL. A shorter one is not urgent, so the move
+         * waits: a daemon restarted while there was no leader must first learn the cluster's TTL. */
         SHORTER_DELAY_US = 180 * US_PER_S,
         SHORTER_SPREAD_US = 300 * US_PER_S,
 };
@@ -83,7 +83,7 @@ static uint64_t move_delay_us(const Membership *membership, uint32_t ttl_s) {
         const int64_t held_s = membership->lease.wanted_ttl_s;
         Env *env = loop_env(membership->loop);
 
-        /* An earlier run had another agent_ttl. */
+        /* Move at once if agent_ttl is set, or was set when an earlier run got this lease. */
         if (membership->configured_ttl_s > 0 || !cluster_ttl_is_valid((uint64_t)held_s))
                 return 0;
         return ttl_s > held_s ? env_random_below(env, (uint64_t)ttl_s * US_PER_S)
@@ -147,7 +147,7 @@ static void membership_keep_lease(const Membership *membership) {
 
 /* Joining and dropping out */
 
-/* We are registered on the lease we hold: report until when it is certain to be valid. */
+/* Tells the listener until when the lease that we are registered on is certain to be valid. */
 static void membership_set_valid(Membership *membership) {
         membership->valid_until_us = membership->lease.valid_until_us;
         membership->listener.on_kept(membership->valid_until_us,
@@ -258,7 +258,7 @@ static void membership_complain(Membership *membership) {
                 membership->record.hostname ?: "-", membership->record.address ?: "-");
 }
 
-/* The record may stay on an earlier lease for a while, and the watch may report that later still. */
+/* Remembers our recent leases: the record, or a late watch event, may still be on one of them. */
 static void membership_note_lease(Membership *membership, int64_t lease) {
         int64_t *leases = membership->leases;
 
@@ -390,7 +390,7 @@ static void on_lease(Lease *lease, LeaseEvent event) {
                 break;
         case LEASE_FAILED:
                 membership_note_failure(membership, lease->status);
-                /* A move that is due gets a new time, or all would begin when the store is back. */
+                /* Reschedule a due TTL change, or all machines would move when the store returns. */
                 if (membership->move_us <= loop_now_us(membership->loop))
                         membership->next_ttl_s = 0;
                 break;
@@ -409,7 +409,7 @@ static void on_lease(Lease *lease, LeaseEvent event) {
 
 /* Public interface */
 
-/* A record that differs gets a new version. On error, nothing changes. */
+/* Stores a copy of `record`, and raises `version` if it differs. On error, nothing changes. */
 static int membership_configure(Membership *membership, const MachineRecord *record,
                                 uint64_t ttl_us) {
         _cleanup_(machine_record_done) MachineRecord copy = { 0 };
@@ -445,8 +445,8 @@ static void membership_recall(Membership *membership, uint64_t guarded_until_us)
                              membership->machine, &run, guarded_until_us, on_identity_change);
 }
 
-/* The lease of an earlier run is given up at once if agent_ttl differs, unless the guard of Exclusive
- * units relies on it for longer than a new one would last. We then move from it like any member. */
+/* If an earlier run's lease has another TTL than agent_ttl, it is dropped at once. But if the guard of
+ * Exclusive units relies on it for longer than a new lease would last, we resume it and move later. */
 static void membership_start_lease(Membership *membership, uint64_t guarded_until_us) {
         const int64_t ttl_s = membership->configured_ttl_s;
         const bool is_relied_on = guarded_until_us >
@@ -472,7 +472,7 @@ int membership_new(Membership **ret_membership, Registry *registry,
                 { .key = { .kind = RECORD_CLOSED } },
                 /* `origin` is written before the store is opened, so it need not be watched. */
                 { .key = { .kind = RECORD_ORIGIN }, .is_list_only = true },
-                /* For the TTL of the first lease. The election watches it, but may be slower. */
+                /* Gives the TTL for the first lease; the election's watch of it may be slower. */
                 { .key = { .kind = RECORD_LEADER }, .is_list_only = true },
         };
         const size_t n_keys = ELEMENTSOF(keys) - (options->ttl_us > 0);

@@ -4,10 +4,9 @@
 /* The membership of this machine in the cluster: its lease, and its record on that lease. Everything
  * the machine reports is attached to the lease, so reporting starts with on_up().
  *
- * A restarted daemon finds its lease (lease-file.h) and keeps it, so the cluster notices nothing.
- * If another machine has the same ID, this one names it and waits; it never pushes the other aside
- * (claim.h).
- */
+ * A restarted daemon finds its lease (lease-file.h) and keeps it, so the cluster notices nothing. If
+ * another machine has the same ID, this machine logs which one and stays out; it never displaces the
+ * other machine (claim.h). */
 
 #include <stdint.h>
 
@@ -35,8 +34,8 @@ typedef struct MembershipListener {
         /* Called if the store has a higher epoch than this run of the daemon has used, which means
          * that it was restored. The daemon must restart to follow it. May be NULL. */
         void (*on_restored)(void *userdata);
-        /* Returns the cluster's TTL as the leader's record last gave it, or 0 (engine_cluster_ttl_s()).
-         * May be NULL; then changes of it are not followed. */
+        /* Returns the cluster's TTL from the leader's record, or 0 (engine_cluster_ttl_s()). May be
+         * NULL; then changes of the cluster's TTL are not followed. */
         uint32_t (*cluster_ttl_s)(void *userdata);
         void *userdata;
 } MembershipListener;
@@ -66,12 +65,12 @@ int membership_update(Membership *membership, const MachineRecord *record, uint6
 /* The lease this machine is registered on; 0 while it is not registered. */
 int64_t membership_lease(const Membership *membership);
 
-/* The TTL granted to the lease that this machine is or was last registered on; before that, the wanted
- * one. */
+/* The TTL granted to the lease that this machine is or was last registered on; before the first
+ * registration, the TTL that it asks for. */
 uint64_t membership_ttl_us(const Membership *membership);
 
-/* That TTL or the one that this machine is about to move to, whichever is longer. Others may have moved
- * already, so use it for what waits for their leases. */
+/* The longer of membership_ttl_us() and the TTL that this machine is about to move to. Use it to wait
+ * for the leases of other machines, which may have moved already. */
 uint64_t membership_longest_ttl_us(const Membership *membership);
 
 /* The lease this daemon holds, whether registered or not; 0 = none. */
@@ -84,12 +83,12 @@ const char *membership_id_conflict(const Membership *membership);
 /* Does this machine stay out because the store was emptied or restored? */
 bool membership_is_set_back(const Membership *membership);
 
-/* Was this daemon restarted to accept such a store? Then the others are probably being restarted,
- * too. */
+/* Did the previous run of the daemon stay out of an emptied or restored store? Then this restart
+ * accepts that store, and the other machines are probably being restarted, too. */
 bool membership_was_set_back(const Membership *membership);
 
-/* Until then (env_now_us()), another machine may have believed itself a member under this machine's
- * ID and run the units scheduled here; 0 = there was none. */
+/* The time (env_now_us()) until which another machine may have used this machine's ID and run the units
+ * scheduled here; 0 = no other machine has. */
 uint64_t membership_alone_us(const Membership *membership);
 
 /* Why the store is closed, as text for people; NULL while it is open. Borrowed, valid until control
@@ -102,7 +101,7 @@ const char *membership_why_closed(const Membership *membership);
 void membership_leave(Membership *membership, void (*left)(void *userdata), void *userdata);
 
 /* Renew the lease at once, because the store may be about to pause, as when etcd's members restart in
- * turn. Exclusive units then have all of their time. */
+ * turn. Exclusive units then have a full TTL to outlast the pause. */
 void membership_renew_early(Membership *membership);
 
 /* Stop renewing the lease; no callback runs afterwards. The lease expires by itself unless the next
