@@ -15,8 +15,8 @@
 #include "lib/base/log.h"
 
 typedef struct After {
-        AgentWait base;   /* the unit's assignment keeps its `after` while this exists */
-        CopyWatch copies; /* numbered as in `after` */
+        AgentWait base;   /* `assignment.after` of the unit does not change while this exists */
+        CopyWatch copies; /* machines are numbered by their index in `assignment.after` */
 } After;
 
 /* Names the machines that have the unit, or all of them while that is unknown. */
@@ -53,7 +53,7 @@ static After *after_of(RegistryFollow *follow) {
 static void on_absent(LoopTimer *timer) {
         After *after = container_of(timer, After, base.timer);
 
-        /* Otherwise, the list in progress calls after_check() when it is complete. */
+        /* If a list is in progress, on_synced() calls after_check() when it is complete. */
         if (after->base.follow.is_synced)
                 after_check(after);
 }

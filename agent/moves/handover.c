@@ -45,7 +45,7 @@
 #include "lib/model/health.h"
 #include "lib/unit/quadlet.h"
 
-enum { COMEBACK_US = 30 * US_PER_S /* for a leader, or the next one, to notice us */ };
+enum { COMEBACK_US = 30 * US_PER_S /* time for a leader, even a new one, to notice our return */ };
 
 /* Where the leader has placed the unit. */
 typedef enum HandoverPlace {
@@ -59,7 +59,7 @@ typedef enum HandoverPlace {
  * first the placement is only read. */
 typedef enum HandoverWatch {
         WATCH_NOTHING,
-        WATCH_PLACEMENT, /* after a recent return of this machine also the unit's own record */
+        WATCH_PLACEMENT, /* the placement; if this machine has just returned, also unit/<unit> */
         WATCH_MACHINE,   /* the placement, and the schedule and state of the unit on base.machine */
 } HandoverWatch;
 
@@ -67,19 +67,19 @@ typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
         HandoverWatch watch;
-        bool is_to_run;       /* the unit's own record, if we read it, says that it is to run */
-        bool is_planned;      /* a drain or rebalancing moves it */
-        bool is_over;         /* the wait for a new assignment is over */
-        bool must_end;        /* base.machine waits for us or is not to run the unit */
-        bool is_awaited;      /* ...it waits for us */
-        bool is_loaded;       /* base.machine has the unit's file */
-        bool is_watched;      /* the successor's assignment has a healthy period */
-        bool shares_hostname; /* base.machine does */
+        bool is_to_run;  /* the unit's own record, if we read it, says that it is to run */
+        bool is_planned; /* a drain or rebalancing moves it */
+        bool is_over;    /* the wait for a new assignment here (COMEBACK_US) has ended */
+        bool must_end;   /* base.machine waits for our copy to stop, or will not run the unit */
+        bool is_awaited; /* base.machine waits for our copy to stop */
+        bool is_loaded;  /* base.machine has the unit's file */
+        bool is_watched; /* the assignment on base.machine has a healthy period */
+        bool shares_hostname; /* another machine has the host name of base.machine */
         char hostname[MACHINE_HOSTNAME_MAX + 1]; /* of base.machine, or empty */
-        unsigned progress;                       /* of the successor, see agent_progress() */
-        Health health[EXPECT_RUNNING + 1];       /* of the successor, for each expectation */
+        unsigned progress;                       /* agent_progress() of the copy on base.machine */
+        Health health[EXPECT_RUNNING + 1];       /* of that copy, for each Expectation */
         uint64_t generation;                     /* of the placement */
-        uint64_t successor_generation; /* placement generation that the successor's state answers */
+        uint64_t successor_generation; /* the generation that the state of that copy reports */
 } Handover;
 
 static int handover_follow(Handover *handover, HandoverWatch watch);
@@ -117,7 +117,7 @@ static void handover_relieve(Handover *handover, bool was_relieved) {
                 return;
         }
         agent_wait_say(&handover->base, "runs on: %s still needs it here", keeper->name);
-        /* It may wait for a unit that it has kept here until now, such as the target of its PartOf=. */
+        /* Wake the units that stayed only for this one: it may now wait for them (PartOf=). */
         if (!was_relieved)
                 agent_needs_release(unit);
 }
@@ -140,7 +140,7 @@ static Expectation expectation_of(const Handover *handover) {
         return unit_keeps_running(handover->base.unit) ? EXPECT_RUNNING : EXPECT_STABLE;
 }
 
-/* A move by a drain or rebalance, while the copy here is up. */
+/* The progress of the new copy in a drain or rebalance, while the copy here is up. */
 static AgentMove planned_progress(const Handover *handover) {
         const Health health = handover->health[expectation_of(handover)];
 
@@ -153,8 +153,8 @@ static AgentMove planned_progress(const Handover *handover) {
                        : AGENT_MOVE_OPEN;
 }
 
-/* The successor's progress. Outside a drain or rebalance, it need only carry out its request, or come
- * as far up as the copy here. */
+/* The progress of the copy on the new machine. Outside a drain or rebalance, that copy need only
+ * complete its request, or get as far as the copy here (agent_progress()). */
 static AgentMove successor_progress(const Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
         const unsigned progress = agent_progress(agent_unit_active(unit));
@@ -295,7 +295,7 @@ static void on_placement(Handover *handover, const Record *record) {
         }
         free(handover->base.machine);
         handover->base.machine = copy;
-        /* Its own records are not watched yet. */
+        /* The unit's schedule and state on the new machine are not watched yet. */
         if (handover->watch == WATCH_MACHINE)
                 handover->watch = WATCH_PLACEMENT;
 }

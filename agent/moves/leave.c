@@ -23,7 +23,7 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
-/* Does this running unit have no successor to wait for? A job may end by itself. */
+/* Is there nothing to wait for before this running unit is stopped? A job may still finish. */
 static bool unit_has_no_successor(const AgentUnit *unit) {
         if (agent_has_job(unit))
                 return false;
@@ -73,19 +73,19 @@ static bool unit_is_let_go(const AgentUnit *unit) {
                (!agent_assignment(unit) && unit->move == AGENT_MOVE_OVER);
 }
 
-/* Units of these types come before basic.target, so in a shutdown their stop waits for ours. */
+/* In a shutdown, systemd stops these types only after fleetd: they are ordered before basic.target. */
 static bool unit_outlasts_us(const AgentUnit *unit) {
         return unit->agent->is_shutdown && STREQ_ANY(strrchr(unit->name, '.'), ".automount",
                                                      ".mount", ".path", ".socket", ".swap");
 }
 
-/* Counts the units still here. Returns how many of them wait for a successor. */
+/* Counts the units still here in stats.n_leaving. Returns how many wait to run elsewhere first. */
 static size_t agent_count_leaving(Agent *agent) {
         size_t n_open = 0;
 
         agent->stats.n_leaving = 0;
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
-                /* A template goes with the units that need it, and those may outlast us. */
+                /* Skip templates that units still need, and units that systemd stops after fleetd. */
                 if (agent_is_needed_template(unit) ||
                     (unit_is_let_go(unit) && unit_outlasts_us(unit)))
                         continue;

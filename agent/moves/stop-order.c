@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: units that leave this machine together stop in the reverse of their start order. A
- * unit may stop once its successor runs, but successors come up in the start order, and systemd
- * cannot order stops that are requested one after the other. So a unit keeps running until the
- * units that start after it are down. */
+/* The agent: units that leave this machine together stop in the reverse of their start order. A unit
+ * may stop once it runs on its new machine, but the new copies come up in start order, and systemd
+ * cannot order stops that are requested one after the other. So a unit keeps running until the units
+ * that start after it are down. */
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
@@ -13,8 +13,8 @@
 typedef struct Leaving {
         ListNode node; /* in leaving_units_of() */
         AgentUnit *unit;
-        const struct Leaving *later; /* whose stop it waits for, or NULL */
-        bool is_taken_along;         /* scratch of must_precede() */
+        const struct Leaving *later; /* the unit that must stop before this one, or NULL */
+        bool is_taken_along;         /* must_precede(): systemd would stop it with `stopped` */
 } Leaving;
 
 DEFINE_AGENT_STATE(leaving_units_of, List, stop_order_feature)
@@ -34,7 +34,7 @@ static void leaving_free(AgentUnit *unit) {
         free(leaving);
 }
 
-/* Without memory, the unit stops in any order. */
+/* If memory runs out, the unit's stop is not ordered. */
 static void leaving_new(AgentUnit *unit) {
         Leaving *leaving = calloc(1, sizeof(*leaving));
 
@@ -57,8 +57,8 @@ static void mark_taken_along(Leaving *stopped) {
                         mark_taken_along(other);
 }
 
-/* The stop of a unit takes along the units that need it, and systemd orders these stops. Is `first`
- * not among them, and must it be down before one of them stops? */
+/* Must `first` be down before `stopped`, or a unit that systemd stops with it, may stop? False if
+ * systemd stops `first` with it too, because systemd then orders these stops itself. */
 static bool must_precede(const Leaving *first, Leaving *stopped) {
         const List *all = leaving_units_of(stopped->unit->agent);
 
@@ -75,13 +75,13 @@ static bool must_precede(const Leaving *first, Leaving *stopped) {
         return false;
 }
 
-/* A unit that would be taken along stops by itself if it can, so that it is withdrawn first. */
+/* A unit that needs `other` also stops first if it can, so that its endpoint is withdrawn in time. */
 static bool stops_first(Leaving *first, Leaving *other) {
         return must_precede(first, other) ||
                (is_related(first, HOST_NEEDS, other) && !must_precede(other, first));
 }
 
-/* In a cycle, one of them has to stop first. */
+/* Does `leaving` wait for `other`, directly or not? Used to avoid a cycle of waits. */
 static bool waits_for(const Leaving *leaving, const Leaving *other) {
         while (leaving && leaving != other)
                 leaving = leaving->later;

@@ -23,7 +23,7 @@ enum { MACHINE_BYTES = 64 };
 /* The unit's assignment on this machine. */
 typedef enum OwnAssignment {
         OWN_ASSIGNMENT_GONE,
-        OWN_ASSIGNMENT_UNDECIDED, /* the leader has not dealt with it yet */
+        OWN_ASSIGNMENT_UNDECIDED, /* the leader has not reacted to our leaving yet */
         OWN_ASSIGNMENT_STAYS,
 } OwnAssignment;
 
@@ -33,7 +33,7 @@ typedef struct TakeoverUnit {
         OwnAssignment own_assignment;
         char successor[MACHINE_BYTES]; /* the other machine with an assignment; "" = none */
         uint64_t generation;           /* of that assignment */
-        char started[MACHINE_BYTES];   /* the other machine that has answered last; "" = none */
+        char started[MACHINE_BYTES];   /* the last other machine to start it or try to; "" = none */
 } TakeoverUnit;
 
 struct Takeover {
@@ -41,7 +41,7 @@ struct Takeover {
         const char *machine; /* borrowed */
         RegistryFollow follow;
         HashMap units;
-        LoopDeferred change; /* the two assignments of a move arrive one after the other */
+        LoopDeferred change; /* calls `changed` after both halves of a move have arrived */
         void (*changed)(void *userdata);
         void *userdata;
 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Tells a leaving machine that serves the store when the others no longer need it to take over its
- * units. It reads the schedule and the states of the whole cluster, so it is for small ones only. */
+/* Tells a leaving machine that serves the store when its units have started elsewhere, so that the
+ * store may stop. It reads all machines' schedules and states, so it suits only small clusters. */
 
 #include "lib/registry/registry.h"
 
@@ -14,10 +14,10 @@ typedef struct Takeover Takeover;
 int takeover_new(Takeover **ret_takeover, Registry *registry, const char *machine,
                  void (*changed)(void *userdata), void *userdata);
 
-/* Are the machine's units known? Only from then on may they move. */
+/* Have the machine's units been read? They must not move before that. */
 bool takeover_is_ready(const Takeover *takeover);
 
-/* Has each of them either no other machine, or one that has started it or tried to? */
+/* Has each unit of the machine been started or tried elsewhere, or found no other machine? */
 bool takeover_is_done(const Takeover *takeover);
 
 /* Stop watching and free it; NULL is allowed. Returns NULL. */

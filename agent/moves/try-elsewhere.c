@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: TryElsewhere=true. When systemd has given up on a unit, this machine refuses it, and the
- * leader finds it another one, as for any refused unit (docs/records.md). So it does if restarts do not
- * help a unit to pass its health check.
+/* The agent: TryElsewhere=true. When systemd has given up on a unit, or restarts do not make it pass
+ * its health check, this machine refuses the unit. The leader then finds it another machine, as for any
+ * refused unit (docs/records.md).
  *
  *   it stays failed --> read tries/<unit> --this machine is the last, or it is full--> report why;
  *                          ^         |                                     refuse, unless it is full
  *                          +-- add this machine
  *
- * Refusals end with the daemon; the record does not, so it keeps the count. Each write compares the
- * revision that was read, and the record is read again whatever its outcome. One that is unreadable,
- * or of another request, is overwritten.
- */
+ * Refusals are lost when the daemon exits, so the record keeps count of the machines tried. Each write
+ * compares the revision that was read, and the record is read again whatever the outcome. A record that
+ * is unreadable, or belongs to another request, is overwritten. */
 
 #include "agent/feature-table.h"
 #include "lib/unit/options/data.h"
@@ -31,7 +30,7 @@ typedef struct AgentTries {
         LoopTimer timer; /* the record is read on expiry */
         RegistryRead read;
         RegistryWrite write;
-        int64_t assignment_revision; /* of the unit when it failed */
+        int64_t assignment_revision; /* the unit's assignment_revision when it failed */
 } AgentTries;
 
 DEFINE_UNIT_OBJECT(tries, AgentTries, tries_feature)
@@ -87,7 +86,7 @@ static int history_print(const TriesRecord *record, const char *cause, Buf *out)
         const StrList *machines = &record->machines;
         int r = 0;
 
-        /* An earlier run of the daemon has reported it. */
+        /* `cause` already is such a history, reported by an earlier run of the daemon. */
         if (cause && begins_with(cause, given_up))
                 return buf_printf(out, "%.*s", FAILURES_MAX_BYTES - 1, cause);
 
@@ -157,7 +156,7 @@ static int tries_add(AgentTries *tries, const TriesRecord *former, int64_t revis
         return registry_write_commit(write, on_written);
 }
 
-/* `record` is NULL if there is none. */
+/* Adds this machine to tries/<unit> (`record`, NULL if missing), or else reports the outcome. */
 static int tries_decide(AgentTries *tries, const Record *record) {
         AgentUnit *unit = tries->unit;
         const bool counts = record && record->tries.generation == unit->assignment.generation;

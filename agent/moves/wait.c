@@ -100,13 +100,13 @@ static void wait_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
                 unit->move = AGENT_MOVE_OPEN;
 }
 
-/* The earlier run loaded it only after the other machines had stopped it. */
+/* If an earlier run has handled the unit here, its previous machines had already stopped it. */
 static void wait_adopt(AgentUnit *unit) {
         if (unit->done_generation > 0)
                 unit->move = AGENT_MOVE_OVER;
 }
 
-/* Neither kind of wait has deferred the step. If it is still WAIT, that is for the unit's lock. */
+/* No move has deferred the step, so end any such wait. A remaining WAIT is for the unit's lock. */
 static AgentStep wait_filter(AgentUnit *unit, AgentStep step) {
         agent_wait_end(unit);
         return step == AGENT_STEP_WAIT ? AGENT_STEP_DEFER : step;

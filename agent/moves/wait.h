@@ -14,8 +14,8 @@
  * each machine, which the owner numbers from 0. */
 typedef struct CopyWatch {
         uint64_t first_us; /* when the states were first known; 0 = not yet */
-        uint32_t present;  /* has a state of the unit; clear it when the listing restarts */
-        uint32_t seen;     /* has had one since the watch began */
+        uint32_t present;  /* machines with a state of the unit; clear it when a list restarts */
+        uint32_t seen;     /* machines that have had a state since the watch began */
 } CopyWatch;
 
 /* Take note of the state record of this machine, or of its deletion. */
@@ -32,7 +32,7 @@ typedef struct AgentWait {
         RegistryFollow follow;
         LoopTimer timer;  /* set while a state or assignment that is missing may still appear */
         char *machine;    /* owned; handover.c: the machine whose records we watch, or NULL */
-        bool is_relieved; /* handover.c: it keeps running only because other units need it */
+        bool is_relieved; /* handover.c: the unit runs on only because other units need it */
         void (*ended)(const AgentUnit *unit); /* runs when the wait has ended; or NULL */
         char text[AGENT_WAIT_TEXT_BYTES];
 } AgentWait;
