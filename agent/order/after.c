@@ -15,34 +15,34 @@
 #include "lib/model/readiness.h"
 #include "lib/unit/needs.h"
 
-/* A request that waits, has waited, or must not wait. */
+/* A unit whose start waits or has waited for an earlier unit, or is exempt from waiting. */
 typedef struct After {
         ListNode node; /* in waiting_of(), while `earlier` is set */
         AgentUnit *unit;
-        const AgentUnit *earlier; /* what holds it up, or NULL */
-        LoopTimer limit;          /* set as long as it may wait */
-        StrList later;            /* its Before=, once it has waited */
+        const AgentUnit *earlier; /* the unit that it waits for, or NULL */
+        LoopTimer limit;          /* time limit of the wait; if not set, the unit must not wait */
+        StrList later;            /* the names in its Before=, read when it begins to wait */
         char text[AGENT_WAIT_TEXT_BYTES];
 } After;
 
 DEFINE_AGENT_STATE(waiting_of, List, after_feature)
 DEFINE_UNIT_OBJECT(after, After, after_feature)
 
-/* Without the store, only the units of the schedule on disk will start. */
+/* Is the unit's start still to come? Without the store, only units of the schedule on disk start. */
 static bool is_yet_to_start(const AgentUnit *unit) {
         return agent_unit_is_to_run(unit) && !agent_unit_is_done(unit) &&
                agent_progress(agent_unit_active(unit)) == 0 && !agent_starts_with_others(unit) &&
                (!unit->agent->recall || unit->origin == AGENT_ORIGIN_DISK);
 }
 
-/* A cycle is left to systemd. */
+/* Does `unit` wait for `other`, directly or not? Used to avoid cycles, which are left to systemd. */
 static bool waits_for(const AgentUnit *unit, const AgentUnit *other) {
         while (unit && unit != other)
                 unit = after_of(unit) ? after_of(unit)->earlier : NULL;
         return unit;
 }
 
-/* Returns NULL if there is none, and if the file cannot be read. */
+/* Finds a unit that must start before this one and has not yet. NULL if none, or on a read error. */
 static const AgentUnit *find_earlier(const AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -50,7 +50,7 @@ static const AgentUnit *find_earlier(const AgentUnit *unit) {
         FOREACH_IN_LIST (const After, other, waiting_of(unit->agent), node)
                 if (unit_is_among(&other->later, unit->name) && !waits_for(other->unit, unit))
                         return other->unit;
-        /* Requisite= does not pull its unit in, so it fails unless systemd has that start. */
+        /* Requisite= counts too: it fails unless systemd already has the other unit's start job. */
         if (agent_unit_read(unit, &file) < 0 || unit_needs_after(file, unit->name, &names) < 0 ||
             unit_read_words(file, "Unit", "Requisite", unit->name, &names) < 0)
                 return NULL;
@@ -104,7 +104,7 @@ static void after_planned(AgentUnit *unit, AgentStep step) {
                 end_wait(after_of(unit));
 }
 
-/* Without memory, the unit starts, or no unit waits for it. */
+/* If memory runs out, the unit starts without waiting, or its Before= is ignored. */
 static After *begin_waiting(AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         After *after = after_new(unit);

@@ -21,8 +21,8 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        INSTANCES_MAX = 8, /* that are watched at a time */
-        MACHINES_MAX = 32, /* the same for a global unit */
+        INSTANCES_MAX = 8, /* instances of a template that are watched at a time */
+        MACHINES_MAX = 32, /* machines of a global unit that are watched at a time */
         FOLLOWED_MAX = 1 + QUADLET_TWINS_MAX + 3 + MACHINES_MAX,
         RETRY_US = 470 * US_PER_MS, /* between two queries of a lease; out of step with renewals */
         /* etcd adds its election timeout to the leases that a new leader takes over. */
@@ -35,27 +35,27 @@ typedef struct Sweep Sweep;
 
 typedef struct SweepRead {
         RegistryRead read;
-        Sweep *sweep; /* NULL once that has stopped */
+        Sweep *sweep; /* NULL once the sweep has stopped */
 } SweepRead;
 
-/* Looks for one that is ready among the instances of a template, or the machines of a global unit. Only
- * a few are looked at in one second, so the cost does not grow with their number. The sweep stays where
- * it has found one. Its owner sets the fields above the gap. */
+/* Searches the instances of a template, or the machines of a global unit, for one that is ready. It
+ * reads one page of names per second, so the cost does not grow with their number, and stays on a page
+ * that has a ready one. The owner sets the members up to `changed`. */
 struct Sweep {
-        Agent *agent;                           /* borrowed */
-        RecordKind kind;                        /* RECORD_UNIT or RECORD_MACHINE */
-        const char *prefix;                     /* borrowed: of the names; or NULL */
-        size_t n_max;                           /* names at a time */
-        Readiness (*judge)(const Sweep *sweep); /* the best of `names` */
-        void (*changed)(Sweep *sweep);          /* `names` were read */
+        Agent *agent;       /* borrowed */
+        RecordKind kind;    /* RECORD_UNIT or RECORD_MACHINE */
+        const char *prefix; /* borrowed: the prefix of the names to list, or NULL */
+        size_t n_max;       /* names per page */
+        Readiness (*judge)(const Sweep *sweep); /* the best readiness among `names` */
+        void (*changed)(Sweep *sweep);          /* called when a new page is in `names` */
 
-        StrList names;   /* that are looked at now */
+        StrList names;   /* the current page */
         SweepRead *read; /* in flight, or NULL; it outlives the sweep */
         LoopTimer timer;
-        Readiness best;        /* of the names that this round has passed */
-        Readiness best_before; /* of the last round */
-        bool is_read;          /* at least once */
-        bool has_more;         /* names follow these */
+        Readiness best;        /* best readiness on the earlier pages of this round */
+        Readiness best_before; /* best readiness in the previous round */
+        bool is_read;          /* a page has been read at least once */
+        bool has_more;         /* more pages follow this one */
 };
 
 /* A target's state on one machine. */
@@ -67,34 +67,34 @@ typedef struct Copy {
         bool exists;
 } Copy;
 
-/* A query of a lease. It outlives its target. */
+/* A query of the time that a lease has left. It may outlive its target. */
 typedef struct LeaseQuery {
         StoreRequest request;
-        Target *target; /* NULL once that has gone */
+        Target *target; /* NULL once the target has been freed */
         int64_t lease;
         uint64_t sent_us;
 } LeaseQuery;
 
 /* What the records of a target say, apart from its states. */
 typedef struct Found {
-        char *name;                /* owned: of the unit that the cluster has; NULL = it has none */
-        UnitRecord record;         /* owned */
+        char *name;        /* owned: the unit's name in the cluster; NULL = there is no such unit */
+        UnitRecord record; /* owned */
         PlacementRecord placement; /* owned */
-        uint64_t ended;            /* the request for which it has succeeded as a job; 0 = none */
-        bool is_job, is_global;    /* by its content */
+        uint64_t ended;            /* generation for which it has succeeded as a job; 0 = none */
+        bool is_job, is_global;    /* according to its unit file */
 } Found;
 
 struct Target {
         AwaitedSet *set;
         RegistryFollow follow;
         Found found;
-        /* What `follow` was started for */
+        /* The unit, content and machines whose records `follow` watches */
         char *name; /* owned */
         char file[UNIT_HASH_BYTES];
         StrList machines;
         Copy *copies; /* owned array, parallel to `machines` */
 
-        Sweep sweep; /* of a global unit */
+        Sweep sweep; /* goes through the machines, if the unit is global */
         LeaseQuery *query;
         LoopTimer timer;
         uint64_t refreshed_us; /* when the store was last seen to extend a lease by itself */
@@ -104,9 +104,9 @@ struct Awaited {
         ListNode node; /* AwaitedSet.all */
         AwaitedSet *set;
         size_t n_refs;
-        int64_t revision;               /* the highest that it was asked for */
+        int64_t revision;               /* the highest revision passed to awaited_ref() */
         Target *targets[INSTANCES_MAX]; /* owned, or NULL */
-        Sweep sweep;                    /* of a template */
+        Sweep sweep;                    /* goes through the instances, if the name is a template */
         char *prefix;                   /* owned: "web@" for a template; else NULL */
         char name[];
 };
@@ -127,8 +127,8 @@ static Readiness better(Readiness a, Readiness b) {
         return a > b ? a : b;
 }
 
-/* Notes the best readiness of the page that is left. A ready name counts as starting, because the page
- * is left only when it is no longer ready. */
+/* Records the best readiness on the current page before the next one replaces it. READY is recorded as
+ * STARTING, because the sweep moves on only from a page that was not ready. */
 static void leave_names(Sweep *sweep) {
         const Readiness left = sweep->is_read ? sweep->judge(sweep) : READINESS_UNKNOWN;
         const bool is_only_page = !sweep->has_more && sweep->best == READINESS_UNKNOWN;
@@ -190,14 +190,14 @@ static void on_sweep_timer(LoopTimer *timer) {
                 free(TAKE(sweep->read));
 }
 
-/* Does nothing if it has begun. */
+/* Does nothing if the sweep is already running. */
 static void sweep_start(Sweep *sweep) {
         sweep->timer.fn = on_sweep_timer;
         if (!timer_is_set(&sweep->timer))
                 on_sweep_timer(&sweep->timer);
 }
 
-/* Also forgets what it has found. */
+/* Also resets the sweep's results. */
 static void sweep_stop(Sweep *sweep) {
         SweepRead *read = TAKE(sweep->read);
 
@@ -233,8 +233,8 @@ static bool is_believed(const Target *target, const Copy *copy) {
                (set->contact_us > 0 && copy->alive_us >= set->contact_us);
 }
 
-/* Returns the time at which the lease was renewed at the earliest; 0 if that may have been the store's
- * own doing. A renewal leaves less than the whole TTL, in whole seconds. */
+/* Returns the earliest time at which the lease can have been last renewed; 0 if the store may have
+ * extended it by itself. After a real renewal, the seconds left are always fewer than the TTL. */
 static uint64_t find_renewal_us(Target *target, const LeaseQuery *query, const StoreReply *reply) {
         uint64_t age_us;
 
@@ -265,7 +265,7 @@ static void on_lease(StoreRequest *request, int status, const StoreReply *reply)
         target_update(target);
 }
 
-/* Queries the lease that has waited longest for that, if it is due. */
+/* Queries the lease of the unconfirmed copy that was queried least recently, if that is due. */
 static void target_query(Target *target) {
         Agent *agent = target->set->agent;
         const Copy *next = NULL;
@@ -390,7 +390,7 @@ static int take_state(Target *target, Copy *copy, const Record *record) {
         *copy = (Copy){ .lease = record->lease };
         if (record->is_deleted || record->is_bad)
                 return 0;
-        /* It was written after a list of the schedule that was read since the contact. */
+        /* The state is newer than our last list of the schedule: its machine was alive since. */
         if (record->mod_revision > agent->view_revision && agent->follow.is_synced)
                 copy->alive_us = agent->follow.read_us;
         copy->exists = state_record_copy(&record->state, &copy->state) == 0;
@@ -476,8 +476,8 @@ static int list_machines(Target *target, StrList *ret_machines) {
         return r == 0 && placement->from ? strlist_add_once(ret_machines, placement->from) : r;
 }
 
-/* If the records point to other records than those that are watched, stops the watcher and notes the
- * new ones. */
+/* If the unit's name, content or machines have changed, stops the watch and stores the new values, so
+ * that target_update() watches their records. */
 static int target_redirect(Target *target) {
         _cleanup_(strlist_done) StrList machines = { 0 };
         _cleanup_(freep) Copy *copies = NULL;
@@ -583,7 +583,7 @@ static Readiness judge_instances(const Sweep *sweep) {
         return is_open && best != READINESS_READY ? READINESS_UNKNOWN : best;
 }
 
-/* An instance for which memory is lacking is tried again with the next list. */
+/* If memory runs out for an instance, it is tried again when the next page is read. */
 static void on_instances(Sweep *sweep) {
         Awaited *awaited = container_of(sweep, Awaited, sweep);
 
@@ -602,7 +602,7 @@ static void on_instances(Sweep *sweep) {
 /* Names */
 
 static int awaited_start(Awaited *awaited) {
-        /* Specifiers have made a name that no unit can have. */
+        /* Expanding specifiers may have produced an invalid name, which no unit can have. */
         if (unit_name_check(awaited->name, NULL) < 0)
                 return 0;
         if (!unit_name_is_template(awaited->name)) {
@@ -619,7 +619,7 @@ static int awaited_start(Awaited *awaited) {
         return 0;
 }
 
-/* A watch may lag behind that of the schedule, and miss a job that was changed with the unit. */
+/* Rereads targets known only before `revision`: they may miss a job changed with the waiting unit. */
 static void awaited_catch_up(Awaited *awaited, int64_t revision) {
         if (revision <= awaited->revision)
                 return;

@@ -11,11 +11,11 @@ typedef struct Awaited Awaited;
 
 typedef struct AwaitedSet AwaitedSet;
 
-/* All of a machine. Embed it, zero it, and set the first two members. */
+/* All awaited names of one machine. Embed it, zero it, and set the first two members. */
 struct AwaitedSet {
         Agent *agent; /* borrowed */
         void (*changed)(
-                AwaitedSet *set); /* a readiness may have; it must not call awaited_unref() */
+                AwaitedSet *set); /* a readiness may have changed; must not call awaited_unref() */
         List all;
         uint64_t contact_us; /* since when the store has been connected; 0 = it is not */
 };
@@ -23,11 +23,11 @@ struct AwaitedSet {
 /* Call it every turn: notes when the store connects. */
 void awaited_set_turn(AwaitedSet *set);
 
-/* Follow this name, by records as of `revision` or later. Returns NULL if out of memory. */
+/* Follow this name, using records of `revision` or later. Returns NULL if out of memory. */
 Awaited *awaited_ref(AwaitedSet *set, const char *name, int64_t revision);
 
-/* The last call ends all watches and requests. Takes NULL. */
+/* Drop a reference; the last one ends all watches and requests. Takes NULL. */
 void awaited_unref(Awaited *awaited);
 
-/* How far it has come. */
+/* How close the awaited unit is to being ready. */
 Readiness awaited_readiness(const Awaited *awaited);

@@ -31,19 +31,19 @@ static bool hold_update(AgentUnit *unit) {
         return true;
 }
 
-/* It was started before the hold took effect. */
+/* A held unit that runs was started before the hold took effect, so it may run the old file. */
 static void hold_describe(const AgentUnit *unit, AgentSituation *situation) {
         situation->may_run_old |= host_is_held(unit->agent->host, unit->name);
 }
 
-/* A start may still be deferred after this, so it is not left to hold_begin(). */
+/* Hold a unit with WaitFor= here already: hold_begin() does not run while its start is deferred. */
 static void hold_planned(AgentUnit *unit, AgentStep step) {
         if (step == AGENT_STEP_START && unit->assignment.has_wait_for && may_be_held(unit) &&
             !agent_unit_is_running(unit))
                 host_hold(unit->agent->host, unit->name);
 }
 
-/* Sockets and timers have their own steps between a stop and a start (agent/units). */
+/* Can an update be one restart? Sockets and timers need steps between stop and start (agent/units). */
 static bool is_restarted(const AgentUnit *unit) {
         return !agent_unit_has_type(unit, ".socket") && !agent_unit_has_type(unit, ".timer");
 }
@@ -53,7 +53,7 @@ static int hold_begin(AgentOp *op) {
         const bool is_updated = agent_unit_is_present(unit) && is_restarted(unit) &&
                                 !unit->was_stopped;
 
-        /* It runs again, so the hold has failed. Another restart job would only repeat that. */
+        /* The unit runs again after our stop, so the hold has failed: use a plain stop this time. */
         if (op->step == AGENT_STEP_STOP && unit->was_stopped)
                 host_release(unit->agent->host, unit->name, HOST_RELEASE_CANCEL);
         else if (may_be_held(unit) &&

@@ -9,21 +9,21 @@
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
 
-enum { TOGETHER_US = 2 * US_PER_S /* after the beginning of the latest load */ };
+enum { TOGETHER_US = 2 * US_PER_S /* longest wait after the latest load has begun */ };
 
 typedef enum Gathering {
         GATHERING_NONE,
         GATHERING_LOADS,
         GATHERING_LATE, /* it still loads, but nothing waits for it any more */
         GATHERING_WAITS,
-        GATHERING_STARTS, /* in this turn */
+        GATHERING_STARTS, /* its step is released in this turn */
         _GATHERING_MAX,
 } Gathering;
 
 typedef struct Together {
-        size_t n_units[_GATHERING_MAX]; /* in each state but the first */
-        uint64_t loaded_by_us;          /* when the latest load no longer counts */
-        uint64_t until_us; /* the same, when the first unit began to wait; 0 = in this turn */
+        size_t n_units[_GATHERING_MAX]; /* units in each state; GATHERING_NONE is not counted */
+        uint64_t loaded_by_us;          /* when the wait for the latest load times out */
+        uint64_t until_us; /* loaded_by_us when the first unit began to wait; 0 = not set yet */
         LoopTimer timer;
 } Together;
 
@@ -40,7 +40,7 @@ static void set_gathering(const AgentUnit *unit, Gathering gathering) {
                 timer_clear(&together->timer);
 }
 
-/* Jobs, sockets and timers may be deferred again by later features. */
+/* False for jobs, sockets and timers: later features may defer their start again. */
 bool agent_starts_with_others(const AgentUnit *unit) {
         return *gathering_of(unit) >= GATHERING_WAITS && unit->job_kind == AGENT_JOB_NONE &&
                !agent_unit_has_type(unit, ".socket") && !agent_unit_has_type(unit, ".timer");
@@ -58,7 +58,8 @@ static void change_all(Agent *agent, Gathering from, Gathering to) {
         }
 }
 
-/* A marked unit may be about to be loaded or started. */
+/* Releases the waiting units when the time is up, or when no unit is loading and none is marked for a
+ * decision, which might lead to a load or a start. */
 static void together_turn(Agent *agent) {
         Together *together = together_of(agent);
         const bool has_work = !list_is_empty(&agent->to_work) && agent_can_decide(agent);
@@ -75,7 +76,8 @@ static void together_turn(Agent *agent) {
                 timer_set_at(agent->loop, &together->timer, has_work ? 0 : together->until_us);
 }
 
-/* After a stop for an update, the unit has its job already. A start of what runs only awaits it. */
+/* Does the step join the batch? Not after the stop for an update, which has already queued the unit's
+ * restart; nor the start of a running unit, which only waits for the result. */
 static bool goes_with_others(const AgentUnit *unit, AgentStep step) {
         if (unit->was_stopped)
                 return false;
@@ -95,7 +97,7 @@ static void await_load(const AgentUnit *unit) {
         together->loaded_by_us = now_us + TOGETHER_US;
 }
 
-/* A job that moves here is loaded as soon as its former machine has unloaded it. */
+/* A unit that waits for its previous machine to unload it is loaded next, so wait for it too. */
 static void together_planned(AgentUnit *unit, AgentStep step) {
         if (step == AGENT_STEP_WAIT && agent_must_wait(unit) && unit->assignment.exclusive_s == 0) {
                 if (*gathering_of(unit) == GATHERING_NONE)

@@ -31,7 +31,7 @@ enum {
         LIMIT_US = WAIT_FOR_LIMIT_S * US_PER_S,
         PROGRESS_MAX_US = 5 * LIMIT_US, /* later progress does not extend a wait */
         ALONE_POLL_US = 500 * US_PER_MS,
-        NEEDED_MAX = 32, /* units whose option is inherited */
+        NEEDED_MAX = 32, /* most needed units whose WaitFor= a unit inherits */
         STARTED_RETRY_MIN_US = 200 * US_PER_MS,
         STARTED_RETRY_MAX_US = 10 * US_PER_S,
 };
@@ -44,46 +44,46 @@ typedef enum GatePhase {
         GATE_PASSED,
 } GatePhase;
 
-/* Writes started/<unit>, by which any machine can tell the first start of a version from later ones,
- * whatever has been booted or moved since. */
+/* Writes started/<unit>, the list of the unit's versions that have been started. With it, any machine
+ * can tell the first start of a version from later ones, even after reboots and moves. */
 typedef struct Started {
         AgentUnit *unit; /* back pointer */
         RegistryFollow follow;
         RegistryWrite write;
         LoopTimer retry;
-        StrList files;    /* of the record, as last read */
+        StrList files;    /* the content hashes in the record, as last read */
         int64_t revision; /* of the record; 0 = none */
         unsigned n_failures;
         bool has_unit;              /* the cluster has the unit */
-        char file[UNIT_HASH_BYTES]; /* that is to be recorded; empty = none is */
+        char file[UNIT_HASH_BYTES]; /* the content hash to add to the record; empty = none */
 } Started;
 
-/* One of the names. */
+/* One of the names that a unit waits for. */
 typedef struct GateItem {
         Awaited *awaited;
-        Readiness last; /* the last one that was known */
-        unsigned seen;  /* a bit for each that it has had */
+        Readiness last; /* the last readiness other than READINESS_UNKNOWN */
+        unsigned seen;  /* a bit for each Readiness that it has had */
 } GateItem;
 
-/* A unit that waits, or has waited. */
+/* A unit that waits for the units in WaitFor=, or has waited. */
 typedef struct Gate {
         AgentUnit *unit; /* back pointer */
         ListNode node;   /* Gates.waiting */
         GatePhase phase;
-        RegistryFollow follow; /* READING */
+        RegistryFollow follow; /* reads the records in GATE_READING */
         StrList names;
-        GateItem *items; /* owned array, parallel to `names`; WAITING */
+        GateItem *items; /* owned array, parallel to `names`; only in GATE_WAITING */
         bool is_limited;
         uint64_t begun_us, progress_us;
         LoopTimer timer;
         Started started;
-        char text[WAIT_FOR_TEXT_BYTES]; /* for the state; empty = none */
+        char text[WAIT_FOR_TEXT_BYTES]; /* reason to report in the state; empty = none */
 } Gate;
 
 typedef struct Gates {
         AwaitedSet set;
         List waiting;  /* Gate.node */
-        size_t n_used; /* assignments with the option */
+        size_t n_used; /* number of assignments with WaitFor= */
 } Gates;
 
 DEFINE_AGENT_STATE(gates_of, Gates, wait_for_feature)
@@ -183,7 +183,7 @@ static void started_read(LoopTimer *timer) {
                 started_retry(started);
 }
 
-/* Has the record name the content of the unit's assignment. The unit is marked when that is done. */
+/* Adds the assigned content to started/<unit>, and marks the unit when that is done. */
 static void started_note(Started *started, AgentUnit *unit) {
         const bool was_busy = started_is_busy(started);
 
@@ -217,7 +217,7 @@ static bool has_expired(const Gate *gate) {
         return wait_for_is_at(gate->text, WAIT_FOR_EXPIRED);
 }
 
-/* Ends reads and watches. */
+/* Ends the gate's reads and watches, and enters `phase`. */
 static void gate_leave(Gate *gate, GatePhase phase) {
         for (size_t i = 0; gate->items && i < gate->names.n_items; i++)
                 awaited_unref(gate->items[i].awaited);
@@ -231,7 +231,7 @@ static void gate_leave(Gate *gate, GatePhase phase) {
                 gate_say(gate, "");
 }
 
-/* The agent's scope cancels a write. */
+/* A write in flight is not cancelled here: closing Agent.scope does that. */
 static void gate_close(AgentUnit *unit) {
         Gate *gate = gate_of(unit);
 
@@ -254,7 +254,7 @@ static void gate_free(AgentUnit *unit) {
 
 /* The names */
 
-/* Appends the unit's own names, and the units of this machine that it needs to `needed`. */
+/* Appends the unit's WaitFor= names to `ret_names`, and the local units it needs to `needed`. */
 static int read_unit(const AgentUnit *unit, StrList *needed, StrList *ret_names) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
@@ -275,8 +275,8 @@ static int read_unit(const AgentUnit *unit, StrList *needed, StrList *ret_names)
         return r;
 }
 
-/* Reads the files on this machine. A needed unit that runs is not started, so it counts only with
- * `and_running`. Returns 0 or -ENOMEM. */
+/* Collects the WaitFor= names of the unit and of the local units that it needs. Needed units that
+ * already run are skipped, unless `and_running`. Returns 0 or -ENOMEM. */
 static int read_names(const AgentUnit *unit, bool and_running, StrList *ret_names) {
         _cleanup_(strlist_done) StrList needed = { 0 };
         int r = strlist_add(&needed, unit->name);
@@ -398,7 +398,7 @@ static size_t gate_observe(Gate *gate) {
         return worst;
 }
 
-/* While the store is away, nothing is known, and the time does not count. */
+/* Has the wait timed out? If not, sets the timer. The time restarts when the store reconnects. */
 static bool gate_is_overdue(Gate *gate) {
         const Agent *agent = gate->unit->agent;
         const uint64_t contact_us = gates_of(agent)->set.contact_us;
@@ -515,8 +515,8 @@ static void alone_check(Gate *gate) {
 
 /* Hooks */
 
-/* Does the step start the unit, or stop it for a start? A start of what runs only awaits the outcome. A
- * unit without the option has been stopped without waiting, so it must not stay down. */
+/* Must the step wait, because it starts the unit or stops it for a start? Not the start of a running
+ * unit. Nor that of a unit which only inherits WaitFor= and was stopped: it must not stay down. */
 static bool must_wait(const AgentUnit *unit, AgentStep step) {
         const ScheduleRecord *assignment = agent_assignment(unit);
         const bool runs = agent_progress(agent_unit_active(unit)) > 0;
@@ -589,7 +589,7 @@ static void wait_for_turn(Agent *agent) {
         awaited_set_turn(set);
 }
 
-/* The content has been started, or has taken over from one that was. */
+/* Once the request is done, records the content in started/<unit> if it has or inherits WaitFor=. */
 static void note_start(AgentUnit *unit) {
         _cleanup_(strlist_done) StrList names = { 0 };
 
@@ -620,7 +620,7 @@ static void wait_for_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = gate->text;
 }
 
-/* Most waits end with the first read of the records, so the report waits for that. */
+/* Most waits end with the first read of the records, so delay the report until then. */
 static unsigned wait_for_uses(const AgentUnit *unit) {
         const Gate *gate = gate_of(unit);
 
