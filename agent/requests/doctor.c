@@ -23,7 +23,7 @@
 
 enum {
         SPREAD_MAX_MS = 60 * 1000,
-        MEMORY_READ_US = 5 * US_PER_S, /* within which an answer with memory is read */
+        MEMORY_READ_US = 5 * US_PER_S, /* time for the client to read an answer with memory use */
 };
 
 struct Doctor {
@@ -31,13 +31,13 @@ struct Doctor {
         char *machine;      /* owned */
         DoctorSource source;
         RegistryFollow follow; /* checkup/ask */
-        LoopTimer delay;       /* of the next answer */
+        LoopTimer delay;       /* delays the next answer */
         StoreRequest status;
         RegistryWrite write;
-        int64_t asked;        /* revision of the newest doctor run known */
-        int64_t answered;     /* revision of the newest one answered, or being answered */
-        int64_t memory_asked; /* of the newest one that wants memory, until it is answered; else 0 */
-        uint64_t memory_until_us; /* until when later answers have memory, too */
+        int64_t asked;            /* revision of the newest doctor run known */
+        int64_t answered;         /* revision of the newest one answered, or being answered */
+        int64_t memory_asked;     /* newest unanswered run that wants memory use (revision); or 0 */
+        uint64_t memory_until_us; /* until then, all answers include the memory use */
         uint64_t delayed_us;      /* since when the answer has had to wait; 0 = it has not */
         bool was_synced;
         bool is_stopped;
@@ -88,7 +88,7 @@ static void doctor_write(Doctor *doctor, const char *store_version) {
                 log_line(LOG_NOTICE, "Cannot answer fleetctl doctor: %s", strerror(ENOMEM));
 }
 
-/* If the member does not answer, the report goes out without its version. */
+/* If the store does not answer, the report is sent without the store's version. */
 static void on_status(StoreRequest *request, int status, const StoreReply *reply) {
         Doctor *doctor = container_of(request, Doctor, status);
 
@@ -114,7 +114,7 @@ static void on_delay_over(LoopTimer *timer) {
         doctor_answer(container_of(timer, Doctor, delay));
 }
 
-/* A later question never puts the answer off. */
+/* Delays the answer by a random time up to `spread_ms`. A running delay is never extended. */
 static void doctor_delay(Doctor *doctor, uint32_t spread_ms) {
         Loop *loop = registry_loop(doctor->registry);
 

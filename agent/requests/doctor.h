@@ -21,7 +21,7 @@ typedef struct DoctorSource {
         int64_t (*fill)(ReportRecord *ret_report, void *userdata);
         /* Fill the empty list, for a doctor run that wants memory. Returns 0 or -ENOMEM. */
         int (*measure)(Usages *ret_usages, void *userdata);
-        /* The record asks for no report, but notifies this machine (agent/requests/reboot.h). */
+        /* Called if checkup/ask only tells this machine to read its reboot request (reboot.h). */
         void (*on_notify)(void *userdata);
         void *userdata;
 } DoctorSource;

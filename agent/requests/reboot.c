@@ -22,8 +22,8 @@ struct Reboot {
         RebootOptions options;
         RegistryRead read;
         RegistryWrite write;
-        RebootRecord operation; /* as read last */
-        int64_t revision;       /* of that */
+        RebootRecord operation; /* the reboot request, as last read */
+        int64_t revision;       /* revision of `operation` */
         bool is_stopped;
 };
 
@@ -97,7 +97,7 @@ static void on_confirmed(RegistryWrite *write, int status, int64_t revision) {
         log_failure(status);
 }
 
-/* A machine that was cut off may see the request long after somebody has put it back to work. */
+/* Reboot only if the request and the drain still stand: a cut-off machine may see it much later. */
 static void confirm(Reboot *reboot) {
         if (access(reboot->options.ready_path, F_OK) < 0) {
                 answer(reboot, REBOOT_BACK, NULL);

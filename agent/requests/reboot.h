@@ -17,17 +17,17 @@ typedef struct RebootOptions {
         const char *machine;
         const char *boot_id;     /* NULL = unknown: no request is carried out */
         const char *needed_path; /* exists if the machine asks for a reboot */
-        const char *ready_path;  /* for a file that outlives the daemon, but not the boot */
+        const char *ready_path;  /* a file to create; it outlives the daemon, but not the boot */
         bool has_store;
 } RebootOptions;
 
 /* Create it; it does nothing yet. Returns 0 or -ENOMEM. */
 int reboot_new(Reboot **ret_reboot, const RebootOptions *options);
 
-/* Read the request, and answer it or carry it out if it names this boot. */
+/* Read the reboot request; if it names the current boot ID, answer it or carry it out. */
 void reboot_check(Reboot *reboot);
 
-/* Do nothing more. */
+/* Cancel the requests in flight, and handle no more. */
 void reboot_stop(Reboot *reboot);
 
 /* Free a stopped one, after the store and the host have closed. Takes NULL; returns NULL. */
