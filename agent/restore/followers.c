@@ -115,7 +115,7 @@ static void on_reset(RegistryFollow *follow) {
 static void followers_forget(Followers *followers, const char *id) {
         for (size_t i = 0; i < followers->ids.n_items; i++)
                 if (streq(followers->ids.items[i], id)) {
-                        /* Two machines may have one host name. */
+                        /* Remove the name by index: two machines may have the same host name. */
                         strlist_remove(&followers->ids, id);
                         free(followers->names.items[i]);
                         ARRAY_REMOVE(followers->names.items, followers->names.n_items, i);

@@ -27,7 +27,7 @@
 #include "agent/units/units.h"
 #include "lib/base/log.h"
 
-/* How long a claim lasts: enough for the leader, or its successor, to notice it. */
+/* How long the agent asks the leader to place a unit here: enough even if the leader changes. */
 enum { CLAIM_US = 30 * US_PER_S };
 
 typedef enum FoundState {
@@ -66,7 +66,7 @@ void agent_found_outdated(Agent *agent) {
         list_of(agent)->is_outdated = true;
 }
 
-/* NULL if a unit in this state does not differ. */
+/* The reason to report in this state; NULL if the unit does not differ from the restored store. */
 static const char *why_differs(FoundState state) {
         if (state == FOUND_LACKING)
                 return "it keeps running, although the restored store lacks it or has it as inactive";
@@ -176,8 +176,8 @@ static bool is_found(AgentUnit *unit) {
                (agent_unit_is_running(unit) || agent_note(unit).mark == NOTE_LOADED);
 }
 
-/* Can this found unit, which differs and is only loaded, be released? Not while any found unit
- * runs: that may be a timer or socket which starts this one. */
+/* Can this idle unit, which the restored store does not have here, be released? Not while any other
+ * found unit runs: that may be a timer or socket which starts this one. */
 static bool is_of_no_use(const AgentUnit *idle) {
         if (!agent_is_found_differing(idle) || agent_unit_is_running(idle))
                 return false;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: the state of a unit that differs from a restored store names the versions of its secrets.
- * The store lacks the unit's content, so nothing else shows that a secret was set after the backup. */
+/* The agent: if a unit differs from a restored store, its state lists the versions of its secrets. The
+ * store lacks the unit's content, so nothing else shows that a secret was set after the backup. */
 
 #include <sys/param.h>
 
@@ -32,7 +32,7 @@ static int held_read(AgentUnit *unit) {
         if (r < 0 || held->pins.n_items == 0)
                 return r;
 
-        /* A machine that boots after the restore starts the unit later than it got the content. */
+        /* Cap the time at the restore: a machine that boots later got the content before that. */
         held->at_s = is_of_backup ? MIN(written_s, registry_epoch(registry)) : written_s;
         return 0;
 }

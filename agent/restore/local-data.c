@@ -17,10 +17,10 @@
 #include "lib/base/log.h"
 #include "lib/model/health.h"
 
-static const char assigned_prefix[] = "="; /* of the links */
+static const char assigned_prefix[] = "="; /* of the names of those symbolic links */
 
 typedef enum DataVerdict {
-        DATA_UNDECIDED, /* also if the assignment has no mark */
+        DATA_UNDECIDED, /* also if the assignment is not `is_unconfirmed` */
         DATA_CONFIRMED,
         DATA_IN_DOUBT,
 } DataVerdict;
@@ -49,7 +49,7 @@ static void data_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
 static bool data_update(AgentUnit *unit) {
         char target[NOTE_LINK_BYTES];
 
-        /* Once the machine has left, the unit may move without this daemon seeing it. */
+        /* Remove the link: after this machine has left, the unit may move without our knowing. */
         if (unit->agent->stay != AGENT_STAYS)
                 agent_link_write(unit, assigned_prefix, NULL);
         if (!unit->assignment.is_unconfirmed || *verdict_of(unit) != DATA_UNDECIDED)

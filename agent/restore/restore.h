@@ -10,10 +10,10 @@
 /* Does the unit keep running here, although the restored store does not have it on this machine? */
 bool agent_is_found_differing(const AgentUnit *unit);
 
-/* Make the list of agent_found() again. */
+/* Have the list of agent_found() rebuilt in the next turn. */
 void agent_found_outdated(Agent *agent);
 
 /* local-data.c */
 
-/* Is its assignment unconfirmed, and has this machine had the unit up to the restore? */
+/* Is the unit's assignment unconfirmed, and did this machine have the unit up to the restore? */
 bool agent_confirms_data(const AgentUnit *unit);
