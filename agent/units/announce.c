@@ -31,14 +31,14 @@
 #include "lib/unit/sandbox.h"
 
 enum {
-        /* For the watches of other machines, the TTL in DNS, and a balancer's next query. */
+        /* Time for clients to notice: other machines' watches, the DNS TTL, a balancer's query. */
         WITHDRAW_NOTICE_US = 3 * US_PER_S,
-        WITHDRAW_STORE_US = 5 * US_PER_S, /* longest wait for the store before that */
+        WITHDRAW_STORE_US = 5 * US_PER_S, /* longest wait for the store before the notice */
         WITHDRAW_POLL_US = 100 * US_PER_MS,
-        ANNOUNCE_REREAD_US = US_PER_S, /* after a file could not be read */
+        ANNOUNCE_REREAD_US = US_PER_S, /* delay after the unit file could not be read */
         POLL_MIN_US = 25 * US_PER_MS,  /* between polls of ports that are not open to others yet */
         POLL_MAX_US = 10 * US_PER_S,
-        ADDRESS_POLLS = 7, /* for a container's address, before the log says that it has none */
+        ADDRESS_POLLS = 7, /* polls for a container's address before a warning is logged */
 };
 
 typedef enum Withdrawal {
@@ -52,7 +52,7 @@ typedef enum Withdrawal {
 
 /* Can other machines reach the unit's ports? One that nothing listens on yet counts as reachable. */
 typedef enum Reach {
-        REACH_ALL,     /* or it cannot be known */
+        REACH_ALL,     /* all ports are reachable, or that cannot be checked */
         REACH_PENDING, /* some port is not open yet */
         REACH_SOME,
         REACH_NONE,
@@ -61,24 +61,24 @@ typedef enum Reach {
 /* A unit with Port=. */
 typedef struct Announcement {
         AgentUnit *unit;
-        AgentUnit *stopper; /* whose stop it is withdrawn for; NULL with WITHDRAWAL_NONE */
+        AgentUnit *stopper; /* the unit whose stop causes the withdrawal; NULL if there is none */
         ListNode node;      /* Announcer.withdrawing, while it has a stopper */
         Withdrawal withdrawal;
         LoopTimer timer; /* ends COUNTING, WRITING and NOTICE */
         LoopTimer reread;
-        RegistryRead read;          /* of the name's endpoints */
+        RegistryRead read;          /* counts the endpoints of the unit's DNS name */
         char hash[UNIT_HASH_BYTES]; /* of the file that `ports` are from */
-        EndpointPorts ports;        /* `address` is also that of a container */
+        EndpointPorts ports;        /* for a container, `ports.address` is its own address */
         const char *own_network;    /* static; see sandbox_own_network() */
         bool has_domain;
         Reach reach;
-        unsigned n_polls; /* since the unit last changed */
-        char *reason;     /* owned; of `reach`, or NULL */
+        unsigned n_polls; /* polls since the unit last changed */
+        char *reason;     /* owned: why some port is unreachable, or NULL */
 } Announcement;
 
 typedef struct Announcer {
         List withdrawing; /* Announcement.node */
-        size_t n_units;   /* that have an Announcement */
+        size_t n_units;   /* number of units with an Announcement */
         char address[INET6_ADDRSTRLEN];
         char hostname[HOST_NAME_MAX + 1];
 } Announcer;
@@ -237,14 +237,15 @@ static Reach reach_find(const Announcement *announcement, Diag *ret_reason) {
                         ret_reason, 0,
                         "port %u is open %s only; set ListenStream=, or the program's bind or listen address, to %s or to all addresses",
                         closed->number, describe_opening(cause, family), address);
-        /* Whoever has made a namespace may have forwarded the port into it, too. */
+        /* Whoever set up a NetworkNamespacePath= may also have forwarded the port into it. */
         return n_open > 0 || (cause == HOST_LISTENING_NOWHERE &&
                               streq(own_network, "NetworkNamespacePath"))
                        ? REACH_SOME
                        : REACH_NONE;
 }
 
-/* A unit without a check may still be setting itself up, as databases do on the loopback. */
+/* Unreachable ports are a failure only if the unit has a health check. Without one, it may still be
+ * setting itself up, as databases do on the loopback. */
 static bool has_failed(const Announcement *announcement) {
         return announcement->reach == REACH_NONE &&
                agent_host_unit(announcement->unit)->check != HOST_CHECK_NONE;
@@ -258,7 +259,7 @@ static const char *reason_prefix(const Announcement *announcement) {
         return "waits for a port that is announced";
 }
 
-/* A program may open its ports at any time after its start. */
+/* Checks the ports, and polls until all are reachable: a program may open them at any time. */
 static void poll_ports(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
         Diag reason = { 0 };
@@ -384,8 +385,8 @@ static void on_counted(RegistryRead *read, int status, const RegistryPage *page)
         agent_mark_state(announcement->unit);
 }
 
-/* Returns whether on_counted() will run. A unit with a domain is withdrawn even if it is the last:
- * the entry then holds its requests, which a process that stops would drop. */
+/* Starts counting the endpoints; returns whether on_counted() will run. A unit with Domain= is always
+ * withdrawn: the entry proxy then holds back requests that the stopping process would drop. */
 static bool count_endpoints(Announcement *announcement) {
         EndpointLabels labels;
         const RegistryRange range = { .key = { RECORD_ENDPOINT, .dns_name = labels.name },
@@ -400,8 +401,8 @@ static bool count_endpoints(Announcement *announcement) {
                              on_counted) == 0;
 }
 
-/* Two units may each have counted the other. At least the later one finds the name empty when it counts
- * again, and then stops at once, like a last endpoint. */
+/* Starts the notice period once the endpoint is deleted, and counts again: two units may each have
+ * counted the other. The later one then finds no endpoint left, and stops at once. */
 static void announce_turn(Agent *agent) {
         FOREACH_IN_LIST (Announcement, announcement, &announcer_of(agent)->withdrawing, node) {
                 if (announcement->withdrawal != WITHDRAWAL_WRITING ||
@@ -413,7 +414,7 @@ static void announce_turn(Agent *agent) {
         }
 }
 
-/* The stop of `stopper` ends `unit`. Returns whether it must wait. */
+/* Withdraws `unit`, which stops when `stopper` does. Returns whether that stop must wait. */
 static bool withdraw(AgentUnit *unit, AgentUnit *stopper) {
         Announcement *announcement = announcement_of(unit);
         Agent *agent = unit->agent;
@@ -430,7 +431,7 @@ static bool withdraw(AgentUnit *unit, AgentUnit *stopper) {
         }
         if (!is_waiting(announcement->withdrawal))
                 return false;
-        /* Only the first stopper is marked when the wait ends. */
+        /* Only announcement->stopper is marked when the wait ends, so any other stopper polls. */
         if (announcement->stopper != stopper)
                 timer_set_in(agent->loop, &stopper->retry, WITHDRAW_POLL_US);
         return true;
@@ -448,14 +449,14 @@ static bool step_stops(AgentStep step) {
                step == AGENT_STEP_STOP_SERVICE;
 }
 
-/* For steps that do not reach the filter. The start of a socket may become the stop of its service. */
+/* Cancels withdrawals if no stop is planned. A socket's start may turn into a stop of its service. */
 static void announce_planned(AgentUnit *unit, AgentStep step) {
         if (!step_stops(step) &&
             (step != AGENT_STEP_START || !agent_unit_has_type(unit, ".socket")))
                 take_back(unit);
 }
 
-/* A barred unit has a deadline. Without a lease, nothing can be written. */
+/* Defers a stop for the withdrawal, unless the unit is barred (no time) or there is no lease. */
 static AgentStep announce_filter(AgentUnit *unit, AgentStep step) {
         AgentUnit *stopped;
         bool waits;

@@ -29,16 +29,16 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-file.h"
 
-enum { NEEDS_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
+enum { NEEDS_RETRY_US = 500 * US_PER_MS /* retry delay when out of memory */ };
 
 /* A unit that needs others. */
 typedef struct AgentNeeds {
         ListNode node; /* Dependencies.needing */
         AgentUnit *unit;
         UnitNeeds names;
-        const char *awaited; /* borrowed from `names`: the start waits for this one; or NULL */
-        const char *missing; /* borrowed from `names`: the last start was tried without it */
-        bool is_to_return;   /* it stops with one that is started again, and so must it be */
+        const char *awaited; /* borrowed from `names`: the unit that the start waits for; or NULL */
+        const char *missing; /* borrowed from `names`: a unit that the last start lacked */
+        bool is_to_return;   /* it stops with a unit that is restarted, so start it again too */
         bool lacks_alias;    /* its start waits for the units that are being loaded */
         bool is_visited;     /* scratch of a search */
         char text[AGENT_WAIT_TEXT_BYTES];
@@ -46,7 +46,7 @@ typedef struct AgentNeeds {
 
 typedef struct Dependencies {
         List needing;     /* AgentNeeds.node */
-        bool knows_needs; /* those of the units that an earlier run started were read */
+        bool knows_needs; /* the needs of units that an earlier run started have been read */
 } Dependencies;
 
 DEFINE_AGENT_STATE(dependencies_of, Dependencies, dependencies_feature)
@@ -73,7 +73,7 @@ static void resolve_aliases(const Host *host, StrList *names) {
         }
 }
 
-/* Returns 0 or -ENOMEM. */
+/* Finds out whether the file describes a job, and of which kind. Returns 0 or -ENOMEM. */
 static int read_job_kind(const UnitFile *file, AgentJobKind *ret_kind) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         int r = 0;
@@ -138,7 +138,7 @@ static bool is_on_its_way(const AgentUnit *unit) {
                !has_failed;
 }
 
-/* Units that wait for another machine, or for another try, do not count. */
+/* Is any unit being loaded or prepared? Retries after a failure do not count. */
 static bool is_any_loading(const Agent *agent) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (unit->op && !unit->why &&
@@ -195,8 +195,8 @@ static AgentStep dependencies_filter(AgentUnit *unit, AgentStep step) {
         return AGENT_STEP_DEFER;
 }
 
-/* If the start by an earlier run has failed, finds out whether the unit still lacks one that it
- * needs. */
+/* If an earlier run's start of the unit failed, finds out whether a unit that it needs is still
+ * missing. */
 static void dependencies_adopt(AgentUnit *unit) {
         if (!unit->why || !agent_needs_read(unit) || !needs_of(unit))
                 return;
@@ -217,7 +217,7 @@ static bool means(const char *name, const AgentUnit *unit) {
         return name && quadlet_is_same_service(name, unit->name);
 }
 
-/* The same for a name that may have become an alias since it was read. */
+/* Like means(), for a name that may have become an alias since it was read. */
 static bool means_now(const char *name, const AgentUnit *unit) {
         _cleanup_(freep) char *resolved = name ? host_resolve_alias(unit->agent->host, name) : NULL;
 
@@ -304,8 +304,8 @@ static bool is_returning(const AgentUnit *unit) {
         return is_up(unit) || (agent_host_unit(unit) && agent_host_unit(unit)->has_job);
 }
 
-/* `other` was started: starts the units again that stopped with it. Without `may_start`, they stay
- * down. */
+/* `other` was started: starts the units that stopped with it again, or with `may_start` false, gives up
+ * on them. */
 static void needs_started(const AgentUnit *other, bool may_start) {
         FOREACH_IN_LIST (AgentNeeds, needs, &dependencies_of(other->agent)->needing, node) {
                 if (!needs->is_to_return || !unit_needs_stop_with(&needs->names, other->name))
@@ -328,13 +328,13 @@ static void dependencies_request_done(AgentUnit *other) {
                         continue;
                 needs->is_to_return = false;
                 agent_mark_state(needs->unit);
-                /* Those that need it in turn would wait for a start that is not ours. After a failure,
-                 * their start would pull in the failed unit again. */
+                /* The agent will not start this unit, so resume the units that need it. Not after a
+                 * failure: their start would pull in the failed unit again. */
                 needs_started(needs->unit, !other->why);
         }
 }
 
-/* Pods. podman's generator has a pod want its containers, but here it never sees them together. */
+/* Pods. podman's generator adds no Wants= for a pod's containers here: it never sees them together. */
 
 static void return_to_pod(AgentUnit *unit, const AgentUnit *pod) {
         if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !agent_unit_is_to_run(unit) ||

@@ -40,14 +40,14 @@ static void differing_on_assignment(AgentUnit *unit, const ScheduleRecord *forme
         differing_of(unit)->is_from_disk = registry_awaits_epoch(registry);
         if (registry_awaits_epoch(registry))
                 *base_on_disk(unit->agent) = registry_base(registry);
-        /* A unit that is placed where it was found owes no restart from before the backup. */
+        /* A unit placed where it already ran does not repeat a restart from before the backup. */
         if (former->generation == 0 && unit->restarted < unit->assignment.restart &&
             unit->assignment.restart < (uint64_t)registry_epoch_base(registry))
                 unit->restarted = unit->assignment.restart;
 }
 
-/* The generation alone is not enough: a global unit gets its former one back with its former
- * content. */
+/* Does the assignment come from a backup? An older generation alone does not prove that: a global unit
+ * that is reverted gets its old generation back. */
 static bool assignment_is_restored(AgentUnit *unit, uint64_t request, uint64_t written) {
         const RequestNote note = agent_note(unit);
 
@@ -111,7 +111,7 @@ static void update_note(AgentUnit *unit) {
                 return;
         }
 
-        /* A socket or timer has started it, and it is loaded as the restored store wants. */
+        /* A socket or timer has started the unit. It is loaded as assigned, so do not stop it. */
         if (predates && note.mark == NOTE_LOADED && request <= note.request &&
             !agent_assignment_starts(assignment) && unit->done_generation == 0) {
                 unit->reached = JOB_STATE_LOADED;
@@ -139,7 +139,7 @@ static void differing_describe(const AgentUnit *unit, AgentSituation *situation)
         situation->is_differing = is_differing(unit);
 }
 
-/* No further decision need follow the end of a request, so the note is updated now. */
+/* There may be no further decision after the request has ended, so update the note now. */
 static bool differing_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         (void)outcome;
         if (step == AGENT_STEP_DONE)

@@ -57,7 +57,7 @@ enum {
 
 typedef enum LockWrite {
         LOCK_IDLE,
-        LOCK_TAKING, /* or rewriting it */
+        LOCK_TAKING, /* taking the lock, or rewriting it */
         LOCK_GIVING,
 } LockWrite;
 
@@ -67,16 +67,16 @@ typedef struct AgentLock {
         RegistryWrite write;
         RegistryFollow follow; /* the lock, while its owner is unknown or another machine */
         LoopTimer retry;
-        LockWrite writing;    /* what is in flight */
-        int64_t revision;     /* of our lock in the store, as far as known; 0 = none */
-        int64_t own_revision; /* that this daemon wrote last; any other may come from another
-                                  machine that had our ID */
+        LockWrite writing; /* what is in flight */
+        int64_t revision;  /* of our lock in the store, as far as known; 0 = none */
+        /* Revision of our last write; any other may come from another machine that had our ID. */
+        int64_t own_revision;
         uint64_t stop_s;      /* stop time in the stored lock */
         uint64_t sent_stop_s; /* stop time in the write in flight */
         int64_t sent_member;  /* Agent.member_revision when it was sent */
         bool is_sure;         /* written since this machine became a member, so it is reliable */
         bool is_others;       /* another machine has it */
-        bool owes_resume;     /* agent_socket_resume(), once the unit can be started */
+        bool owes_resume;     /* call agent_socket_resume() once the unit can be started */
         char text[AGENT_WAIT_TEXT_BYTES]; /* what the unit waits for */
 } AgentLock;
 
@@ -86,7 +86,7 @@ typedef struct Deadline {
         uint64_t stop_us;          /* the deadline: when the Exclusive units here are stopped */
         uint64_t guarded_until_us; /* latest time that this run gave the guard */
         uint64_t alone_us;         /* until then, another machine may have used our ID */
-        LoopTimer expiry;          /* at the deadline, while there are locks */
+        LoopTimer expiry;          /* fires at `stop_us`; set only while there are locks */
         size_t n_ending;           /* units with AGENT_BAR_STOP */
         bool is_expired;           /* the deadline passed or the lease was lost */
         bool has_lapsed;           /* the guard's time ran out before this run extended it */
@@ -136,8 +136,8 @@ static bool lock_is_good(const AgentUnit *unit) {
                lock_of(unit)->stop_s == unit->assignment.exclusive_s;
 }
 
-/* May the store still report this request as done although it is to be carried out again? If so,
- * the next run of the daemon would believe that of a unit that it finds loaded but not running. */
+/* Might the store still report the request as done, although it must be carried out again? The next run
+ * of the daemon would believe that report, and not start the loaded unit. */
 static bool is_reported_done(const AgentUnit *unit) {
         bool may_be_reported = !unit->agent->follow.is_synced ||
                                (unit->state_revision > 0 &&
@@ -244,7 +244,7 @@ void agent_bar(AgentUnit *unit) {
         unit->done_generation = 0;
         free(TAKE(unit->why));
         agent_give_up_start(unit);
-        /* Until the host is ready, the unit may be there. */
+        /* While the host is not ready, assume that the unit is on this machine. */
         if (unit->bar == AGENT_BAR_NONE &&
             (unit->op || is_there(unit) || !host_is_ready(unit->agent->host))) {
                 unit->bar = AGENT_BAR_STOP;
@@ -335,7 +335,7 @@ void agent_set_alone_from(Agent *agent, uint64_t until_us) {
         deadline_of(agent)->alone_us = until_us;
 }
 
-/* An earlier run's guard time applies until this run extends it. */
+/* Sets `has_lapsed` if the time that an earlier run gave the guard ran out before we extended it. */
 static void agent_note_lapse(Agent *agent) {
         if (deadline_of(agent)->guarded_until_us == 0 &&
             host_guarded_until_us(agent->host) <= now_us(agent))
@@ -355,7 +355,7 @@ static int agent_extend_guard(Agent *agent) {
 
         agent_note_lapse(agent);
         r = host_guard_until(agent->host, until_us);
-        /* Timers wait for this (agent_exclusive_is_ready()). */
+        /* Exclusive timer units wait for the guard's time (agent_exclusive_is_ready()). */
         if (r == 0 && deadline->guarded_until_us <= now_us(agent))
                 agent_mark_locks(agent);
         if (r == 0)
@@ -369,9 +369,9 @@ static int agent_extend_guard(Agent *agent) {
         return r;
 }
 
-/* After a lapse: have the units that the guard stopped left the machine (deadline_adopt()), and does
- * this machine have the lock of each one that is still loaded, which systemd may start at any
- * time? */
+/* After the guard's time ran out: have the units that it stopped been unloaded (deadline_adopt())? And
+ * does this machine hold the lock of each Exclusive unit that is still loaded, which systemd may start
+ * at any time? */
 static bool agent_has_recovered(const Agent *agent) {
         if (!agent->was_synced || !host_is_ready(agent->host))
                 return false;
@@ -384,8 +384,8 @@ static bool agent_has_recovered(const Agent *agent) {
         return true;
 }
 
-/* Extends the guard for units that run, or that a timer, socket or path may start. After a lapse
- * that waits: should this daemon end before it has recovered, the next run must still see the lapse. */
+/* Extends the guard's time, for units that run or that a timer, socket or path may start. If the time
+ * had run out, waits for agent_has_recovered(), so that after a crash the next run sees the lapse. */
 static void agent_keep_guard(Agent *agent) {
         agent_note_lapse(agent);
         if (!deadline_of(agent)->has_lapsed || deadline_of(agent)->guarded_until_us > 0 ||
@@ -568,7 +568,7 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
 
         if (status == REGISTRY_E_CONFLICT || status == REGISTRY_E_UNKNOWN)
                 lock_reread(lock);
-        /* If the assignment had changed, the watch will report that; the pause avoids a busy loop. */
+        /* Pause before the retry, or a changed assignment not yet seen would cause a busy loop. */
         if (status != 0)
                 agent_retry_request(lock->unit->agent, &lock->retry);
         else
@@ -707,12 +707,12 @@ bool agent_has_lock(const AgentUnit *unit) {
 
 static void lock_describe(const AgentUnit *unit, AgentSituation *situation) {
         situation->must_wait |= must_await_lock(unit);
-        /* If this machine has the lock, the successor waits for us. */
+        /* Stop at once if this machine has the lock: the unit's next machine is waiting for it. */
         situation->is_let_go |= agent_has_lock(unit);
         situation->lacks_lock = agent_lacks_lock(unit);
 }
 
-/* A refusal or a lack of resources is the better explanation. */
+/* A refusal or a lack of resources explains the wait better than the lock does. */
 static void lock_report(const AgentUnit *unit, StateRecord *state) {
         if (!state->waits && unit->failure != AGENT_FAILURE_LACK && !agent_is_refused(unit))
                 state->waits = lock_text(unit);
