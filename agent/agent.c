@@ -45,8 +45,8 @@ static void on_reset(RegistryFollow *follow) {
         }
 }
 
-/* A unit that is only to be loaded is stopped if its request is not done. So if the new assignment only
- * changes the content, and the former one started the unit, count that request as done. */
+/* The agent stops a running unit whose desired state is `loaded`, unless its request is done. So if the
+ * old assignment started the unit and the new one only changes the content, mark the start as done. */
 static void unit_keep_start(AgentUnit *unit, const ScheduleRecord *assignment) {
         if (agent_request(assignment) != agent_request(&unit->assignment))
                 unit->is_kept = false;
@@ -58,7 +58,7 @@ static void unit_keep_start(AgentUnit *unit, const ScheduleRecord *assignment) {
         }
 }
 
-/* Is this the first that this run of the daemon learns of the unit's request? */
+/* Is this run of the daemon seeing the unit's assignment for the first time, at startup? */
 static bool is_first_sight(const AgentUnit *unit) {
         return !unit->agent->was_synced && unit->origin != AGENT_ORIGIN_DISK;
 }
@@ -72,7 +72,7 @@ static void unit_take_assignment(AgentUnit *unit, ScheduleRecord assignment) {
                 /* An earlier run's report says which restarts were done. Without one, count the unit as
                  * restarted: otherwise a healthy unit would be restarted just because a lease ended. */
                 unit->restarted = was_reported ? unit->done_generation : assignment.restart;
-                /* An earlier run may have ended between the load and the restart. */
+                /* An earlier run may have exited after loading the new file but before the restart. */
                 unit->may_run_old = assignment.starts_once &&
                                     unit->done_generation != assignment.generation;
         }
@@ -86,12 +86,12 @@ static void unit_take_assignment(AgentUnit *unit, ScheduleRecord assignment) {
         unit->assignment = assignment;
 }
 
-/* Does what an earlier run reported still answer the assignment? */
+/* Checks whether the state in the store, perhaps from an earlier run, predates the assignment. */
 static void compare_with_state(AgentUnit *unit, const Record *record) {
         const bool is_newer = record->create_revision > unit->state_revision;
 
-        /* The assignment may return with the same request, which must then be carried out again. If
-         * that happened while no daemon ran here, the state is older than the assignment. */
+        /* A deleted assignment may return with the same request, which must then be carried out again.
+         * If that happened while no daemon ran here, the assignment is newer than the state. */
         if (record->is_deleted || (is_first_sight(unit) && is_newer))
                 unit->done_generation = 0;
         /* Write the state again even if it is unchanged, so that the next run does not find it
@@ -102,8 +102,8 @@ static void compare_with_state(AgentUnit *unit, const Record *record) {
         }
 }
 
-/* Does the assignment take back content for which a Quadlet unit could not be prepared? For a global
- * unit it then asks for a restart, although the container was never touched. */
+/* Does the assignment revert a Quadlet unit to the installed content, after new content failed to be
+ * prepared? For a global unit it asks for a restart, which the untouched container does not need. */
 static bool assignment_undoes_nothing(const AgentUnit *unit, const ScheduleRecord *assignment) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
@@ -113,7 +113,7 @@ static bool assignment_undoes_nothing(const AgentUnit *unit, const ScheduleRecor
                !streq(unit->assignment.file, assignment->file);
 }
 
-/* Does it take back content that came by a reload? That needs no restart either. */
+/* Does the assignment revert content that was applied by a reload? That needs no restart either. */
 static bool assignment_undoes_reload(const AgentUnit *unit, const ScheduleRecord *assignment) {
         return unit->reloaded_from == agent_hash_mark(assignment->file) &&
                !streq(unit->assignment.file, assignment->file) &&
@@ -186,8 +186,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 agent_provisional_adopt(unit, &record->state);
 }
 
-/* Lists the schedule again if both the known list and the one in progress are older than the
- * membership. A list that has only just begun has no revision yet; on_synced() checks it. */
+/* Lists the schedule again if both the last complete list and the one in progress are from before this
+ * machine joined. A list that has only just begun has no revision yet; on_synced() checks it. */
 static void agent_refresh(Agent *agent) {
         if (!agent_view_is_current(agent) && agent->follow.revision > 0 &&
             agent->follow.revision < agent->member_revision)
@@ -207,8 +207,8 @@ static void on_synced(RegistryFollow *follow) {
                         continue;
                 if (unit->assignment_state != AGENT_ASSIGNMENT_NONE)
                         agent_set_assignment(unit, &gone);
-                /* An earlier run may have had its assignment, which may return, as in
-                 * compare_with_state(). */
+                /* An earlier run may have seen an assignment that was deleted since. If it returns, its
+                 * request must be carried out again. */
                 unit->done_generation = 0;
         }
 

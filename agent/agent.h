@@ -25,35 +25,35 @@ typedef enum AgentCopyEvent {
         AGENT_COPY_DELETED, /* it is being deleted: the machine leaves, or was removed */
 } AgentCopyEvent;
 
-/* When units start from it. */
+/* The conditions under which units start from the schedule on disk. */
 typedef struct AgentBootRules {
-        /* Words that identify the cluster, with spaces between them. A schedule on disk that shares
-         * none of them is foreign. */
+        /* Words that identify the cluster, separated by spaces. A schedule on disk that has none of
+         * these words belongs to another cluster. */
         const char *cluster;
-        uint64_t wait_us;    /* for the store, from agent_start() */
-        uint64_t max_age_us; /* of its last contact with the store; 0 = no limit */
+        uint64_t wait_us;    /* how long after agent_start() to wait for the store */
+        uint64_t max_age_us; /* limit on the file's age since the last store contact; 0 = none */
 } AgentBootRules;
 
 /* Options. Strings are copied. */
 typedef struct AgentOptions {
         const char *machine;       /* machine ID */
-        const char *boot_id;       /* of the current boot, or NULL if unknown */
+        const char *boot_id;       /* ID of the current boot, or NULL if unknown */
         const char *requests_path; /* folder that keeps each unit's request until the next boot;
                                       or NULL */
         const char *job_path;      /* file that keeps the runs of global jobs until the next boot,
                                       or NULL */
-        int64_t earlier_lease;     /* lease that an earlier run since this boot reported on; the
-                                      requests its states report as done are not repeated; 0 = no
-                                      earlier run */
-        /* agent_refused() has changed: publish that, so that the leader finds the unit another
-         * machine. NULL = refusals are not published. */
+        /* Lease of an earlier run of the daemon since this boot, or 0; requests that its states report
+         * as done are not repeated. */
+        int64_t earlier_lease;
+        /* Called when agent_refused() has changed. The callee publishes the list, so that the leader
+         * moves these units to another machine. NULL = refusals are not published. */
         void (*on_refused)(void *userdata);
-        void (*on_units_changed)(void *userdata); /* agent_knows_down() may differ; or NULL */
+        void (*on_units_changed)(void *userdata); /* agent_knows_down() may have changed; or NULL */
         struct AgentDisk *disk;                   /* borrowed; NULL = no schedule is kept on disk */
-        AgentBootRules boot;                      /* with a disk */
-        /* Append a text that is kept with the schedule on disk. Runs in a task of the disk. Or NULL. */
+        AgentBootRules boot;                      /* used only if `disk` is set */
+        /* Optional. Appends extra text to save with the schedule on disk. Runs in a disk task. */
         int (*pack_extra)(Buf *out, void *userdata);
-        /* `extra` is that text for AGENT_COPY_USED, else empty; borrowed. Or NULL. */
+        /* Optional. `extra` (borrowed) is pack_extra()'s text for AGENT_COPY_USED, else empty. */
         void (*on_copy)(AgentCopyEvent event, const char *extra, void *userdata);
         void *userdata;
         const struct CipherEngine *cipher; /* for tests; NULL = the installed module, in a child */
@@ -89,17 +89,16 @@ void agent_set_lease(Agent *agent, int64_t lease, int64_t revision);
  * be NULL. Call before agent_set_lease(), and when they change. */
 void agent_set_address(Agent *agent, const char *address, const char *hostname);
 
-/* Does the host show that this unit is not up here, or that its check is failing? Needs no store. */
+/* Is the unit known to be down on this machine, or to fail its health check? Needs no store. */
 bool agent_knows_down(const Agent *agent, const char *name);
 
-/* Until `until_us` (env_now_us()), another machine may have believed itself a member under this
- * machine's ID. Exclusive units that it may hold start here only after they have ended there. Call
- * before agent_set_lease(). */
+/* Tell the agent that another machine may have been using this machine's ID until `until_us`
+ * (env_now_us()). Exclusive units that the other machine may be running start here only after they have
+ * ended there. Call before agent_set_lease(). */
 void agent_set_alone_from(Agent *agent, uint64_t until_us);
 
-/* The cluster cannot see the lease expire before `until_us` (env_now_us()); `ttl_us` is its TTL.
- * The agent stops the Exclusive units here some time before that, unless a later call extends
- * it. */
+/* Tell the agent that the lease cannot expire before `until_us` (env_now_us()); `ttl_us` is its TTL.
+ * The agent stops its Exclusive units shortly before that, unless a later call extends the time. */
 void agent_set_valid_until(Agent *agent, uint64_t until_us, uint64_t ttl_us);
 
 /* Replace AgentOptions.boot. Returns 0 or -ENOMEM. */
@@ -114,7 +113,7 @@ void agent_copy_outdated(Agent *agent);
 /* This machine was removed from the cluster: delete its schedule on disk. No unit is touched. */
 void agent_delete_copy(Agent *agent);
 
-/* The units that this machine refuses because it has its own of that name. Borrowed. */
+/* The units that this machine refuses to run, e.g. because a local unit has the name. Borrowed. */
 const Refusals *agent_refused(const Agent *agent);
 
 /* Return the current numbers. */
@@ -129,16 +128,16 @@ uint64_t agent_count_late(const Agent *agent);
  * -ENOMEM. */
 int agent_dump(const Agent *agent, DumpUnit **ret_units, size_t *ret_n_units);
 
-/* Leave the cluster; the machine's record already says so. No unit starts here any more, and each
- * unit stops once its successor runs elsewhere. When only units remain that have no other place, or
- * whose successor has failed, they are stopped as by agent_leave_now(). `left` runs once, from the
- * loop, when no unit is left on the host. */
+/* Leave the cluster; the machine's record must already say so. No unit starts here any more, and each
+ * unit stops once it runs on another machine. When all remaining units have no other machine, or have
+ * failed on it, they are stopped as by agent_leave_now(). `left` runs once, from the loop, when no unit
+ * is left on the host. */
 void agent_leave(Agent *agent, void (*left)(Agent *agent, void *userdata), void *userdata);
 
-/* The machine shuts down: leaving does not wait for stops that systemd puts after this daemon's. */
+/* The machine is shutting down: do not wait for units that systemd stops only after this daemon. */
 void agent_expect_shutdown(Agent *agent);
 
-/* Stop waiting for successors: stop and unload every unit here. Call after agent_leave(). */
+/* Stop and unload all units now, without waiting until they run elsewhere. Follows agent_leave(). */
 void agent_leave_now(Agent *agent);
 
 /* Start closing. Pending reports are sent first, for at most a second; no unit is touched. The host

@@ -8,7 +8,7 @@
 /* All features, in the order in which their hooks run; ends with NULL. */
 extern const AgentFeature *const agent_features[];
 
-/* Each is defined in the file that the table names. */
+/* Each is defined in the file that feature-table.c names beside it. */
 extern const AgentFeature announce_feature, boot_feature, deadline_feature, predecessor_feature,
         handover_feature, wait_feature, dependencies_feature, silence_feature, templates_feature,
         ports_feature, unstarted_feature, socket_feature, timer_feature, job_feature, pod_feature,
@@ -17,14 +17,14 @@ extern const AgentFeature announce_feature, boot_feature, deadline_feature, pred
         found_feature, local_data_feature, held_secrets_feature, hold_feature, together_feature,
         stop_order_feature, job_once_feature;
 
-/* An earlier run of the daemon has reported this state: take over its healthy period. */
+/* Take over from a state that an earlier run reported whether the healthy period is still due. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);
 
-/* Will systemd get the unit's start no later than any start that passes the filters now
- * (order/together.c)? */
+/* Is the unit's start part of the batch that order/together.c is gathering or sending? Then systemd
+ * gets it no later than any start that passes the filters now. */
 bool agent_starts_with_others(const AgentUnit *unit);
 
-/* That may have become true: resume the units that are After= it (order/after.c). */
+/* Resume the units that are After= this one, unless its start is still pending (order/after.c). */
 void agent_after_check(AgentUnit *unit);
 
 /* Call every turn: while this machine is leaving, move to the next stage when it is time
