@@ -24,7 +24,7 @@
 
 enum { FILE_BYTES_MAX = 512 * 1024 }; /* 1,000 runs, with the longest names */
 
-/* A line. */
+/* One line of the file, parsed. */
 typedef struct Entry {
         JobRun run;
         const char *unit; /* borrowed from the text */
@@ -52,8 +52,8 @@ static bool next_entry(char **text, Entry *ret_entry) {
         return true;
 }
 
-/* Reads the file. Returns the text after the head, or NULL if there is none that is ours. The caller
- * frees `ret_text`. */
+/* Reads the file, and returns the text after its two header lines; NULL if it is unreadable, or belongs
+ * to another machine or cluster. The caller frees `ret_text`. */
 static char *file_open(const JobFile *file, char **ret_text) {
         const char *machine, *prefix;
         char *rest;
@@ -92,8 +92,8 @@ static int append_entry(Buf *buf, const char *unit, const JobRun *run) {
         return buf_printf(buf, "%" PRIu64 " %s %s\n", run->generation, run_word(run), unit);
 }
 
-/* Rewrites the file, without what is known of `unit`, of requests above this generation, and of
- * the oldest runs if there is no room; then with `run`, unless that is NULL. */
+/* Rewrites the file. Leaves out the entry of `unit`, entries above `generation`, and the oldest ones if
+ * the file is full. Then appends `run` for `unit`, unless `run` is NULL. */
 static int file_renew(const JobFile *file, uint64_t generation, const char *unit,
                       const JobRun *run) {
         _cleanup_(buf_done) Buf buf = buf_make(FILE_BYTES_MAX);

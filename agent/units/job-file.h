@@ -8,13 +8,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { JOB_FILE_RUNS_MAX = 1000 }; /* with another one, the oldest is forgotten */
+enum { JOB_FILE_RUNS_MAX = 1000 }; /* one more run evicts the oldest */
 
 /* The file, and the identity that its content must belong to. Strings are borrowed. */
 typedef struct JobFile {
-        const char *path; /* NULL = there is none: nothing is kept */
+        const char *path; /* NULL = no file is used, and nothing is kept */
         const char *machine;
-        const char *prefix; /* of the cluster's keys */
+        const char *prefix; /* the prefix of the cluster's keys in the store */
 } JobFile;
 
 /* The last run of a job. */
@@ -26,9 +26,8 @@ typedef struct JobRun {
         bool is_unstarted;  /* it is recorded as begun, but systemd has not been seen to start it */
 } JobRun;
 
-/* Call first in each run of the daemon: forget the runs of requests above this generation,
- * and, if the file belongs to another machine or cluster, all. If that fails, all are forgotten,
- * too. */
+/* Call this first in each fleetd process. It forgets the runs for requests above `generation`, or all
+ * runs if the file belongs to another machine or cluster, or cannot be rewritten. */
 void job_file_adopt(const JobFile *file, uint64_t generation);
 
 /* Find the last run of this unit. An unreadable file counts as missing. */

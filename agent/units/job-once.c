@@ -16,24 +16,24 @@
 typedef enum OnceRun {
         ONCE_NONE,
         ONCE_BEGUN,
-        ONCE_PULLED, /* the start of another unit has begun it */
+        ONCE_PULLED, /* systemd has started it because another unit requires it */
         ONCE_SUCCEEDED,
-        ONCE_SKIPPED, /* ...and systemd does not start it now */
+        ONCE_SKIPPED, /* it has succeeded, and systemd now skips further starts of it */
 } OnceRun;
 
-/* Times are values of Skipping.n_runs. */
+/* The state of one unit. Its "times" are values of the counter Skipping.n_runs. */
 typedef struct Once {
         uint32_t requested; /* when its request came, or its start got under way */
-        uint32_t since;     /* the jobs that have succeeded later count as run for it */
-        uint32_t succeeded; /* of a job */
+        uint32_t since;     /* jobs that succeeded after this time are skipped for its start */
+        uint32_t succeeded; /* for a job: when it last succeeded */
         OnceRun run : 3;
         bool is_starting : 1; /* systemd may have yet to start the units that it requires */
 } Once;
 
 typedef struct Skipping {
-        uint32_t n_runs; /* of jobs, that have succeeded */
+        uint32_t n_runs; /* successful runs of jobs so far; serves as a clock */
         size_t n_starting;
-        uint32_t since; /* the earliest of those units */
+        uint32_t since; /* the lowest Once.since among the units that are starting */
         uint32_t began; /* when the latest command requested its first job */
 } Skipping;
 
@@ -46,7 +46,8 @@ static void set_run(const AgentUnit *job, OnceRun run) {
         once_of(job)->run = run;
 }
 
-/* Without After=, a unit starts while the start of its job is still in systemd's queue. */
+/* Decides whether systemd must skip a job that has succeeded. A skipped job stays so while it is in
+ * systemd's queue: without After=, the unit that requires it can start before the job's turn. */
 static void decide_on_job(const AgentUnit *job) {
         const Skipping *skipping = skipping_of(job->agent);
         const HostUnit *host_unit = agent_host_unit(job);
@@ -74,7 +75,7 @@ static void end_start(AgentUnit *unit) {
                 decide_on_jobs(unit->agent);
 }
 
-/* The stop for an update pulls in the same units as a start (agent/order/hold.c). */
+/* Also handles the stop for an update, which pulls in units as a start does (agent/order/hold.c). */
 static int once_begin(AgentOp *op) {
         AgentUnit *unit = op->unit;
         Skipping *skipping = skipping_of(unit->agent);
@@ -103,7 +104,7 @@ static void note_success(const AgentUnit *job) {
         decide_on_job(job);
 }
 
-/* If the agent starts the unit again without a new request, no job counts as run. */
+/* Once the request is done, later starts of the unit without a new request skip no jobs. */
 static void once_request_done(AgentUnit *unit) {
         end_start(unit);
         if (agent_unit_is_done(unit))
@@ -112,8 +113,8 @@ static void once_request_done(AgentUnit *unit) {
                 note_success(unit);
 }
 
-/* After a move or a boot, a finished job runs only because a unit requires it. That run counts for the
- * other units that have arrived, too. */
+/* Notes the run of a job that another unit has pulled in, as after a move or a boot. The job is then
+ * skipped for the other units that have arrived here. */
 static void once_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         const OnceRun run = once_of(unit)->run;
 
@@ -136,7 +137,8 @@ static void once_clear(AgentUnit *unit) {
         end_start(unit);
 }
 
-/* An apply loads a new unit before its job runs, so such a unit has a previous request, too. */
+/* On a new request, sets Once.since. Even a new unit has a previous request, because an apply loads it
+ * before running the job. */
 static void once_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const uint32_t now = skipping_of(unit->agent)->n_runs;
         Once *once = once_of(unit);

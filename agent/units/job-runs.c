@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: what is known of a job's runs.
+/* The agent: the record of a job's last run.
  *
- * For a job that runs on one machine, that is the record job/<unit> in the store. It is read once, and
- * watched while the job waits for another machine, with that machine's state of the unit. Each
- * write compares the revision that was read, so that of two machines only one begins, and a delayed
- * copy changes nothing. After any failed write the record is read again.
+ * For a job that runs on one machine, this is job/<unit> in the store. It is read once. While the job
+ * waits for another machine, the record and that machine's state of the unit are watched. Each write
+ * compares the revision that was read, so only one of two machines begins the job, and a delayed
+ * duplicate of a write changes nothing. After any failed write the record is read again.
  *
- * The runs of a global job concern no other machine. They are in a file of this one (job-file.h),
- * which is read and written at once; the answer comes in the next turn of the loop. If it cannot be
- * written, the job runs all the same. That file also lists any job from its claim until it has started.
- */
+ * The runs of a global job concern no other machine, so they are in a local file (job-file.h). It is
+ * read and written synchronously, and the callback follows in the next turn of the loop. If the write
+ * fails, the job runs anyway. The file also lists any job that is recorded as begun but not started. */
 
 #include <assert.h>
 #include <stdio.h>
@@ -25,8 +24,8 @@
 struct JobWatch {
         JobRuns *runs; /* back pointer */
         RegistryFollow follow;
-        const char *machine;                /* owned: that machine, or NULL */
-        CopyWatch copy;                     /* on that machine */
+        const char *machine;                /* owned: the other machine's ID, or NULL */
+        CopyWatch copy;                     /* follows the unit's state on that machine */
         bool is_lasting;                    /* the records are watched, not only read once */
         char text[64 + MACHINE_NAME_BYTES]; /* what the job waits for */
 };
@@ -35,11 +34,10 @@ static bool is_global(const JobRuns *runs) {
         return runs->unit->job_kind == AGENT_JOB_GLOBAL;
 }
 
-/* The file of this machine */
+/* The local file */
 
-/* The first use by this run of the daemon. Requests that are newer than its first list of the
- * schedule cannot have been carried out by an earlier run: if the file says so, that was in another
- * store. */
+/* Returns the job file. On first use, drops the entries that are newer than this fleetd's first list of
+ * the schedule: no earlier fleetd can have run those requests, so they are from another store. */
 static JobFile agent_job_file(Agent *agent) {
         const JobFile file = { .path = agent->job_path,
                                .machine = agent->machine,
@@ -72,7 +70,7 @@ static int file_ask(JobRuns *runs) {
         const JobRecord record = { .machine = agent->machine,
                                    .boot_id = agent->boot_id,
                                    .generation = run.generation,
-                                   .last_us = run.has_failed, /* its time is not kept */
+                                   .last_us = run.has_failed, /* 1 = failed; no time is kept */
                                    .has_ended = run.has_ended,
                                    .has_timed_out = run.has_timed_out };
 
@@ -232,7 +230,7 @@ static void on_timer(LoopTimer *timer) {
                 runs->changed(runs);
 }
 
-/* Writing it */
+/* Writing the record */
 
 static void on_written(RegistryWrite *write, int status, int64_t revision) {
         JobRuns *runs = container_of(write, JobRuns, write);
@@ -249,7 +247,7 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
         runs->written(runs);
 }
 
-/* `record` lacks this machine and its boot. */
+/* Writes `record` to the store, after filling in this machine's ID, name and boot ID. */
 static void record_write(JobRuns *runs, JobRecord record, bool is_claim) {
         const AgentUnit *unit = runs->unit;
         Agent *agent = unit->agent;
@@ -257,12 +255,12 @@ static void record_write(JobRuns *runs, JobRecord record, bool is_claim) {
 
         record.machine = agent->machine;
         record.name = agent_own_name(unit, &name);
-        /* With the boot, release 2.0 could take a failed run for one that ended unseen. */
+        /* No boot ID for a failed run: release 2.0 could mistake it for one that ended unobserved. */
         record.boot_id = record.generation > 0 && record.last_us > 0 ? NULL : agent->boot_id;
 
         agent_begin_swap(unit, &runs->write, RECORD_JOB, runs->revision, is_claim);
-        /* The assignment outlives a destroyed unit for a moment, and nobody would remove a timer's
-         * record. */
+        /* Write only if the unit still exists: its assignment outlives a destroyed unit for a moment,
+         * and nobody would remove the timer's record. */
         if (runs->is_timer)
                 registry_write_if_present(&runs->write,
                                           (RecordKey){ RECORD_UNIT, .unit = unit->name });
@@ -273,7 +271,7 @@ static void record_write(JobRuns *runs, JobRecord record, bool is_claim) {
 }
 
 void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
-        /* systemd starts the service of a timer by itself. */
+        /* A timer needs no note in the file, since systemd starts its service by itself. */
         const bool is_unstarted = is_claim && !runs->is_timer;
 
         assert(!registry_write_is_pending(&runs->write));
@@ -295,7 +293,7 @@ bool job_runs_is_busy(const JobRuns *runs) {
         return registry_write_is_pending(&runs->write) || list_node_is_linked(&runs->answer.node);
 }
 
-/* Beginning and end */
+/* Life cycle */
 
 void job_runs_init(JobRuns *runs, AgentUnit *unit, void (*changed)(JobRuns *runs),
                    void (*written)(JobRuns *runs)) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What is known of a unit's runs: reads, watches and writes the record of them. */
+/* Reads, watches and writes the record of the last run of a job or persistent timer. */
 
 #include "agent/core/unit.h"
 
@@ -11,20 +11,20 @@ typedef struct JobWatch JobWatch;
 /* Embed it and zero it. The callbacks run from the loop, and may call job_runs_done(). */
 struct JobRuns {
         AgentUnit *unit;                /* back pointer */
-        void (*changed)(JobRuns *runs); /* the record was read, or what it depends on has changed */
+        void (*changed)(JobRuns *runs); /* the record was read, or a watch has news */
         void (*written)(JobRuns *runs);
-        JobWatch *watch; /* owned; NULL if the record is known */
+        JobWatch *watch; /* owned; NULL unless the record is being read or watched */
         RegistryWrite write;
         LoopTimer timer;     /* after a failed write, or while a missing state may still appear */
-        LoopDeferred answer; /* of a global job's file */
-        JobRecord record;    /* as last read; without a machine if there is none */
+        LoopDeferred answer; /* calls back after a global job's file was read or written */
+        JobRecord record;    /* as last read; its `machine` is NULL if there is none */
         int64_t revision;    /* of the record; 0 = none */
         bool is_bad;         /* the record cannot be read */
         bool is_timer;       /* set by the owner: the record is a timer's */
         bool is_unstarted;   /* this machine's file has the job as claimed, and not started */
 };
 
-/* Prepare it. Nothing is read yet. */
+/* Initialise `runs`. Nothing is read yet. */
 void job_runs_init(JobRuns *runs, AgentUnit *unit, void (*changed)(JobRuns *runs),
                    void (*written)(JobRuns *runs));
 
@@ -35,33 +35,33 @@ void job_runs_ask(JobRuns *runs);
 typedef enum JobAway {
         JOB_AWAY_UNKNOWN, /* not known yet */
         JOB_AWAY_THERE,   /* it may still run there */
-        JOB_AWAY_GONE,    /* it is not there any more */
+        JOB_AWAY_GONE,    /* the other machine no longer has the unit */
 } JobAway;
 
-/* Watch the record and the other machine, and call `changed` whenever that may give another
- * answer. Call only from `changed`. */
+/* Say whether the other machine may still run the job. Watches the record and that machine's state, and
+ * calls `changed` whenever the answer may have changed. Call only from `changed`. */
 JobAway job_runs_watch(JobRuns *runs);
 
-/* After JOB_AWAY_THERE: what it waits for, as text for people. Borrowed; NULL if it does not wait. */
+/* After JOB_AWAY_THERE: what the job waits for, as a message. Borrowed; NULL if it does not wait. */
 const char *job_runs_text(const JobRuns *runs);
 
 /* Stop reading and watching. */
 void job_runs_leave(JobRuns *runs);
 
-/* Write the record, with this machine and boot in it. A claim succeeds only while the unit's assignment
- * is as we know it. Then call `written`; after a failure, read the record again. */
+/* Write the record, adding this machine's ID and boot ID, then call `written`; after a failure, read it
+ * again. A claim (the run begins here) succeeds only if the unit's assignment is unchanged. */
 void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim);
 
-/* Did an earlier run of the daemon claim the run that the record names, and never see it start? */
+/* Did an earlier fleetd record this run as begun, but never see systemd start it? */
 bool job_runs_was_unstarted(JobRuns *runs);
 
-/* systemd has started the run of this request, or has ended it. */
+/* Note that systemd has started (or already ended) the run for this request: clears `is_unstarted`. */
 void job_runs_note_start(JobRuns *runs, uint64_t generation);
 
-/* Is a write in progress? Until it has ended, the job must stay. */
+/* Is a write in progress? Until it has ended, `runs` must not be freed. */
 bool job_runs_is_busy(const JobRuns *runs);
 
-/* Stop timers and watches; the agent's scope cancels a write. Once none is in flight, job_runs_done()
- * frees the rest. */
+/* job_runs_close() stops timers and watches; the agent itself cancels a pending write. Call
+ * job_runs_done() to free the rest once no write is in flight. */
 void job_runs_close(JobRuns *runs);
 void job_runs_done(JobRuns *runs);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: jobs. A job is a oneshot service that leaves nothing behind when it has succeeded, so
- * it is not set up again where its unit goes next: it runs once per request of the user. A record
- * says which request ran last, where, and whether it succeeded (job-runs.c). A global job runs once
- * per request on each machine, and again after a boot.
+/* The agent: jobs. A job is a oneshot service that leaves nothing behind when it has succeeded, so it
+ * is not run again when its unit moves: it runs once per request of the user. A record says which
+ * request ran last, where, and whether it succeeded (job-runs.c). A global job runs once per request on
+ * each machine, and again after a boot.
  *
  *   START planned --> ASKING --succeeded-------------------------------------> ENDED
  *                       |  \--under way on another machine--> AWAITING          ^
@@ -14,27 +14,26 @@
  *                    CLAIMED --start--> (step) --> ENDING (write how it ended) -+
  *                       \--runs, and no step waits for it--> RUNNING --^
  *
- * An assignment that only changes content is not a new request (agent_request()). A run that fails
- * leaves a record with the time of its end, and one that is interrupted a record that has not ended.
- * Both begin again where the unit goes next, unless the content has changed since the request: it may
- * be that of before a rollback. Then a run that was interrupted or has not begun is recorded as
- * failed. A run that its own time limit has ended stays failed wherever the unit goes. The record of
- * another machine that has not ended counts as long as that machine has a state of the unit: it is
- * leaving and lets the job finish, or was cut off.
+ * An assignment that only changes content is not a new request (agent_request()). A failed run leaves a
+ * record with the time of its end; an interrupted run leaves a record without an end. Both are repeated
+ * on the unit's next machine, unless the content has changed since the request, as in a rollback. In
+ * that case a run that was interrupted or has not begun is recorded as failed. A run that exceeded its
+ * own time limit is repeated on no machine. If another machine's record has no end, this machine waits
+ * as long as that machine reports a state for the unit: that machine is leaving and lets the job
+ * finish, or was cut off.
  *
- * If the job ended while no fleetd ran here, the next run finds a record that has not ended, and
- * the unit inactive; one that failed would be "failed". That counts as success only if an earlier run
- * may have started it: since this boot, and since its file was installed; and if the guard of
- * Exclusive units cannot have stopped it, and the host knows of no other stop.
+ * If the job ended while fleetd was down, the next fleetd finds a record without an end, and the unit
+ * "inactive" (after a failure it would be "failed"). That is taken as success only if an earlier fleetd
+ * may have started the job, in this boot and after its file was installed; and if neither the guard of
+ * Exclusive units nor, as far as the host knows, anything else has stopped it.
  *
- * A job that such a run started may have no schedule assignment any more, because its machine was
- * leaving. Before it is unloaded, its record is read (FINDING): if that names this machine, and no
+ * A job that an earlier fleetd started may have lost its assignment, because its machine was leaving.
+ * Before the job is unloaded, its record is read (FINDING): if the record names this machine and has no
  * end, the end is recorded now.
  *
- * fleetd may end after it has written that the job begins, and before systemd has the request. So the
- * machine notes the claim until it has seen the job start, and the next run starts a job with that
- * note.
- */
+ * fleetd may die after it has recorded that the job begins (the claim), but before systemd has the
+ * start request. So the claim is also noted in a local file until the job is seen to start, and the
+ * next fleetd starts any job that still has this note. */
 
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
@@ -59,11 +58,11 @@ typedef enum JobEnd {
         JOB_END_TIMED_OUT,
 } JobEnd;
 
-/* The run of a job, while it is not done. */
+/* A run of a job for one request. It exists until that request is done. */
 typedef struct AgentJob {
         AgentUnit *unit; /* back pointer */
         JobRuns runs;
-        uint64_t generation; /* of the request */
+        uint64_t generation; /* of the request that the run is for */
         JobPhase phase;
         JobEnd end; /* ENDING: how it ended */
 } AgentJob;
@@ -78,7 +77,7 @@ static void job_free(AgentUnit *unit) {
         agent_mark_state(unit);
 }
 
-/* The unit is decided on again, without this run. */
+/* Frees the run, and has the agent plan the unit's next step anew. */
 static void job_drop(AgentJob *job) {
         agent_mark_work(job->unit);
         job_free(job->unit);
@@ -91,7 +90,7 @@ static void job_set_phase(AgentJob *job, JobPhase phase) {
         agent_mark(job->unit);
 }
 
-/* The job is not running. One that is stopped may exit with 0, and is inactive as well. */
+/* How a job has ended. The state "inactive" does not prove success: a stopped job may exit with 0. */
 static JobEnd unit_end(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
@@ -102,7 +101,7 @@ static JobEnd unit_end(const AgentUnit *unit) {
         return streq(host_unit->active, "inactive") ? JOB_END_SUCCEEDED : JOB_END_FAILED;
 }
 
-/* The record */
+/* Reading and writing the job's record */
 
 static void job_written(JobRuns *runs) {
         AgentJob *job = container_of(runs, AgentJob, runs);
@@ -135,11 +134,11 @@ static void job_end(AgentJob *job, JobEnd end) {
         job_write(job, JOB_ENDING);
 }
 
-/* What the record says of the request. */
+/* What the job's record says about the run for a given request. */
 typedef enum JobPast {
         PAST_NONE,      /* it has not begun, as far as anybody knows */
         PAST_HERE,      /* it began here, and nobody has seen its end */
-        PAST_ELSEWHERE, /* the same on another machine */
+        PAST_ELSEWHERE, /* it began on another machine, and nobody has seen its end */
         PAST_ENDED,     /* it succeeded */
         PAST_FAILED,
         PAST_TIMED_OUT,
@@ -157,7 +156,7 @@ static JobPast job_past(const JobRecord *record, const char *machine, uint64_t g
         return streq(record->machine, machine) ? PAST_HERE : PAST_ELSEWHERE;
 }
 
-/* The record says that it is under way here. May an earlier run of the daemon have started it? */
+/* For a run that is recorded as begun here: may an earlier fleetd process really have started it? */
 static bool job_may_have_run(AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
@@ -170,7 +169,7 @@ static void job_resume(AgentJob *job) {
         const AgentUnit *unit = job->unit;
         const JobEnd end = unit_end(unit);
 
-        /* If it was never started, a failure is that of the request before. */
+        /* If this run was never started, a "failed" state stems from the previous request. */
         if (!job_may_have_run(job) || end == JOB_END_FAILED || job->runs.is_unstarted) {
                 job_set_phase(job, JOB_CLAIMED);
                 return;
@@ -179,7 +178,7 @@ static void job_resume(AgentJob *job) {
         job_end(job, end);
 }
 
-/* Another machine began the job, or the record cannot be read. */
+/* Waits while another machine may still run the job, or while the record cannot be read. */
 static void job_await(AgentJob *job) {
         const JobAway away = job_runs_watch(&job->runs);
 
@@ -189,8 +188,8 @@ static void job_await(AgentJob *job) {
                 job_write(job, JOB_CLAIMING);
 }
 
-/* The outcome could not be written. If another machine has written the record since, that one
- * stands. */
+/* Writing the run's result has failed. Tries again, unless the record has changed since, as when
+ * another machine has written it. */
 static void job_end_again(AgentJob *job, JobPast past) {
         if (past == PAST_HERE)
                 job_write(job, JOB_ENDING);
@@ -198,8 +197,8 @@ static void job_end_again(AgentJob *job, JobPast past) {
                 job_drop(job);
 }
 
-/* The unit is leaving this machine, or is about to be stopped. Was it started here, and its end not
- * recorded? */
+/* The record was read because the unit is about to be stopped or unloaded. If an earlier fleetd may
+ * have started the job here without recording its end, tracks that run so that its end is recorded. */
 static void job_found(AgentJob *job) {
         const char *machine = job->unit->agent->machine;
         bool may_have_run = job_may_have_run(job);
@@ -212,7 +211,7 @@ static void job_found(AgentJob *job) {
                 job_drop(job);
 }
 
-/* Has the content changed since the job's request? */
+/* Has the unit got new content since the request that this run is for? */
 static bool job_has_other_content(const AgentJob *job) {
         return job->unit->assignment.keeps > 0 &&
                agent_request(&job->unit->assignment) == job->generation;
@@ -227,8 +226,9 @@ static void job_stay_failed(AgentJob *job, const char *why) {
         agent_mark_work(unit);
 }
 
-/* The record of a global job is not restored with the store, and a later request has replaced it. That
- * of another job is, and this machine has seen it succeed since the backup. */
+/* After a restore of the store: has this request from the backup already run here? For a global job,
+ * the local record is not restored, so it names a later request. For other jobs, the restored record
+ * lacks the success that this machine has seen since. */
 static bool job_is_superseded(const AgentJob *job, JobPast past) {
         const AgentUnit *unit = job->unit;
 
@@ -240,7 +240,7 @@ static bool job_is_superseded(const AgentJob *job, JobPast past) {
                past != PAST_ENDED;
 }
 
-/* A rollback asks for that. A global job still runs after a boot. */
+/* Has a rollback marked the request as already run? A global job still runs after a boot. */
 static bool job_counts_as_run(const AgentJob *job, JobPast past) {
         const AgentUnit *unit = job->unit;
 
@@ -280,7 +280,7 @@ static void job_on_record(JobRuns *runs) {
         }
 }
 
-/* The unit */
+/* Deciding on the unit's steps */
 
 static bool job_is_wanted(const AgentJob *job) {
         const AgentUnit *unit = job->unit;
@@ -293,7 +293,7 @@ bool agent_has_job(const AgentUnit *unit) {
         return job_of(unit);
 }
 
-/* Does the job run for the request that its assignment keeps? */
+/* Reports whether the job is still running for a request after which only its content has changed. */
 static void job_describe(const AgentUnit *unit, AgentSituation *situation) {
         const AgentJob *job = job_of(unit);
 
@@ -309,7 +309,7 @@ static void job_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
                 job_runs_note_start(&job->runs, job->generation);
 }
 
-/* Takes note of what the host shows of a job that was started. */
+/* Follows systemd's state of the job: notes that it runs, records its end, or drops an unwanted run. */
 static bool job_update(AgentUnit *unit) {
         AgentJob *job = job_of(unit);
         const char *active;
@@ -329,7 +329,7 @@ static bool job_update(AgentUnit *unit) {
         return true;
 }
 
-/* Reads what is known of a request; of any, if `generation` is 0. */
+/* Reads the job's record for the request `generation`; with 0, for whichever request it names. */
 static void job_begin(AgentJob *job, uint64_t generation) {
         job->generation = generation;
         job->phase = generation == 0 ? JOB_FINDING : JOB_ASKING;
@@ -349,8 +349,8 @@ static void unit_begin_job(AgentUnit *unit, uint64_t generation) {
         job_begin(job, generation);
 }
 
-/* The unit is to be unloaded. Must that wait until the end of the job is recorded? Others wait until
- * this machine has no state of the unit, and by then the record must be right. */
+/* Must the stop or unload wait until the end of the job is recorded? Other machines wait until this one
+ * reports no state for the unit, and by then the record must be right. */
 static bool unit_must_stay(AgentUnit *unit) {
         if (job_of(unit))
                 return job_of(unit)->phase == JOB_ENDING || job_of(unit)->phase == JOB_FINDING;
@@ -365,7 +365,7 @@ static bool unit_must_stay(AgentUnit *unit) {
         return !unit->knows_runs;
 }
 
-/* The step for a job that is to be started or restarted. */
+/* Returns the step to take in place of `step`, which is a start or restart of the job. */
 static AgentStep job_step(AgentJob *job, AgentStep step) {
         bool is_started = job->phase == JOB_RUNNING && step == AGENT_STEP_START;
         bool is_busy = job->phase == JOB_ENDING || job_runs_is_busy(&job->runs);
@@ -376,7 +376,7 @@ static AgentStep job_step(AgentJob *job, AgentStep step) {
                 job_begin(job, agent_request(&job->unit->assignment));
                 return AGENT_STEP_NONE;
         }
-        /* systemd forgets the failure of the run before only when the unit is unloaded. */
+        /* Unload the unit: only then does systemd forget that the previous run has failed. */
         if (job->phase == JOB_ENDED && job->unit->assignment.has_run &&
             streq(agent_unit_active(job->unit), "failed"))
                 return AGENT_STEP_UNLOAD;
@@ -384,7 +384,8 @@ static AgentStep job_step(AgentJob *job, AgentStep step) {
                 job_free(job->unit);
                 return AGENT_STEP_DONE;
         }
-        /* A global job runs with the present content on each machine that boots or joins. */
+        /* New content alone must not start a job, so record the run as failed. A global job is exempt:
+         * it runs with the current content on each machine that boots or joins. */
         if (job->phase == JOB_CLAIMED && job->unit->job_kind == AGENT_JOB_SINGLE &&
             job_has_other_content(job)) {
                 job_end(job, JOB_END_FAILED);
@@ -400,8 +401,8 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
 
         switch (step) {
         case AGENT_STEP_RESTART:
-                /* For a start, its file was read just now. A restart may be the first step of this
-                 * run of the daemon, which finds the job running; a job is never up. */
+                /* Read the file to learn whether this is a job (a start has just done so): a new fleetd
+                 * may find a job running. A job never reaches progress 2, "up". */
                 if (unit->job_kind == AGENT_JOB_NONE &&
                     agent_progress(agent_unit_active(unit)) < 2 && !agent_needs_read(unit))
                         return AGENT_STEP_NONE;
@@ -414,8 +415,8 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
                 unit_begin_job(unit, agent_request(&unit->assignment));
                 return AGENT_STEP_NONE;
         case AGENT_STEP_STOP:
-                /* An earlier run of the daemon may have started it for the request that the assignment
-                 * keeps. */
+                /* If only the content has changed, an earlier fleetd may have started the job: record
+                 * its end first. */
                 if (unit->assignment.keeps > 0 && unit_must_stay(unit))
                         return AGENT_STEP_NONE;
                 /* Our own stop interrupts the run, so its outcome is known. */
@@ -430,8 +431,8 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
         }
 }
 
-/* A request whose start has succeeded is done only when that is recorded. A start that the guard of
- * Exclusive units has refused is no run. */
+/* After a start step, records how the job has ended. Returns true after a success, since the request is
+ * done only once that is recorded. A start refused by the guard of Exclusive units is no run. */
 static bool job_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         AgentJob *job = job_of(unit);
 
@@ -458,7 +459,7 @@ static void job_close(AgentUnit *unit) {
 
 const AgentFeature job_feature = {
         .unit_bytes = sizeof(AgentJob *),
-        .agent_bytes = sizeof(bool), /* job-runs.c: the job file has been adopted */
+        .agent_bytes = sizeof(bool), /* job-runs.c: job_file_adopt() was called */
         .object_uses = AGENT_USES_OBJECT | AGENT_USES_TIME,
         .on_host_unit = job_on_host_unit,
         .update = job_update,

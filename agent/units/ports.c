@@ -13,7 +13,7 @@ DEFINE_UNIT_STATE(awaits_port, bool, ports_feature)
 
 typedef struct PortUser {
         Ports ports;
-        char *activated; /* owned; or NULL */
+        char *activated; /* owned: the unit that this one activates, or NULL */
 } PortUser;
 
 static void port_user_done(PortUser *user) {
@@ -30,8 +30,8 @@ static bool has_ports(const AgentUnit *unit, PortUser *ret_user) {
                unit_activates(file, unit->name, &ret_user->activated) == 0;
 }
 
-/* The leader gives a port away as soon as it has told its unit to stop, move or change. Only a unit
- * that does not run waits, so no two wait for each other. */
+/* Does a running unit that is due to stop or change still hold a port of `unit`? The leader reassigns a
+ * port without waiting for the stop. Running units never wait, so there is no deadlock. */
 static bool port_is_held(const AgentUnit *unit) {
         _cleanup_(port_user_done) PortUser wanted = { 0 };
 

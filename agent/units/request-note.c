@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: what the next run of the daemon must know about a unit's request, even without a state in
- * the store.
+/* The agent: a local note on each unit's request, for the next fleetd process, which may find no state
+ * of the unit in the store.
  *
- * The note is the target of a symbolic link ("17 950", "12 804 differs", "17 950 loaded"), which takes
- * no block of /run.
+ * The note is the target of a symbolic link ("17 950", "12 804 differs", "17 950 loaded"), because a
+ * link uses no data block in /run.
  *
- * The states also say that a request to only load the unit has been carried out, but they end with the
- * lease. Without the note, the next run would stop a service that a socket, a path or another unit has
- * started.
+ * "loaded" means that a request to only load the unit is done. The state in the store says so too, but
+ * expires with the lease. Without the note, the next fleetd would stop a service that a socket, a path
+ * or another unit has started.
  *
- * A second link, whose name begins with a dot, has the last restart that has brought the unit down. Any
- * later start completes that restart, so the next run does not interrupt a slow one to repeat it.
- */
+ * A second link, whose name begins with a dot, has the generation of the last restart that has stopped
+ * the unit. Any later start completes that restart, so the next fleetd does not repeat a slow one. */
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -66,7 +65,7 @@ void agent_link_write(const AgentUnit *unit, const char *prefix, const char *tar
                 log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
 }
 
-/* Has an earlier run carried out the assignment's request, although no state says so? */
+/* Has an earlier fleetd loaded the unit as requested, although no state in the store says so? */
 static bool was_loaded(const AgentUnit *unit, const RequestNote *note) {
         return note->mark == NOTE_LOADED && agent_assignment(unit) && unit->done_generation == 0 &&
                agent_request(&unit->assignment) <= note->request &&

@@ -15,8 +15,8 @@
 #include "lib/unit/unit-name.h"
 
 typedef struct UnitSocket {
-        bool has_stopped_service; /* of a socket, until its start has ended */
-        bool awaits_socket;       /* of that service, until then */
+        bool has_stopped_service; /* socket: set until its own start has ended */
+        bool awaits_socket;       /* service: stopped, and waits until its socket has started */
 } UnitSocket;
 
 DEFINE_UNIT_STATE(state_of, UnitSocket, socket_feature)
@@ -48,7 +48,7 @@ static bool must_return(const AgentUnit *unit) {
         return state_of(unit)->awaits_socket && agent_unit_is_to_run(unit);
 }
 
-/* A service may have several sockets, so all wait for the last one. */
+/* Restarts the stopped services once all sockets have started, since a service may have several. */
 static void release_services(const Agent *agent) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (state_of(unit)->has_stopped_service)
@@ -82,7 +82,7 @@ static AgentStep socket_filter(AgentUnit *unit, AgentStep step) {
         if (!agent_unit_has_type(unit, ".socket"))
                 return step;
 
-        /* The start of the service may start the socket, too. */
+        /* Retry later if the service is being started, since that may start the socket too. */
         if (find_service(unit, &service) < 0 ||
             (service && service->op && agent_step_starts(service->op->step))) {
                 agent_retry_later(unit);
@@ -128,7 +128,7 @@ static int socket_begin(AgentOp *op) {
         return 1;
 }
 
-/* The request counts as open, so that the next run of the daemon starts it if this one cannot. */
+/* Reports the service's request as not done, so that the next fleetd starts it if this one cannot. */
 static void socket_report(const AgentUnit *unit, StateRecord *state) {
         if (must_return(unit))
                 state->generation = 0;

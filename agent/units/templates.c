@@ -24,18 +24,18 @@ typedef struct AgentTemplate {
         RegistryFollow follow;
         char installed[UNIT_HASH_BYTES]; /* HostUnit.hash after the last step */
         bool was_synced;
-        bool is_taken;  /* with this content it must not be here */
+        bool is_taken;  /* HOST_E_TAKEN: the machine has its own unit of this name */
         bool is_needed; /* scratch of find_needed() */
 } AgentTemplate;
 
 typedef struct UnitTemplates {
         AgentTemplate *template; /* owned: if the unit is a template that is needed; or NULL */
-        StrList names;           /* the templates that its file here needs */
+        StrList names;           /* the templates that the unit's installed file needs */
         bool is_known;           /* `names` was read since the file last changed */
 } UnitTemplates;
 
 typedef struct Templates {
-        uint64_t n_changes; /* numbers the contents of templates */
+        uint64_t n_changes; /* counter that gives each new content a generation */
         bool has_new_names; /* UnitTemplates.names of some unit has changed */
 } Templates;
 
@@ -46,9 +46,9 @@ bool agent_is_needed_template(const AgentUnit *unit) {
         return state_of(unit)->template;
 }
 
-/* Its record */
+/* The template's record in the store */
 
-/* "" = the cluster does not have it. */
+/* Sets the hash of the content that the template must have; "" = the cluster has no such template. */
 static void set_content(AgentTemplate *template, const char *hash) {
         AgentUnit *unit = template->unit;
 
@@ -120,9 +120,9 @@ static void templates_free(AgentUnit *unit) {
         template_free(unit);
 }
 
-/* Which are needed */
+/* Finding the templates that are needed */
 
-/* A file that the agent cannot read is left to systemd. */
+/* Reads which templates the unit needs; none if its file is unreadable, which systemd deals with. */
 static void read_names(AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -158,11 +158,11 @@ static int need_templates_of(const AgentUnit *unit) {
         return r;
 }
 
-/* Templates may name each other, so counting their users would not work. */
+/* Finds the needed templates by mark and sweep: they can form cycles, so counting users would fail. */
 static int find_needed(Agent *agent) {
         _cleanup_(freep) HashNode **nodes = NULL;
         const size_t n_nodes = agent->units.n_nodes;
-        int r = hash_map_sorted(&agent->units, &nodes); /* the map grows meanwhile */
+        int r = hash_map_sorted(&agent->units, &nodes); /* a copy: the map grows below */
 
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (state_of(unit)->template)
@@ -182,7 +182,6 @@ static int find_needed(Agent *agent) {
         return r;
 }
 
-/* Finds out which templates are needed now. */
 static void templates_turn(Agent *agent) {
         if (!agent_can_decide(agent))
                 return;
@@ -199,7 +198,7 @@ static AgentStep next_step(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
         const AgentTemplate *template = state_of(unit)->template;
 
-        /* Its record is still to come, or cannot be read. */
+        /* Wait while the record is unknown or unreadable, or until find_needed() has run again. */
         if (template ? unit->assignment.generation == 0 : templates_of(unit->agent)->has_new_names)
                 return AGENT_STEP_NONE;
         if (!template || template->is_taken || unit->assignment.file[0] == '\0')
@@ -222,7 +221,7 @@ static bool templates_update(AgentUnit *unit) {
         return false;
 }
 
-/* The depth is limited, because templates may name each other. */
+/* Does the unit wait for a template, directly or not? `depth` ends cycles among templates. */
 static bool awaits(const AgentUnit *unit, unsigned depth) {
         for (size_t i = 0; depth > 0 && i < state_of(unit)->names.n_items; i++) {
                 const AgentUnit *other = agent_find(unit->agent, state_of(unit)->names.items[i]);

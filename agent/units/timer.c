@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: timers with Persistent=true. systemd keeps the time of the last run in a stamp on the
- * machine, and a timer that starts fires at once if it was due since. Here the stamp moves with the
- * unit: job/<unit> has that of the last run that has ended, and names the machine that has the timer.
+/* The agent: timers with Persistent=true. systemd keeps the time of the last run in a stamp file, and a
+ * timer that starts fires at once if it was due since. fleet moves the stamp with the unit: the record
+ * job/<unit> has the stamp of the last completed run, and names the machine that has the timer.
  *
  *   a new assignment --> ASKING --names this machine and boot---------------> OURS <--+
  *                  | | \--it is not to run here--> THEIRS               |      |
@@ -10,20 +10,19 @@
  *                  |                                | no state there    v      |
  *                  +--------------------------------+-set the stamp-> WRITING -+
  *
- * The timer starts only when it is OURS. So of two copies the old one stops first
- * (agent/moves/handover.c), which loses nothing: the new one makes up for the pause. A timer leaves
- * in this order: it stops, a run of its service ends, that is recorded, and both are unloaded. Only
- * then is its state deleted.
+ * The timer starts only when it is OURS. So in a move the old copy stops first
+ * (agent/moves/handover.c), and the new copy catches up on a missed run. A timer leaves in this order:
+ * it stops, a run of its service ends, that end is recorded, and both units are unloaded. Only then is
+ * its state deleted.
  *
- * A run that was cut short is never recorded, so it begins again. So does one whose end could not be
- * recorded before the machine was lost. A run that failed has happened, as for systemd.
+ * An interrupted run is never recorded, so it is repeated. So is a run whose end could not be recorded
+ * before the machine was lost. A failed run is not repeated, as in systemd.
  *
  * While its Exclusive service may not run here, any timer is PAUSED: it is stopped, and started again
  * when the service is back. It would fail if it fired meanwhile, and only a start reads the stamp.
  *
  * A timer without Persistent=true is LOCAL: it has no record, and moves like any unit. But it leaves in
- * the same order, so that its service can end a run.
- */
+ * the same order, so that its service can finish a run. */
 
 #include "agent/units/job-runs.h"
 #include "agent/units/units.h"
@@ -34,7 +33,7 @@
 #include "lib/unit/unit-file.h"
 
 enum {
-        TIMER_SETTLE_US = 100 * US_PER_MS, /* the stamp is on the disk before its run is reported */
+        TIMER_SETTLE_US = 100 * US_PER_MS, /* systemd writes the stamp before it reports the run */
         TIMER_SKEW_MAX_US = 60 * US_PER_S, /* longest wait for a clock that is behind */
 };
 
@@ -44,16 +43,16 @@ typedef enum TimerPhase {
         TIMER_AWAITING, /* another machine still has it, or the record is unreadable */
         TIMER_WRITING,
         TIMER_OURS,   /* it may start, and its runs are recorded */
-        TIMER_THEIRS, /* neither */
+        TIMER_THEIRS, /* it may not start here, and its runs are not recorded */
         TIMER_LOCAL,  /* it is not persistent */
 } TimerPhase;
 
-/* The progress of the run that belongs to the stamp. */
+/* The progress of the run that began at the time in the stamp file. */
 typedef enum TimerRun {
         RUN_OVER,
         RUN_UNDER_WAY,
         RUN_SETTLING, /* it seems to have ended */
-        RUN_PAUSED,   /* none counts until the timer is started again */
+        RUN_PAUSED,   /* runs are ignored until the timer is started again */
 } TimerRun;
 
 typedef struct AgentTimer {
@@ -61,16 +60,16 @@ typedef struct AgentTimer {
         JobRuns runs;
         LoopTimer settle;
         char *service;               /* owned: the name of the unit that it starts */
-        int64_t assignment_revision; /* of the unit, when the record was asked for */
+        int64_t assignment_revision; /* unit->assignment_revision at the last read of the record */
         uint64_t stamp_us;           /* as last seen on the host; 0 = none */
         uint64_t ended_us;    /* the stamp of the last run that has ended; 0 = not known yet */
-        uint64_t recorded_us; /* what the record says of that, or is about to */
-        uint64_t first_us;    /* the stamp that stands for its first start, not for a run; or 0 */
+        uint64_t recorded_us; /* the value of `ended_us` that was last read or written */
+        uint64_t first_us;    /* the stamp set at the timer's first start, before any run; or 0 */
         TimerPhase phase;
         TimerRun run;
-        bool has_just_come; /* this daemon has loaded it, and not claimed it yet */
-        bool was_found;     /* an earlier run of the daemon loaded it, and no update has followed */
-        bool was_up;        /* at the last update, and the agent has not stopped it since */
+        bool has_just_come; /* this fleetd has loaded it, but not yet written the record */
+        bool was_found;     /* an earlier fleetd loaded it; cleared by the first timer_update() */
+        bool was_up;        /* it ran at the last timer_update(), and was not told to stop since */
 } AgentTimer;
 
 DEFINE_AGENT_STATE(timers_of, List, timer_feature)
@@ -90,7 +89,7 @@ static bool is_up(const AgentTimer *timer) {
         return find_running(timer, timer->runs.unit->name);
 }
 
-/* Only the timer shows a run that is still queued, or that of a service which is not fleet's. */
+/* Is a run in progress? The timer's sub-state reveals a queued run, or one of a non-fleet service. */
 static bool is_under_way(const AgentTimer *timer) {
         const HostUnit *service = find_running(timer, timer->service);
         const HostUnit *self = find_running(timer, timer->runs.unit->name);
@@ -134,7 +133,7 @@ static AgentTimer *next_timer(const AgentUnit *service, const AgentTimer *previo
 
 /* The runs */
 
-/* Makes the stamp that of the last run that has ended. */
+/* Sets systemd's stamp back to the last completed run, so that any later run is repeated. */
 static void stamp_reset(AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit;
         int r = host_set_stamp(unit->agent->host, unit->name, timer->ended_us);
@@ -155,14 +154,15 @@ static void stamp_check(AgentTimer *timer) {
 
         if (stamp_us == 0 || stamp_us == timer->stamp_us || timer->run == RUN_PAUSED)
                 return;
-        /* systemd begins no run before the last one has ended. */
+        /* A new stamp means a new run, which systemd begins only after the previous one has ended. */
         if (timer->run != RUN_OVER)
                 timer->ended_us = timer->stamp_us;
         timer->stamp_us = stamp_us;
         timer->run = RUN_UNDER_WAY;
 }
 
-/* The guard may have ended a run before the agent heard of it, so only an end that was seen counts. */
+/* Pauses the timer while its Exclusive service may not run. A run still thought to be under way is not
+ * recorded: the guard may already have killed it. */
 static void run_pause(AgentTimer *timer) {
         if (timer->run == RUN_PAUSED)
                 return;
@@ -182,7 +182,7 @@ static void pause_check(AgentTimer *timer) {
                         (timer->was_found && agent_exclusive_has_lapsed(service))))
                 run_pause(timer);
         timer->was_found = false;
-        /* Its start is to be carried out again, also by the next run of the daemon. */
+        /* Mark the start as not done, so that this fleetd or the next starts the timer again. */
         if (timer->run == RUN_PAUSED && agent_unit_is_to_run(unit) && !unit->why &&
             unit->done_generation > 0) {
                 unit->done_generation = 0;
@@ -190,8 +190,8 @@ static void pause_check(AgentTimer *timer) {
         }
 }
 
-/* The run is over. Did a shutdown end it? Its exit status does not show that. If the timer has been
- * stopped for a move, the daemon may not know of the shutdown yet. */
+/* Did a shutdown cut short the run that has just ended? Its exit status does not show that. If the
+ * timer was stopped for a move, fleetd may not know of the shutdown yet, so ask the host too. */
 static bool was_interrupted(const AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit, *service = leaving_service(timer);
         const HostUnit *host_unit = service ? agent_host_unit(service) : NULL;
@@ -201,9 +201,9 @@ static bool was_interrupted(const AgentTimer *timer) {
 
 static void run_check(AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit;
-        /* The timer was stopped by a shutdown or the guard, which also stop its service. */
+        /* Stopped by a shutdown or the guard of Exclusive units; both also stop its service. */
         const bool was_stopped = timer->was_up && !is_up(timer);
-        /* The timer leaves, and the run continues without it. */
+        /* The timer is leaving this machine, but its service stays and may still be running. */
         const bool is_left_behind = is_leaving(unit) && !is_up(timer) && !leaving_service(timer);
         const bool continues = is_under_way(timer) && !is_left_behind;
 
@@ -252,8 +252,8 @@ static void on_written(JobRuns *runs) {
         set_phase(container_of(runs, AgentTimer, runs), TIMER_OURS);
 }
 
-/* The stamp is set before the record is written: whoever finds the record ours trusts the stamp. A
- * timer that is up keeps its own; it ran here while the machine was cut off, or before an upgrade. */
+/* Takes the timer over. The stamp is set first, since a record that names this machine makes fleetd
+ * trust the stamp. A running timer (after a partition or an upgrade) keeps its own stamp. */
 static void record_claim(AgentTimer *timer) {
         const uint64_t last_us = timer->runs.record.last_us;
 
@@ -309,7 +309,7 @@ static void on_record(JobRuns *runs) {
                 set_phase(timer, TIMER_AWAITING);
 }
 
-/* With another assignment, the timer may have been on another machine in between. */
+/* Must the record be read? After a new assignment, yes: the timer may have been elsewhere meanwhile. */
 static bool must_ask(const AgentTimer *timer) {
         return timer->phase == TIMER_NEW ||
                timer->assignment_revision != timer->runs.unit->assignment_revision;
@@ -342,8 +342,8 @@ static void timer_forget(AgentUnit *unit) {
         free(timer);
 }
 
-/* `ret_service` = the unit that it starts if it is a timer on one machine; else it stays NULL.
- * Returns 0 or a negative errno. */
+/* If the unit is a timer and not global, sets `ret_service` to the name of the unit that it starts;
+ * otherwise leaves it NULL. Returns 0 or a negative errno. */
 static int unit_read_service(const AgentUnit *unit, char **ret_service, bool *ret_is_persistent) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -394,10 +394,10 @@ static int unit_read_timer(AgentUnit *unit) {
         return 0;
 }
 
-/* The unit may be a timer, or the service of one. */
+/* Called for every unit, since it may be a timer or the service that a timer starts. */
 static void timer_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         (void)host_unit;
-        /* Before anything is decided on its service. After a failure, timer_update() tries again. */
+        /* Find the timer before its service's step is chosen. On failure, timer_update() retries. */
         if (!timer_of(unit))
                 (void)unit_read_timer(unit);
         for (AgentTimer *timer = NULL; (timer = next_timer(unit, timer));)
@@ -453,7 +453,7 @@ static bool prepare_start(AgentTimer *timer) {
                 stamp_reset(timer);
                 return true;
         }
-        /* systemd ignores a stamp in the future, and would fire when its clock gets there. */
+        /* Wait until the clock reaches the stamp: systemd ignores a stamp that is in the future. */
         timer_set_in(unit->agent->loop, &unit->retry, timer->stamp_us - wall_us);
         return false;
 }
@@ -462,13 +462,13 @@ static bool may_unload(const AgentTimer *timer) {
         if (timer->runs.unit->bar != AGENT_BAR_NONE || timer->phase == TIMER_THEIRS ||
             timer->phase == TIMER_AWAITING)
                 return true;
-        /* Only the timer's file says that its service is a run. */
+        /* Stay until a leaving service ends its run: only the timer makes fleet wait for that. */
         if (timer->phase == TIMER_LOCAL)
                 return !leaving_service(timer) || !is_under_way(timer);
         return timer->phase == TIMER_OURS && (timer->run == RUN_OVER || timer->run == RUN_PAUSED);
 }
 
-/* The step of a service that leaves: after its timers, so that none fires without it. */
+/* Holds back the stop or unload of a leaving service, so that none of its timers fires without it. */
 static AgentStep service_step(const AgentUnit *service, AgentStep step) {
         for (AgentTimer *timer = NULL; (timer = next_timer(service, timer));)
                 if (service->bar == AGENT_BAR_NONE && is_leaving(timer->runs.unit) &&
@@ -480,7 +480,7 @@ static AgentStep service_step(const AgentUnit *service, AgentStep step) {
                         run_pause(timer);
                 if (timer->phase != TIMER_LOCAL)
                         stamp_check(timer);
-                /* The run is cut short. The stamp says so to the next run of the daemon, too. */
+                /* This step interrupts the run. Reset the stamp, so that the next fleetd knows too. */
                 if (timer->run == RUN_UNDER_WAY && is_under_way(timer))
                         stamp_reset(timer);
                 agent_mark_work(timer->runs.unit);
@@ -488,15 +488,14 @@ static AgentStep service_step(const AgentUnit *service, AgentStep step) {
         return step;
 }
 
-/* A service that is only to be loaded would be stopped if it runs when the agent first sees its
- * assignment: after a move, or when the daemon has lost its states. But its timer has begun that
- * run. */
+/* Is the service running because its timer has started it? The agent would stop a service that is only
+ * to be loaded when it first sees the assignment: after a move, or when its states are lost. */
 static bool is_found_running(const AgentUnit *service) {
         return !is_leaving(service) && service->done_generation == 0 && !service->may_start &&
                !agent_has_job(service) && agent_timer_keeps(service);
 }
 
-/* The step that replaces the stop of such a service. */
+/* The step to take in place of a stop, for a service for which is_found_running() is true. */
 static AgentStep found_running_step(AgentUnit *service) {
         if (agent_unit_has_content(service))
                 return AGENT_STEP_DONE;
@@ -513,7 +512,7 @@ static void wake_paused_timers(const AgentUnit *service) {
                         agent_mark_work(timer->runs.unit);
 }
 
-/* Has somebody else started the timer, with the times of its start before? It may be global. */
+/* Was this timer (global or not) started outside fleet, so that it counts from an earlier start? */
 static bool has_old_times(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
@@ -521,8 +520,8 @@ static bool has_old_times(const AgentUnit *unit) {
                agent_unit_is_to_run(unit) && !unit->why && unit->agent->stay == AGENT_STAYS;
 }
 
-/* AGENT_STEP_NONE if a timer or its service must wait; the unit is marked when the wait may be over.
- * AGENT_STEP_DONE spares a run. */
+/* Returns AGENT_STEP_NONE if a timer or its service must wait; the unit is marked when the wait may be
+ * over. Turns a stop into AGENT_STEP_DONE to let a run of the service finish. */
 static AgentStep timer_filter(AgentUnit *unit, AgentStep step) {
         AgentTimer *timer = timer_of(unit);
 
@@ -566,8 +565,8 @@ static void timer_report(const AgentUnit *unit, StateRecord *state) {
                 return;
         if (!state->waits && timer->phase == TIMER_AWAITING)
                 state->waits = job_runs_text(&timer->runs);
-        /* systemd reports any stamp as a run, even our initial one. The time alone does not tell them
-         * apart, since a real run may begin within the same second. */
+        /* systemd reports even our initial stamp as a run, so hide that one. Comparing the time is not
+         * enough, since a real run may begin within the same second. */
         if (state->facts.last_run_s == timer->first_us / US_PER_S && timer->run == RUN_OVER &&
             timer->ended_us == timer->first_us)
                 state->facts.last_run_s = 0;

@@ -7,7 +7,7 @@
 
 /* dependencies.c */
 
-/* `other` is about to be stopped. If it is to run again: remember which units stop with it. */
+/* `other` is about to be stopped. If it will start again, note the units that systemd stops with it. */
 void agent_needs_stop(const AgentUnit *other);
 
 /* Call `visit` once for each unit that is up, and that systemd would stop with `other`, directly or
@@ -15,11 +15,11 @@ void agent_needs_stop(const AgentUnit *other);
 bool agent_needs_visit(const AgentUnit *other, bool (*visit)(AgentUnit *unit, AgentUnit *data),
                        AgentUnit *data);
 
-/* Returns a unit that keeps running here until its successor does, and that systemd would stop with
- * `other`; or NULL. */
+/* Returns a unit that must keep running here until its copy on another machine runs, and that systemd
+ * would stop with `other`; or NULL. */
 const AgentUnit *agent_needs_keeper(const AgentUnit *other);
 
-/* The unit need not run here any more: mark the units that it may have kept here. */
+/* The unit need not run here any more: mark for work the units that stayed because it needs them. */
 void agent_needs_release(const AgentUnit *unit);
 
 /* Read the unit's file: what it needs, and whether it is a job. Returns false if there is no memory
@@ -28,7 +28,7 @@ bool agent_needs_read(AgentUnit *unit);
 
 /* differing.c */
 
-/* Is the unit's assignment from a backup, and has the unit succeeded since, for a later request? */
+/* Is the assignment from a restored backup, and has the unit since succeeded for a later request? */
 bool agent_is_superseded(const AgentUnit *unit);
 
 /* exclusive.c */
@@ -36,8 +36,8 @@ bool agent_is_superseded(const AgentUnit *unit);
 /* Does this machine have or want a lock for the unit? */
 bool agent_has_lock(const AgentUnit *unit);
 
-/* Does the assignment have Exclusive content for a unit that runs without the guard, or under a lock
- * with another stop time? */
+/* Is the assigned content Exclusive, while the unit runs without the guard, or under a lock with a
+ * different stop time? */
 bool agent_lacks_lock(const AgentUnit *unit);
 
 /* Is the unit on this machine, with content that is Exclusive? Reads its file. */
@@ -49,12 +49,12 @@ void agent_bar(AgentUnit *unit);
 /* Take over the lock recorded in held/<machine>/<unit>. */
 void agent_adopt_lock(AgentUnit *unit, const Record *record);
 
-/* Would the guard let systemd start the unit now? True for a unit that is not Exclusive. The unit
- * is marked for work when that becomes so. */
+/* Would the guard let systemd start the unit now? Always true for a unit that is not Exclusive. The
+ * unit is marked for work when this becomes true. */
 bool agent_exclusive_is_ready(const AgentUnit *unit);
 
-/* Is it an Exclusive unit that may have been stopped before this run of the daemon took over: by the
- * guard, or by an earlier run, which has then unloaded it? */
+/* Is it an Exclusive unit that may have been stopped before this fleetd process began, either by the
+ * guard, or by an earlier fleetd that then unloaded it? */
 bool agent_exclusive_has_lapsed(const AgentUnit *unit);
 
 /* The lease was lost: stop the Exclusive units here at once. */
@@ -77,7 +77,7 @@ enum { NOTE_LINK_BYTES = 96 /* the target of a link, with its NUL */ };
 bool agent_link_read(const AgentUnit *unit, const char *prefix, char ret_target[NOTE_LINK_BYTES]);
 void agent_link_write(const AgentUnit *unit, const char *prefix, const char *target);
 
-/* What has become of the request. */
+/* What else a RequestNote says about its request. */
 typedef enum NoteMark {
         NOTE_PLAIN,
         NOTE_DIFFERS, /* the unit runs later content than a restored store has (differing.c) */
@@ -85,9 +85,9 @@ typedef enum NoteMark {
         NOTE_RAN,     /* the unit is a job, and has succeeded for the request */
 } NoteMark;
 
-/* The request for which a unit has its content. All zero if there is none. */
+/* The request that gave a unit its current content. All zero if there is none. */
 typedef struct RequestNote {
-        uint64_t request; /* its generation */
+        uint64_t request; /* the generation of the request */
         uint64_t written; /* the revision of its assignment, plus the store's base */
         NoteMark mark;
 } RequestNote;
@@ -95,18 +95,18 @@ typedef struct RequestNote {
 /* The unit's note, as last recalled or written. */
 RequestNote agent_note(const AgentUnit *unit);
 
-/* If the unit has no note, read the one that an earlier run has left. If that says that the unit was
- * loaded as requested, the request counts as done. */
+/* If the unit has no note in memory, read the one that an earlier fleetd has left. If it says that the
+ * unit was loaded as requested, the request counts as done. */
 void agent_note_recall(AgentUnit *unit);
 
-/* Did the unit get its request from a store of a lower epoch? Recalls the note. */
+/* Did the unit get its request before the store was last restored? Calls agent_note_recall(). */
 bool agent_note_predates_restore(AgentUnit *unit);
 
-/* Let it count as a unit of the present epoch. */
+/* Rewrite the note so that agent_note_predates_restore() is false from now on. */
 void agent_note_adopt_epoch(AgentUnit *unit);
 
-/* When the unit got its request, in seconds since 1970; 0 if that is not known. A request from a backup
- * from which the unit differs does not count. */
+/* When the unit got its request, in seconds since 1970; 0 if unknown. A request from a restored backup
+ * leaves this time unchanged if the unit runs other content (NOTE_DIFFERS). */
 uint64_t agent_note_written_s(const AgentUnit *unit);
 
 /* Replace the note. A request of 0 removes it. */
@@ -117,8 +117,8 @@ void agent_note_content(AgentUnit *unit, uint64_t request, uint64_t written);
 
 /* socket.c */
 
-/* An Exclusive service may run here again. Start its sockets and paths that have failed, as they do
- * when they cannot start it. */
+/* An Exclusive service may run here again: start those of its socket and path units that have failed,
+ * which they do when they cannot start it. */
 void agent_socket_resume(const AgentUnit *service);
 
 /* The service of this socket, or NULL if fleet has none here or is out of memory. */
@@ -129,7 +129,7 @@ AgentUnit *agent_socket_service(const AgentUnit *unit);
 /* Is it a template that a unit here needs? */
 bool agent_is_needed_template(const AgentUnit *unit);
 
-/* Is a template that the unit needs still to come? All units are marked when one has arrived. */
+/* Does the unit still wait for a template that it needs? All units are marked when one arrives. */
 bool agent_templates_awaited(const AgentUnit *unit);
 
 /* timer.c */
@@ -137,5 +137,5 @@ bool agent_templates_awaited(const AgentUnit *unit);
 /* Is it a timer with Persistent=true that is not global? */
 bool agent_timer_is_persistent(const AgentUnit *unit);
 
-/* Must a unit that is handed over stay, so that a timer's run can end here? */
+/* Must this timer or service, which is moving away, stay here until the timer's current run ends? */
 bool agent_timer_keeps(const AgentUnit *unit);
