@@ -9,8 +9,8 @@
 
 enum { DAY_S = 24 * 60 * 60 };
 
-/* A report with the rules that most machines with rules have, or with any if there is no majority; NULL
- * if no machine has rules. This is the Boyer-Moore majority vote. */
+/* Returns a report with the access rules that the majority of machines with rules have (Boyer-Moore
+ * vote). Without a majority, any report with rules; NULL if no machine has rules. */
 static const ReportRecord *usual_report(const DoctorView *view) {
         const ReportRecord *usual = NULL;
         size_t lead = 0;

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Checks the automatic backups, by what each daemon reports to have on its disk. */
+/* Checks the automatic backups, from what each daemon reports about the backups on its disk. */
 
 #include "api/doctor/checks.h"
 
 enum {
         HOUR_S = 60 * 60,
         OLD_S = 26 * HOUR_S,
-        SETTLED_S = 15 * 60, /* by then the copies have been fetched */
+        SETTLED_S = 15 * 60, /* other machines should have copied a backup of this age */
         COPIES = 2,
 };
 

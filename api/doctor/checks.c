@@ -45,7 +45,7 @@ const char *check_remedy_unmoved(const DoctorView *view) {
 static char *with_deletion(Findings *findings, const char *remedy, const char *word,
                            const char *key) {
         const DoctorView *view = findings->view;
-        /* The key of a record that is not fleet's is whole, and may have any character. */
+        /* A key that fleet does not use already has the prefix, and may contain any character. */
         const char *prefix = begins_with(key, view->prefix) ? "" : view->prefix;
         char *text;
 
@@ -155,7 +155,6 @@ static bool file_is_there(const DoctorView *view, const char *hash) {
         return file || !*hash;
 }
 
-/* What to do about a unit whose machine is not there. */
 static const char *remedy_for_absent(const DoctorView *view, const DoctorUnit *unit) {
         const DoctorMachine *machine = doctor_machine(view, unit->placement.machine);
 
@@ -192,7 +191,7 @@ static void check_place(Findings *findings, const DoctorView *view, const Doctor
                              "the leader has not processed the last request yet");
 }
 
-/* A global unit is getting new content. */
+/* Reports a global unit whose new content has reached only some machines. */
 static void check_rollout(Findings *findings, const DoctorView *view, const DoctorUnit *unit) {
         const UnitRollout *rollout = unit->record.rollout;
 
@@ -235,7 +234,8 @@ static void check_podman(Findings *findings, const DoctorUnit *unit, const Docto
                              machine->name.text, podman_need_format(&file->podman, version, text));
 }
 
-/* The leader gives a reason for a global unit only if it fits on no machine at all. */
+/* Reports the machines that a global unit skips because their podman is too old. The leader gives a
+ * reason only if the unit fits on no machine at all. */
 static void check_left_out(Findings *findings, const DoctorView *view, const DoctorUnit *unit) {
         const DoctorFile *file = doctor_file(view, unit->record.file);
 
@@ -316,7 +316,7 @@ static void check_settled(Findings *findings, const DoctorView *view,
                              machine, state->fell);
 }
 
-/* As in a restart for its check, of a process that ignores SIGTERM. A start would only wait. */
+/* For example, a restart after a failed health check, of a process that ignores SIGTERM. */
 static bool is_stopping_after_failure(const DoctorAssignment *assignment) {
         const StateRecord *state = &assignment->state;
 
@@ -385,7 +385,7 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
                      PLURAL(view->units.n_nodes), n_wanted);
 }
 
-/* A quick run */
+/* A quick run (doctor --quick) */
 
 static void check_unplaced(Findings *findings, const ReportRecord *report) {
         static const char remedy[] =

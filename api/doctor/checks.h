@@ -10,11 +10,11 @@
 /* What has been found so far. */
 typedef struct Findings {
         DoctorOutcome *outcome;
-        const DoctorView *view; /* names the subjects that are machines; or NULL... */
-        const char *own_name;   /* ...then each subject is this machine */
+        const DoctorView *view; /* supplies the names of machines; may be NULL */
+        const char *own_name;   /* without `view`: the name to use for every subject */
         const char *check;      /* static: the current check */
         size_t n_reported;      /* findings of this check that are reported */
-        size_t n_more;          /* ...and that are only counted */
+        size_t n_more;          /* findings of this check that are only counted */
         uint64_t n_problems;
         int error; /* negative errno after a failure, else 0 */
 } Findings;
@@ -30,7 +30,7 @@ void findings_add(Findings *findings, const char *subject, const char *remedy, c
 void findings_end(Findings *findings, const char *format, ...)
         __attribute__((format(printf, 2, 3)));
 
-/* "web1 (10.0.0.1)", as far as both are known. */
+/* A machine as text: "web1 (10.0.0.1)". An unknown address is left out. */
 typedef struct Label {
         char text[256];
 } Label;
@@ -39,7 +39,7 @@ Label findings_label(const char *hostname, const char *address);
 /* Give each machine of the view its name. Returns 0 or -ENOMEM. */
 int findings_name_machines(DoctorView *view);
 
-/* The name of a machine, which the view need not have. */
+/* The name of a machine for messages. Also works for a machine that is not in the view. */
 MachineName findings_name(const DoctorView *view, const char *id);
 
 /* The arguments for "%zu unit%s". */
@@ -48,26 +48,26 @@ MachineName findings_name(const DoctorView *view, const char *id);
 /* What to do about a unit that the leader has not taken off a lost machine, and has not said why. */
 const char *check_remedy_unmoved(const DoctorView *view);
 
-/* access.c: access.conf, certificates, and an open store. No check is added if there is none. */
+/* access.c: access.conf, certificates, and an open store. Adds no check if none of these exists. */
 void check_access(Findings *findings, const DoctorView *view);
 
-/* backups.c: the automatic backups. No check is added unless they fail, or are copied. */
+/* backups.c: the automatic backups. Adds a check only if it has findings, or backups are copied. */
 void check_backups(Findings *findings, const DoctorView *view);
 
-/* store.c: where to look if the store misbehaves. Static. */
+/* store.c: a static text that says where to look if the store misbehaves. */
 const char *check_remedy_store(const DoctorView *view);
 
-/* store.c: the store. */
+/* store.c: the store's status, size and speed. */
 void check_store(Findings *findings, const DoctorView *view);
 
 /* store.c: the members of a replicated store. No check is added for another store. */
 void check_members(Findings *findings, const DoctorView *view);
 
-/* updates.c: part of the check of the units, which are sorted: updates that have not finished, and what
- * the machines have that is newer than a restored store. */
+/* updates.c: reports unfinished updates, and anything on the machines that is newer than a restored
+ * store. Part of the check "units"; `units` is sorted. */
 void check_updates(Findings *findings, const DoctorView *view, HashNode *const *units);
 
-/* updates.c: report an assignment whose state differs. */
+/* updates.c: report an assignment whose state has `is_differing`, as happens after a restore. */
 void check_differing(Findings *findings, const DoctorAssignment *assignment);
 
 /* machines.c: the machines and their daemons, their clocks, and the versions of fleetd and of the
@@ -76,11 +76,11 @@ void check_machines(Findings *findings, const DoctorView *view);
 void check_clocks(Findings *findings, const DoctorView *view);
 void check_versions(Findings *findings, const DoctorView *view);
 
-/* For ReportRecord.resolver_fault, which says what to change. */
+/* The remedy that follows ReportRecord.resolver_fault, whose text already says what to change. */
 static const char check_remedy_resolver[] =
         "do that on the machine; the resolver then starts by itself, within 10 s";
 
-/* For a replicated store that is full, or nearly so. fleet compacts and defragments that by itself. */
+/* The remedy for a replicated store that is nearly or quite full. fleet compacts and defragments it. */
 static const char check_remedy_quota[] =
         "fleet frees what it can, and disarms an alarm within a minute once every member has room. If this lasts, raise the quota of the members that lack room; 'systemctl cat fleet-etcd' shows it. "
         "For 8 GiB, on one of them after the other, run: "

@@ -27,15 +27,15 @@
 typedef struct DoctorCall {
         ApiCall call;
         DoctorView view;
-        size_t i_kind;  /* of the records being read; see doctor_view_kind() */
-        uint32_t batch; /* the first of the history that is recent; 0 = none */
+        size_t i_kind;  /* the kind of record being read, for doctor_view_kind() */
+        uint32_t batch; /* first history batch with events of the last hour; 0 = none */
         char before_batch[HISTORY_NUMBER_BYTES];
-        char *after; /* owned: the last key of the previous page, or NULL */
-        int64_t n_keys; /* of the next page; 0 = as of the first; -1 = likewise, for all of this kind */
-        int64_t n_keys_max; /* of a page, over a slow connection; else 0 */
+        char *after;        /* owned: the last key of the previous page, or NULL */
+        int64_t n_keys;     /* next page's size; 0 = default; -1 = default for this whole kind */
+        int64_t n_keys_max; /* upper limit of the page size on a slow connection; else 0 */
         size_t n_read;      /* records so far */
-        LoopTimer timer;    /* when to read again... */
-        ApiStep next;       /* ...and what */
+        LoopTimer timer;    /* ends the pause between two reads */
+        ApiStep next;       /* the step to run after the pause */
         LoopTimer tick;     /* when to report progress */
         uint64_t until_us;
         bool is_replicated;
@@ -44,7 +44,7 @@ typedef struct DoctorCall {
         enum {
                 DOCTOR_READING,
                 DOCTOR_ASKING,  /* checkup/ask is being written */
-                DOCTOR_PROBING, /* the first revision is being read */
+                DOCTOR_PROBING, /* revision 1 is being read, to detect compaction */
         } step;
 } DoctorCall;
 
@@ -55,10 +55,10 @@ enum {
         /* For each page, etcd walks the index of all keys that follow. So after the first page of a
          * kind, which shows how large its records are, pages take about this much memory. */
         PAGE_BYTES = 16 * 1024 * 1024,
-        /* Thousands of answers take the store a while. They are waited for as long as more come, at
-         * intervals of at most this for each machine. */
+        /* Thousands of answers take the store a while. After each new answer, the doctor waits at least
+         * this long, times the number of machines, for the next. */
         ANSWER_US = 200,
-        /* Beyond this many machines, each adds this much to the time over which they answer. */
+        /* Each machine beyond PROMPT_MACHINES spreads the daemons' answers over SPREAD_US more. */
         PROMPT_MACHINES = 200,
         SPREAD_US = 3 * US_PER_MS,
         /* The renewal of our lease has to wait while a page is transferred, which takes TCP several
@@ -99,9 +99,9 @@ static uint64_t wall_ms(const DoctorCall *doctor) {
         return api_call_wall_us(&doctor->call) / US_PER_MS;
 }
 
-/* The answer. With progress it is a line of JSON for each second, and then one with the outcome. */
+/* The reply. With progress=true it is a line of JSON every second, and then one with the outcome. */
 
-/* A client that misses the last line notices that itself. */
+/* Errors are ignored: a client notices by itself if the last line is missing. */
 static void doctor_send_line(DoctorCall *doctor, const DoctorOutcome *outcome) {
         _cleanup_(buf_done) Buf line = buf_make(API_REPLY_MAX_BYTES);
 
@@ -130,7 +130,7 @@ static void on_tick(LoopTimer *timer) {
         timer_set_in(api_call_loop(call), timer, TICK_US);
 }
 
-/* `status` says why there is no outcome, or is 0. */
+/* Runs the checks, replies and ends the call. `status` is 0, or the error that ended the reading. */
 static int doctor_end(DoctorCall *doctor, int status) {
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
         ApiCall *call = &doctor->call;
@@ -167,7 +167,7 @@ static int doctor_fail(ApiCall *call, int status) {
 
         if (doctor->step == DOCTOR_PROBING && status == REGISTRY_E_COMPACTED)
                 return doctor_poll_answers(call);
-        /* Later records may be larger than the first. */
+        /* The page may have been too large: read again with the default size. */
         if (doctor->n_keys > 0 && status != -ENOMEM) {
                 doctor->n_keys = -1;
                 return doctor_read(call);
@@ -179,7 +179,7 @@ static int doctor_fail(ApiCall *call, int status) {
         return doctor->view.is_quick ? doctor_poll_answers(call) : doctor_read(call);
 }
 
-/* The pace */
+/* Pausing between reads */
 
 static uint64_t read_took_us(const ApiCall *call) {
         return loop_now_us(api_call_loop(call)) - call->read.request.started_us;
@@ -253,7 +253,7 @@ static int doctor_probe_history(DoctorCall *doctor) {
         return api_call_read(&doctor->call, &range, on_first_revision);
 }
 
-/* Once its units have moved, only the history of events knows of a lost machine. */
+/* Collects "lost" events: once its units have moved, a lost machine appears only in the history. */
 static int on_event(Event *event, void *userdata) {
         DoctorCall *doctor = userdata;
         DoctorView *view = &doctor->view;
@@ -378,7 +378,7 @@ static int doctor_read(ApiCall *call) {
                 .after = doctor->after,
                 .revision = doctor->view.revision,
                 .limit = MIN(MAX(doctor->n_keys, n_least), doctor->n_keys_max ?: INT64_MAX),
-                /* Such values, like those of the history, are not checked. */
+                /* Values without a schema, such as the history's, are not checked. */
                 .keys_only = !is_content && !format->schema,
         };
 
@@ -421,7 +421,7 @@ static int on_machines_counted(ApiCall *call, const RegistryPage *page) {
         return doctor_ask(doctor);
 }
 
-/* A login renews itself, so its end may always be near. fleetctl knows whether that is overdue. */
+/* Is it the key of a `fleetctl login`? Its certificate renews itself, so fleetctl checks the expiry. */
 static bool is_login(const Api *api, const HttpPeer *peer) {
         const KnownKey *key = key_table_find(api->options.keys, peer->fingerprint);
 

@@ -25,15 +25,15 @@ enum {
         DOCTOR_POLL_US = 100 * US_PER_MS,     /* how often to poll for them */
         DOCTOR_FULL_PERCENT = 80,             /* of the store's quota */
         DOCTOR_HISTORY_REVISIONS = 20000,     /* more than the built-in store keeps */
-        DOCTOR_EXPIRY_DAYS = 14,              /* certificates with less time left are reported */
-        DOCTOR_LOSS_MS = 3600 * 1000,         /* for so long, a lost machine is named */
-        DOCTOR_NAMES_MAX = 10,                /* machines that one finding names at most */
+        DOCTOR_EXPIRY_DAYS = 14,      /* certificates that expire within this time are reported */
+        DOCTOR_LOSS_MS = 3600 * 1000, /* machines lost within this time are reported */
+        DOCTOR_NAMES_MAX = 10,        /* machines that one finding names at most */
 };
 
 /* A daemon's answer. */
 typedef struct DoctorAnswer {
         HashNode node;                   /* DoctorView.answers, by key */
-        const struct DoctorAnswer *next; /* by key; set by doctor_check() */
+        const struct DoctorAnswer *next; /* the next in order of keys; set by doctor_check() */
         DoctorMachine *machine;          /* borrowed */
         ReportRecord report;             /* owned */
         uint64_t received_ms;            /* our wall clock when we found it */
@@ -43,27 +43,27 @@ typedef struct DoctorAnswer {
 /* A machine that is registered, or that assignments name. */
 struct DoctorMachine {
         HashNode node;                    /* DoctorView.machines, by ID */
-        const struct DoctorMachine *next; /* by key; set by doctor_check() */
+        const struct DoctorMachine *next; /* the next in order of IDs; set by doctor_check() */
         MachineRecord record; /* its metadata includes the facts, and what is set over the API */
         MachineName name;     /* set by doctor_check() */
         size_t n_assignments; /* in its schedule */
-        size_t n_singles;     /* of these, assignments of units whose placement names it */
-        size_t n_misfits;     /* of those, the ones whose placement says why they stay */
-        size_t n_answers;     /* answers of daemons that are members */
+        size_t n_singles;     /* its assignments of units whose placement names it (not global) */
+        size_t n_misfits;     /* how many of n_singles stay although they do not fit here */
+        size_t n_answers;     /* answers with its ID from daemons that are in the cluster */
         bool is_present;      /* it has a record */
         bool is_bad;          /* ...which does not parse */
         bool is_drained;
         bool has_reboot;  /* fleetctl reboot has not finished with it */
-        bool is_retained; /* missing, and keeps its units: the eviction pause is on (RECORD_PAUSE) */
+        bool is_retained; /* missing, but keeps its units because of the eviction pause */
         char id[];
 };
 
 /* A unit that exists, or that assignments or placements name. */
 typedef struct DoctorUnit {
         HashNode node;     /* DoctorView.units, by name */
-        UnitRecord record; /* while is_known and not is_bad */
+        UnitRecord record; /* valid if is_known and not is_bad */
         PlacementRecord placement;
-        const struct DoctorUnit *ahead_of; /* an instance that an update has not reached; or NULL */
+        const struct DoctorUnit *ahead_of; /* a sibling instance with older content; or NULL */
         uint64_t ended;       /* generation of the last request whose job succeeded; 0 = none */
         size_t n_assignments; /* assignments on present machines */
         bool is_known;
@@ -78,7 +78,7 @@ typedef struct DoctorFile {
         HashNode node; /* DoctorView.files or .blobs, by hash */
         char *lacks;   /* owned: the name of its first File= whose blob is missing; or NULL */
         const char *lacks_secret; /* owned: first secret whose pinned version is missing; or NULL */
-        const char *former_secret;  /* borrowed: one of which it pins a former version; or NULL */
+        const char *former_secret;  /* borrowed: a secret pinned at an old version; or NULL */
         const DoctorUnit *instance; /* an instance with this content and a placement; or NULL */
         PodmanNeed podman;
         Requirements *requirements; /* owned; NULL unless `podman` has a version */
@@ -89,9 +89,8 @@ typedef struct DoctorFile {
 
 /* A set that has releases. */
 typedef struct DoctorSet {
-        HashNode node; /* DoctorView.sets, by name */
-        uint64_t
-                updated_s; /* until when its last update may have changed units; 0 if that failed */
+        HashNode node;      /* DoctorView.sets, by name */
+        uint64_t updated_s; /* latest time its last update may have changed units; 0 = it failed */
         char name[];
 } DoctorSet;
 
@@ -99,8 +98,8 @@ typedef struct DoctorSet {
 typedef struct DoctorAssignment {
         const DoctorMachine *machine;
         DoctorUnit *unit;
-        ScheduleRecord record; /* while not is_bad */
-        StateRecord state;     /* while has_state */
+        ScheduleRecord record; /* valid unless is_bad */
+        StateRecord state;     /* valid if has_state */
         bool is_bad;
         bool has_state;
         bool has_endpoint;
@@ -130,44 +129,44 @@ typedef struct DoctorView {
         HashMap blobs;
         HashMap sets;
         SecretList secrets;
-        StrList outdated_secrets; /* those of which a unit holds a newer value than the store */
+        StrList outdated_secrets; /* secrets for which a unit has a newer value than the store */
         HashMap locks;
         DoctorAssignment *assignments; /* owned; by machine, then unit */
         size_t n_assignments;
         DoctorStray *strays;  /* owned */
         size_t n_strays;      /* stored ones, at most DOCTOR_FINDINGS_MAX */
         size_t n_more_strays; /* further ones, only counted */
-        StrList updates;      /* those that are unfinished, each with what to do */
+        StrList updates;      /* a message for each unfinished update, with advice */
         StrList expiring;     /* the keys with the role deploy that expire within a month */
-        StrList abandoned;    /* the status of each that the leader has given up */
+        StrList abandoned;    /* the status text of each update that the leader has given up */
         HashMap answers;
-        const DoctorMachine *first_machine; /* by key; set by doctor_check() */
+        const DoctorMachine *first_machine; /* head of the sorted list; set by doctor_check() */
         const DoctorAnswer *first_answer;   /* likewise */
         const char *leader;                 /* owned: machine ID, or NULL */
         const char *standby;                /* owned: likewise */
-        bool is_quick;      /* only the leader is asked, and nothing is read that each unit has */
-        uint64_t spread_us; /* within which the daemons answer */
-        uint64_t round_trip_us; /* of the request for the store's status */
-        int64_t asked;          /* revision of checkup/ask; 0 = it could not be written */
-        const char *unasked;    /* why it could not be written; static */
-        uint64_t asked_ms;      /* our wall clock before checkup/ask was written */
-        int store_outcome;      /* outcome of the store's status request: 0, STORE_E_* or negative
+        bool is_quick;                      /* ask only the leader, and read no per-unit records */
+        uint64_t spread_us;                 /* the daemons spread their answers over this time */
+        uint64_t round_trip_us;             /* how long the request for the store's status took */
+        int64_t asked;       /* revision of checkup/ask; 0 = it could not be written */
+        const char *unasked; /* why it could not be written; static */
+        uint64_t asked_ms;   /* our wall clock before checkup/ask was written */
+        int store_outcome;   /* outcome of the store's status request: 0, STORE_E_* or negative
                                 errno */
-        StoreStatus status;     /* while store_outcome is 0; strings owned */
+        StoreStatus status;  /* valid if store_outcome is 0; strings owned */
         /* The store's revision, if it is at least DOCTOR_HISTORY_REVISIONS and the store has never
          * compacted; else 0. */
         int64_t n_uncompacted;
         const Quorum *quorum;         /* borrowed; NULL unless the store is replicated */
         const ClusterRecord *cluster; /* borrowed; set with `quorum` */
-        const char *etcdctl;          /* borrowed: as in ReportRecord */
-        const char *prefix;           /* borrowed: of the keys */
-        int64_t revision;             /* at which the records are read; 0 before the first page */
-        Event *losses; /* owned by the run: of machines in the last hour, one for each */
+        const char *etcdctl; /* borrowed: the etcdctl command line that reaches the store */
+        const char *prefix;  /* borrowed: the prefix of fleet's keys in the store */
+        int64_t revision;    /* the revision of all reads; 0 before the first page */
+        Event *losses;       /* owned by doctor.c: one event per machine lost in the last hour */
         size_t n_losses;
         StrList revoked,
                 admitted; /* IDs of the machines with a revoked key, and with a valid one */
-        char *endpoint;   /* owned: of the store, or NULL */
-        uint64_t client_expires_s; /* the certificate of the client that asks; 0 = it has none */
+        char *endpoint;   /* owned: the store's address, or NULL */
+        uint64_t client_expires_s; /* when the client's certificate expires; 0 = none, or a login */
 } DoctorView;
 
 /* The machine, unit or file with this key, or NULL. `id` may be NULL. */
@@ -202,7 +201,7 @@ void doctor_view_init(DoctorView *view, const char *machine, uint64_t seed);
 /* Free everything. */
 void doctor_view_done(DoctorView *view);
 
-/* DoctorStray.why for the state of a unit that was created or started after the backup. */
+/* DoctorStray.why for a running unit that was created or started after the restored backup was made. */
 extern const char doctor_why_lacking[];
 
 /* The i-th kind of record to read, for i < _RECORD_KIND_MAX. Every kind occurs once. */
@@ -215,7 +214,7 @@ bool doctor_kind_is_quick(RecordKind kind);
  * -ENOMEM. */
 int doctor_view_apply(DoctorView *view, const Record *record);
 
-/* Store a stray key. Returns 0 or -ENOMEM. */
+/* Add a damaged or unexpected key to view->strays. Returns 0 or -ENOMEM. */
 int doctor_view_stray(DoctorView *view, const char *key, const char *why, bool is_note);
 
 /* Store a daemon's answer, unless it answers an earlier doctor run or is stored already. Returns 0 or
@@ -229,10 +228,10 @@ size_t doctor_view_count_silent(const DoctorView *view);
  * Returns 0 or -ENOMEM. */
 int doctor_check(DoctorView *view, DoctorOutcome *outcome);
 
-/* The outcome of a run that could not read the store to the end. Otherwise as doctor_check(). */
+/* Like doctor_check(), for a run that could not read all records; `status` says why. */
 int doctor_check_failed(const DoctorView *view, int status, DoctorOutcome *outcome);
 
-/* Check what a daemon knows by itself, while it is not in the cluster. If the obstacle has no
- * remedy, the store is closed or unreachable. Otherwise as doctor_check(). */
+/* Like doctor_check(), for a daemon that is outside the cluster: checks only what it knows by itself.
+ * If the obstacle has no remedy, the store is closed or unreachable. */
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
                        ApiObstacle obstacle, DoctorOutcome *outcome);

@@ -22,7 +22,7 @@ static void add_finding(Findings *findings, Finding finding) {
         findings->error = findings->error ?: doctor_outcome_add(findings->outcome, &finding);
 }
 
-/* NULL unless the subject is a machine with a known host name: then its whole ID says more. */
+/* The subject's machine name. NULL if it is no machine or has no host name: its full ID says more. */
 static const char *subject_name(const Findings *findings, const char *subject) {
         const DoctorMachine *machine;
 

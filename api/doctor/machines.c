@@ -63,12 +63,12 @@ static void check_machine(Findings *findings, const DoctorView *view,
                 check_absent(findings, view, machine);
 }
 
-/* check_absent() names those that still have units. */
+/* Reports machines lost in the last hour, except those with units, which check_absent() reports. */
 static void check_losses(Findings *findings, const DoctorView *view) {
         FOREACH_IN_ARRAY (const Event, loss, view->losses, view->n_losses) {
                 const DoctorMachine *machine = doctor_machine(view, loss->machine);
 
-                /* fleetctl remove revokes all keys of a machine. */
+                /* Skip a machine whose keys are all revoked: fleetctl remove has removed it. */
                 if (strlist_has(&view->revoked, loss->machine) &&
                     !strlist_has(&view->admitted, loss->machine))
                         continue;
@@ -202,14 +202,14 @@ static void check_addresses(Findings *findings, const DoctorView *view) {
         }
 }
 
-/* Nobody has configured that failover takes longer in a large cluster, so say it. */
+/* Notes that agent_ttl=auto has grown with the cluster: the admin may not expect slower failover. */
 static void check_ttl(Findings *findings, const DoctorView *view) {
         uint32_t longest_s = 0;
         size_t n_longest = 0;
 
         for (const DoctorMachine *machine = view->first_machine; machine; machine = machine->next) {
-                /* A TTL outside the valid range comes from a move of the store. The machine gives
-                 * it up when it follows the move. */
+                /* A TTL outside the valid range is temporary: it is left from a move of the store,
+                 * until the machine follows that move. */
                 if (!machine->is_present || !machine->record.has_auto_ttl ||
                     !cluster_ttl_is_valid(machine->record.ttl_s))
                         continue;

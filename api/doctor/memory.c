@@ -3,11 +3,10 @@
 /* GET memory: what is reserved and used on each machine (docs/api.md).
  *
  *   list the machines --> ask the daemons (checkup/ask) --> poll the keys of their reports until
- *   all are newer than that, or the time is up --> read these reports
+ *   all are newer than the question, or the time is up --> read these reports
  *
- * Only the report on a machine's own lease counts: a clone with its ID answers, too. Like a doctor run,
- * this holds data of the whole cluster, so only one of the two may run at a time.
- */
+ * Only the report on a machine's own lease counts, since a clone with its ID answers too. Like a doctor
+ * run, this holds data of the whole cluster, so only one of the two may run at a time. */
 
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
@@ -17,7 +16,7 @@ enum { REPORTS_PER_PAGE = 4 }; /* each may have most of a megabyte */
 
 typedef struct MemoryCall {
         ApiCall call;
-        int64_t *leases; /* owned array, sorted: those of the machines */
+        int64_t *leases; /* owned array, sorted: the lease IDs of all machines */
         size_t n_leases;
         LoopTimer timer; /* when to poll for answers again */
         uint64_t until_us;
@@ -42,7 +41,7 @@ static int compare_leases(const void *a, const void *b) {
         return (x > y) - (x < y);
 }
 
-/* The lease is taken from the key, since a read of keys only may not have it. */
+/* Is the report new, and on a machine's lease? A keys-only read has the lease only in the key. */
 static bool is_answer(const MemoryCall *memory, const Record *report) {
         const int64_t lease = (int64_t)strtoull(report->key.unit, NULL, 16);
 
@@ -118,7 +117,7 @@ static int take_machine(ApiCall *call, const Record *record) {
 }
 
 static int memory_start(ApiCall *call) {
-        /* Leases come only with the values. */
+        /* Not keys_only: such a read may omit the leases. */
         const RegistryRange machines = { .key.kind = RECORD_MACHINE, .limit = STORE_PAGE_KEYS };
 
         memory_of(call)->timer.fn = on_timer;

@@ -55,7 +55,6 @@ static const char *format_size(int64_t n_bytes, char *text, size_t n_text) {
         return text;
 }
 
-/* Checks the status that the store's member reports. */
 static void check_status(Findings *findings, const DoctorView *view) {
         const StoreStatus *status = &view->status;
         const char *endpoint = view->endpoint;
@@ -162,7 +161,7 @@ static bool is_same_minor(const char *a, const char *b) {
         return last && strncmp(a, b, (size_t)(last + 1 - a)) == 0;
 }
 
-/* Names the first member that differs from another one, preferring a minor version to a patch. */
+/* Reports two members with different etcd versions, preferring a difference in the minor version. */
 static void check_etcd_versions(Findings *findings, const Quorum *quorum) {
         const QuorumMember *first = NULL, *other = NULL;
 
@@ -185,7 +184,7 @@ static void check_etcd_versions(Findings *findings, const Quorum *quorum) {
                         other->version);
 }
 
-/* etcd 3.5.26 repairs what its earlier releases have left in the list of members. */
+/* Warns about etcd 3.5.1 to 3.5.25: 3.5.26 must repair their member list before an upgrade to 3.6. */
 static void check_way_to_3_6(Findings *findings, const Quorum *quorum) {
         FOREACH_IN_ARRAY (const QuorumMember, member, quorum->members, quorum->n_members)
                 if (member->version && strverscmp(member->version, "3.5.1") >= 0 &&

@@ -18,7 +18,7 @@ void check_differing(Findings *findings, const DoctorAssignment *assignment) {
                         "on machine %s it %s", machine, health_why_data_in_doubt);
                 return;
         }
-        /* A restart would launch a unit that is only loaded. */
+        /* Suggest a restart only for a launched unit: it would start one that is only loaded. */
         if (assignment->record.desired == JOB_STATE_LAUNCHED)
                 remedy =
                         "fleetctl apply the content that you want, or fleetctl restart it to get the store's";
@@ -35,7 +35,7 @@ static void check_found(Findings *findings, const DoctorView *view, const Doctor
                 findings_name(view, unit->placement.machine).text);
 }
 
-/* Returns whether `key` is new to the list, which has it afterwards. */
+/* Adds `key` to `reported`. Returns false if it was there already, or the list is full. */
 static bool is_first(Findings *findings, StrList *reported, const char *key) {
         if (reported->n_items >= DOCTOR_FINDINGS_MAX || strlist_has(reported, key))
                 return false;

@@ -225,7 +225,7 @@ static int compare_pins(const DoctorView *view, const UnitFile *parsed, DoctorFi
         return 0;
 }
 
-/* File= is looked up in the text, as the agents do: a unit need not have a record of versions. */
+/* Takes File= from the unit's text, as agents do, since the unit may have no versions/ record. */
 static int apply_file(DoctorView *view, const Record *record) {
         _cleanup_(unit_file_freep) UnitFile *parsed = NULL;
         DoctorFile *file;
@@ -336,7 +336,7 @@ static int apply_state(DoctorView *view, const Record *record) {
         return state_record_copy(&record->state, &assignment->state);
 }
 
-/* The state of a copy without an assignment is not kept, and has been reported. */
+/* An endpoint without an assignment is not checked: apply_state() has reported that copy already. */
 static int apply_endpoint(DoctorView *view, const Record *record) {
         DoctorAssignment *assignment = doctor_assignment(view, &record->key);
 
@@ -394,7 +394,7 @@ static int apply_awaited(DoctorView *view, const Record *record) {
         return why ? view_stray(view, record, why, false) : -ENOMEM;
 }
 
-/* Nothing is left to finish of services that have been destroyed. */
+/* Notes the set's unfinished update, unless all the services in that update have been destroyed. */
 static int apply_releases(DoctorView *view, const Record *record) {
         ReleasesRecord update = record->releases; /* borrows */
         DoctorSet *set = ENTRY_GET(DoctorSet, name, &view->sets, record->key.unit);
@@ -478,7 +478,7 @@ static const struct {
         { RECORD_UPDATE, apply_update },
 };
 
-/* The index of a kind in `readers`, or their number if it has none. */
+/* The index of a kind in `readers`, or ELEMENTSOF(readers) if it is not there. */
 static size_t reader_find(RecordKind kind) {
         size_t i = 0;
 
