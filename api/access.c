@@ -14,7 +14,7 @@
 
 struct AccessRule {
         HttpPeerKind kind;
-        bool is_group; /* or organisation */
+        bool is_group; /* `name` is a group, or a certificate's organisation */
         Role role;
         char *name; /* owned; empty for anonymous clients */
 };
@@ -23,7 +23,6 @@ static const char blanks[] = " \t";
 
 /* Parsing */
 
-/* Moves past `word` if the text begins with it. */
 static bool skip(char **text, const char *word) {
         if (!begins_with(*text, word))
                 return false;
@@ -31,7 +30,7 @@ static bool skip(char **text, const char *word) {
         return true;
 }
 
-/* Cuts a name, bare or in quotes, and the blank after it off the text. */
+/* Takes a bare or quoted name from the start of `*text`, and advances past the blank after it. */
 static int parse_name(char **text, char **ret_name, Diag *diag) {
         bool is_quoted = skip(text, "\"");
         char *name = *text, *end = name + strcspn(name, is_quoted ? "\"" : " \t\"',*");

@@ -22,7 +22,7 @@ typedef struct Access {
         AccessRule *rules; /* owned; sorted */
         size_t n_rules;
         bool is_open;   /* there is no file: all clients of the sockets are admins */
-        bool is_broken; /* the file, which may ban somebody, is unusable: no cluster role counts */
+        bool is_broken; /* the file is unusable: deny all keys, since it may ban one */
 } Access;
 
 /* Parse the text of the file at `path`; it is modified, and must have a NUL at text[n_bytes]. Returns
@@ -35,9 +35,9 @@ void access_done(Access *access);
 /* Hash the rules, regardless of their order and of comments. Returns 0 or -ENOMEM. */
 int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]);
 
-/* The highest role of the rules that match the client; but none if one of them says so. The role that
- * the cluster has recorded for the client's key counts as one more rule. A client whose key the table
- * refuses has no role. */
+/* The highest role among the rules that match the client, or ROLE_NONE if any of them says "none". The
+ * role that the cluster has recorded for the client's key counts as one more rule. A client whose key
+ * is refused by `keys` has no role. */
 Role access_role_with_keys(const Access *access, const KeyTable *keys, const HttpPeer *peer);
 
 /* Write "cert:anna", "user:ben" or "anonymous", and return `ret_text`. */

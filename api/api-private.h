@@ -35,8 +35,8 @@ enum {
         API_ATTEMPTS_MAX = 8, /* attempts at a change; then the client must try again */
         API_WAITS_MAX = 64,   /* waits at a time */
         API_WAIT_UNITS_MAX = REQUEST_UNITS_MAX, /* units of one wait */
-        API_WAIT_NARROW_MAX = 16,               /* units of a wait that has watches for each unit */
-        /* Total units of larger waits that may do so, in a large cluster. */
+        API_WAIT_NARROW_MAX = 16, /* a wait for up to this many units watches each one */
+        /* In a large cluster, larger waits may also watch each unit, up to this many units in all. */
         API_WAIT_SPARE_MAX = 256,
         API_EVENT_STREAMS_MAX = 16,            /* clients that read events at a time */
         API_BATCH_MAX = REQUEST_UNITS_MAX,     /* units of one batch */
@@ -47,7 +47,7 @@ enum {
         API_REPLY_MAX_BYTES = 512 * 1024 * 1024,
 };
 
-/* The classes by which requests are counted; the tag of their exchange. */
+/* The classes by which the metrics count requests. A request's class is its exchange's tag. */
 typedef enum ApiClass {
         API_CLASS_OTHER, /* no route, or refused before routing */
         API_CLASS_ACCESS,
@@ -84,30 +84,29 @@ struct Api {
         unsigned n_logs_requests;
         List calls; /* ApiCall.node */
         unsigned n_waits;
-        unsigned n_domain_waits; /* the entry always has one, and needs no news of the store */
+        unsigned n_domain_waits; /* GET domains; not in n_waits, as they need no store status */
         unsigned n_event_streams;
-        size_t n_spare; /* how much of API_WAIT_SPARE_MAX is in use */
-        const ApiCall
-                *doctors[2]; /* the call that asks all daemons, and a quick doctor run; or NULL */
-        bool has_set_index;  /* engine/sets was there when it was last read */
+        size_t n_spare;            /* how much of API_WAIT_SPARE_MAX is in use */
+        const ApiCall *doctors[2]; /* running calls: [0] asks all daemons, [1] is quick; or NULL */
+        bool has_set_index;        /* engine/sets was there when it was last read */
         /* Answers by the exchange's tag, and by the first digit of the status, starting at 2. */
         uint64_t n_replies[_API_CLASS_MAX][API_STATUS_CLASSES];
-        RateLimit refusals;     /* lines about clients that lack a role... */
-        RateLimit tls_refusals; /* ...or a certificate */
+        RateLimit refusals;     /* limits log lines about clients that lack a role */
+        RateLimit tls_refusals; /* limits log lines about refused TLS handshakes */
         Cipher cipher;
         LoopDeferred closing;
         void (*closed)(void *userdata);
         void *closed_userdata;
 };
 
-/* A step that is not given a result, unlike those below. */
+/* A step of a call that takes no result of a read or write. */
 typedef int (*ApiStep)(ApiCall *call);
 
 /* A kind of call: what answers the requests of a route. */
 typedef struct ApiHandler {
         /* The first step. It checks the request, in the order in which faults are to be reported. */
         ApiStep start;
-        /* The size of the zeroed object that begins with the ApiCall; 0 = there is only that. */
+        /* Size of the zeroed struct that embeds the ApiCall first; 0 = a bare ApiCall. */
         size_t size;
         /* The first step of each attempt (api_call_attempt()); or NULL. */
         ApiStep attempt;
@@ -115,21 +114,21 @@ typedef struct ApiHandler {
         void (*cancel)(ApiCall *call);
         /* Free the members of the object, except its ApiCall, also after a refusal; or NULL. */
         void (*done)(ApiCall *call);
-        /* The step that follows a failure, in place of api_call_give_up(); or NULL. */
+        /* Handles a failed step in place of api_call_give_up(); or NULL. */
         int (*fail)(ApiCall *call, int status);
         /* Log with api_call_log() what the call has written; NULL if ApiCall.logged is enough. */
         void (*audit)(ApiCall *call);
-        /* It keeps the store busy itself, and clients expect that: its timeouts follow the load. */
+        /* Clients expect this call to keep the store busy, so its timeouts follow the load. */
         bool is_slow;
         /* All reads of the call, or of an attempt, are made at the revision of the first one. That
          * revision may get compacted. */
         bool is_consistent;
 } ApiHandler;
 
-/* What a call has written, and not logged yet. */
+/* How far a call has got with a write that is not in the audit log yet. */
 typedef enum ApiChange {
         API_CHANGE_NONE,
-        API_CHANGE_SENT, /* to the store, which may or may not have made it */
+        API_CHANGE_SENT, /* sent to the store, which may or may not have applied it */
         API_CHANGE_MADE,
 } ApiChange;
 
@@ -156,7 +155,7 @@ typedef int (*ApiFetchTake)(ApiCall *call, size_t i, const RegistryPage *page);
 
 /* Many reads, of which a few are in flight at a time. */
 typedef struct ApiFetch {
-        size_t n_items;   /* how many */
+        size_t n_items;
         size_t next;      /* the first one not started yet */
         size_t n_pending; /* in flight */
         int status;       /* first failure */
@@ -164,33 +163,33 @@ typedef struct ApiFetch {
         ApiFetchTake take;
         ApiStep then;
         ApiFetchSlot *slots; /* owned while it runs */
-        ApiFetchSpan *span;  /* likewise; or NULL */
+        ApiFetchSpan *span;  /* owned while it runs; NULL unless items are read as a range */
 } ApiFetch;
 
 /* A read of many records, page by page. */
 typedef struct ApiScan {
-        RegistryRange range; /* its limit is that of a page */
+        RegistryRange range; /* its `limit` is the size of one page */
         ApiScanTake take;
         ApiStep then;
         bool is_stopped; /* `take` may set it: no more records are wanted */
 } ApiScan;
 
-/* The stored update for which a request is made; zeroed if there is none. */
+/* The stored update (such as an apply) on whose behalf a request is made; zeroed if there is none. */
 typedef struct ApiOwner {
-        uint32_t update; /* its number */
+        uint32_t update; /* the update's number */
         uint64_t term;
         int64_t revision; /* of its record */
-        const char *by;   /* owned: who has begun it, if a leader has taken over; else NULL */
+        const char *by;   /* owned: who began the update, if a leader took it over; or NULL */
         ApiStep then;
 } ApiOwner;
 
 /* What a client with the role deploy may see; zeroed for all others. */
 typedef struct ApiScope {
         unsigned route_flags; /* never 0 for such a client */
-        StrList sets, units;  /* owned; the units only with ROUTE_DEPLOY_UNITS */
+        StrList sets, units;  /* owned; `units` is filled only with ROUTE_DEPLOY_UNITS */
 } ApiScope;
 
-/* One request of a client. Embed it first in the object of its kind. */
+/* One request of a client. Embed it as the first member of the handler's own struct. */
 struct ApiCall {
         Api *api;                  /* borrowed */
         const ApiHandler *handler; /* static */
@@ -198,12 +197,12 @@ struct ApiCall {
         HttpExchange *exchange; /* NULL once it was answered or the client has disconnected */
         uint16_t token_limit;   /* as it was when the call began */
         bool is_cancelled;
-        char user[ACCESS_USER_BYTES]; /* the client, which the call may outlive */
+        char user[ACCESS_USER_BYTES]; /* the client's name; kept after it disconnects */
         char address[ADDRESS_BYTES];
         ApiChange change;
-        LogSubject logged;  /* logged with `name` after a write, if it has an action */
+        LogSubject logged;  /* what to log, with `name`, after a write; no action = nothing */
         unsigned n_retries; /* attempts that have ended without success */
-        int64_t revision;   /* with is_consistent: at which it reads; 0 before the first read */
+        int64_t revision;   /* with is_consistent: the revision of all reads; 0 until the first */
         RegistryRead read;
         ApiReadStep read_then;
         ApiRecordStep get_then;
@@ -223,7 +222,7 @@ struct ApiCall {
         ListNode node;
 };
 
-/* Count an answer with this status. The functions below do that themselves. */
+/* Count an answer with this status for the metrics. The reply functions below call this themselves. */
 void api_count_reply(Api *api, const HttpExchange *exchange, int status);
 /* Replies that need no call. Each consumes the exchange. `content_type` and `body` may be NULL. */
 void api_reply_bytes(Api *api, HttpExchange *exchange, int status, const char *content_type,
@@ -243,16 +242,16 @@ ApiCall *api_call_new(Api *api, HttpExchange *exchange, const ApiHandler *handle
  *
  * Content-Type must be JSON (section 4.6 of tests/compatibility.md). */
 bool api_call_check_type(ApiCall *call);
-/* The name must be that of a unit, the ID of a machine, or the name of a set. */
+/* call->name must be a valid unit name, machine ID or set name, respectively. */
 bool api_call_check_unit(ApiCall *call);
 bool api_call_check_machine(ApiCall *call);
 bool api_call_check_set(ApiCall *call);
-/* The body must be a value of this schema. It is freed either way. */
+/* The body must be a value of this schema. The body is freed in either case. */
 bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value);
 /* api_call_check_type(), then api_call_decode(). */
 bool api_call_decode_json(ApiCall *call, const Schema *schema, void *ret_value);
-/* No other call may be asking all daemons. This one then counts as doing so until it ends. A quick
- * doctor run excludes only others of its kind. */
+/* Like the checks above: answers 503 if another call is asking all daemons for reports. Otherwise
+ * reserves that right until this call ends. Quick doctor runs have a separate reservation. */
 bool api_call_claim_doctor(ApiCall *call, bool is_quick);
 
 /* The loop that a call runs on, and its wall clock. */
@@ -282,13 +281,13 @@ int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value)
 /* Answer a failure, without asking ApiHandler.fail, and end the call. */
 int api_call_give_up(ApiCall *call, int status);
 
-/* For callbacks that run a step: act on what it has returned. With 0 the call is not touched; a failure
+/* For callbacks that run a step: pass its return value here. With 0 the call is not touched; a failure
  * goes to ApiHandler.fail, or is answered. */
 void api_call_proceed(ApiCall *call, int status);
 
 /* Steps. Read, then run `then`. A failure answers and ends the call. */
 int api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then);
-/* The same for the one record with this key. */
+/* Like api_call_read(), for the one record with this key. */
 int api_call_get(ApiCall *call, RecordKey key, ApiRecordStep then);
 /* Read all pages of a range, whose strings except `after` must outlive the scan, then run `then`. */
 int api_call_scan(ApiCall *call, ApiScan scan);
@@ -323,8 +322,8 @@ void api_call_on_request(StoreRequest *request, int status, const StoreReply *re
  *
  * Run the first of up to API_ATTEMPTS_MAX attempts. */
 int api_call_attempt(ApiCall *call);
-/* Begin call->write, on the condition that the store is not closed, and that a checked owner still is
- * one. Not a step. */
+/* Begin call->write. It will commit only if the store is not closed, and the update in call->owner, if
+ * any, is unchanged. Not a step. */
 void api_call_begin_write(ApiCall *call);
 /* Commit call->write, and run `then` if that succeeds; or retry. */
 int api_call_save(ApiCall *call, ApiStep then);
@@ -336,10 +335,10 @@ int api_call_retry(ApiCall *call, int status);
  * was compacted in the meantime. */
 int api_call_retry_if_compacted(ApiCall *call, int status);
 
-/* For the steps themselves: a read has returned this page. Sets call->revision if it is the first. */
+/* For code that issues reads: pins call->revision to the first page that a consistent call gets. */
 void api_call_note_page(ApiCall *call, const RegistryPage *page);
 
-/* One part of a cancelled call has ended: end the call if that was the last. */
+/* An operation of a cancelled call has ended: end the call if no other is in flight. */
 void api_call_ended_one(ApiCall *call);
 /* The client has disconnected, or the API closes: cancel everything in flight, and end the call
  * once that has ended. */
@@ -364,7 +363,7 @@ unsigned api_share(const HttpExchange *exchange, unsigned n_max);
 /* Answer 403, "<what> needs the role...", and log that. `unit` may be NULL, or an invalid name. */
 void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what);
 
-/* The same for what only root on the socket may do. */
+/* Like api_refuse(), for a request that only root on the socket may make. */
 void api_refuse_all_but_root(Api *api, HttpExchange *exchange, const char *what);
 
 /* Answer with this status and message, log that as a refusal, and end the call. */
@@ -374,12 +373,12 @@ int api_call_refuse(ApiCall *call, int status, const char *why);
  * certificate it is. */
 bool api_names_author(const Api *api, const HttpExchange *exchange);
 
-/* In that case, replace the author that the client claims with its authenticated name. `*by` is
- * owned, or NULL. The call must still have its exchange. Returns 0 or -ENOMEM. */
+/* If api_names_author(), replace the author that the client claims with its authenticated name. `*by`
+ * is owned, or NULL. The call must still have its exchange. Returns 0 or -ENOMEM. */
 int api_call_name_author(const ApiCall *call, const char **by);
 
-/* Who makes the request, for the history: the caller or, unless api_names_author(), whom the header
- * Fleet-Author names. */
+/* Write the request's author for the history: the client's name or, if that is not verified
+ * (api_names_author()), the value of the header Fleet-Author. */
 void api_call_author(const ApiCall *call, char ret_author[static ACCESS_USER_BYTES]);
 
 /* Log what the call has written since the last audit. Ending a call does this too. */
@@ -397,12 +396,12 @@ int api_call_enter_scope(ApiCall *call, unsigned route_flags);
 bool api_call_sees_unit(const ApiCall *call, const char *unit);
 bool api_call_sees_set(const ApiCall *call, const char *set);
 
-/* Answer 403 for a unit or set that it may not see, log that, and end the call. */
+/* Answer 403 for a unit or set that the client may not see, log that, and end the call. */
 int api_call_refuse_scope(ApiCall *call, const char *name);
 
 /* level-check.c: refuses a request that needs a higher feature level than some machines have */
 
-/* Who must have the level. */
+/* Which machines must have the feature level. */
 typedef enum LevelScope {
         LEVEL_OF_LEADER,
         LEVEL_OF_ALL,
@@ -412,17 +411,17 @@ typedef enum LevelScope {
 typedef struct LevelNeed {
         Feature feature;
         LevelScope scope;
-        const char *subject; /* begins the refusal; borrowed while the call lasts; or NULL */
+        const char *subject; /* prefix of the refusal, or NULL; must outlive the call */
 } LevelNeed;
 
 /* A step: run `then` if the machines have the level, at once for FEATURE_NONE. Otherwise answer 409
  * with the machines to upgrade, and end the call. Records that cannot be read do not count. */
 int api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then);
 
-/* units/updates.c: fences the former owners of an update */
+/* units/updates.c: refuses requests from clients that no longer own their update */
 
-/* A step, the first of an attempt: if the query names an update and a term that has ended, answer 410.
- * Otherwise set call->owner, and run `then`. */
+/* A step, the first of an attempt: if the query names an update, and a term of ownership that has
+ * ended, answer 410. Otherwise set call->owner, and run `then`. */
 int api_call_check_owner(ApiCall *call, ApiStep then);
 
 /* state/local.c: what this machine knows of its units without the store */
@@ -430,10 +429,11 @@ int api_call_check_owner(ApiCall *call, ApiStep then);
 /* Does the request have local=true? */
 bool api_local_is_asked(const HttpExchange *exchange);
 
-/* Find a unit among `names` that fleet has not loaded here, nor scheduled here unless
- * `must_be_loaded`; borrowed, NULL = there is none. Returns 0, or an error for api_local_fail(). */
+/* Set `ret_name` (borrowed) to the name in `names` of a unit that fleet has not loaded here, or to
+ * NULL. Without `must_be_loaded`, units that are scheduled here count as loaded. Returns 0, or an error
+ * for api_local_fail(). */
 int api_local_find_foreign(const Api *api, const StrList *names, bool must_be_loaded,
                            const char **ret_name);
 
-/* Answer such an error, and end the call. */
+/* Answer an error from api_local_find_foreign(), and end the call. */
 int api_local_fail(ApiCall *call, int error);

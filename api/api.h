@@ -24,7 +24,7 @@ typedef void (*ApiReportFn)(ReportRecord *ret_report, void *userdata);
 
 /* What keeps a machine out of the cluster although it reaches the store. */
 typedef struct ApiObstacle {
-        const char *why;    /* NULL = it is joining, which takes a moment */
+        const char *why;    /* NULL = no obstacle: the machine is joining */
         const char *remedy; /* NULL = there is no obstacle, or the store is unreachable or closed */
         bool is_replicated; /* the store is unreachable, and is one that fleet replicates */
 } ApiObstacle;
@@ -32,8 +32,8 @@ typedef struct ApiObstacle {
 /* Returns the current obstacle. Strings are borrowed until the next turn of the loop. */
 typedef ApiObstacle (*ApiObstacleFn)(void *userdata);
 
-/* Called for a new token: write the pin of the cluster's authority and append its addresses, if this
- * machine knows them. Returns 0 or -ENOMEM. */
+/* Called for a new token: write the fingerprint of the cluster's certificate authority and append its
+ * addresses, if this machine knows them. Returns 0 or -ENOMEM. */
 typedef int (*ApiAuthorityFn)(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
                               void *userdata);
 
@@ -53,18 +53,18 @@ typedef struct ApiOptions {
         const char *openapi;    /* the answer to GET openapi; borrowed; or NULL */
         ApiReportFn report;     /* or NULL */
         ApiObstacleFn obstacle; /* or NULL */
-        /* Fills a zeroed ApiLocal. Returns 0, -ENOMEM, or -EAGAIN without systemd. Or NULL. */
+        /* May be NULL. Fills a zeroed ApiLocal; returns 0, -ENOMEM, or -EAGAIN without systemd. */
         int (*local)(ApiLocal *ret_local, void *userdata);
         /* Measures this machine's memory. Set together with `local`. */
         int (*measure)(Usages *ret_usages, void *userdata);
         void *userdata;             /* for all callbacks */
-        unsigned max_logs_requests; /* programs that run at a time for GET journal and GET status */
+        unsigned max_logs_requests; /* limit of concurrent GET journal and GET status requests */
         bool has_user_manager;      /* units run in the user's systemd */
-        const Access *access;       /* borrowed, and may change; NULL = as without access.conf */
-        const KeyTable *keys;       /* borrowed, and may change; NULL = an empty one */
-        void (*on_backup)(void *userdata); /* its last page is being sent; or NULL */
+        const Access *access;       /* borrowed, may change; NULL = there is no access.conf */
+        const KeyTable *keys;       /* borrowed, may change; NULL = an empty table */
+        void (*on_backup)(void *userdata); /* called at a backup's last page; or NULL */
         ApiAuthorityFn authority;          /* or NULL */
-        const char *state_directory; /* has the secrets key; borrowed; NULL = /var/lib/fleet */
+        const char *state_directory; /* holds the secrets key; borrowed; NULL = /var/lib/fleet */
         const struct CipherEngine *cipher; /* for tests; NULL = the installed module, in a child */
 } ApiOptions;
 
@@ -76,8 +76,8 @@ int api_new(Api **ret_api, Registry *registry, const ApiOptions *options);
  * answer alone. Initially false. */
 void api_set_available(Api *api, bool is_available);
 
-/* Set why the store is closed; NULL = it is open. While it is closed, and this machine therefore
- * not available, the 503 gives the reason. Copied. */
+/* Set why the store is closed; NULL = it is open. While the API is unavailable, its 503 replies give
+ * this reason. `why` is copied. */
 void api_set_closed(Api *api, const char *why);
 
 /* What keeps this machine out, according to ApiOptions.obstacle. */
@@ -86,17 +86,17 @@ ApiObstacle api_obstacle(const Api *api);
 /* Change the number of entries of a page. Calls in progress keep the old one. */
 void api_set_token_limit(Api *api, uint16_t token_limit);
 
-/* Is a client waiting for units, or reading events? Such clients are notified if the store is full, as
- * far as store_space() knows. */
+/* Is a client waiting for units, or reading events? These clients are told when store_space() reports a
+ * full store, so the caller should then keep that value fresh. */
 bool api_is_followed(const Api *api);
 
 /* The handler for the HTTP server, with the Api as its userdata. */
 void api_handle(HttpExchange *exchange, void *userdata);
 
-/* HttpTls.refused for the same server. */
+/* The HttpTls.refused callback for that HTTP server: logs a failed TLS handshake. */
 void api_handle_tls_refusal(const HttpPeer *peer, const char *why, void *userdata);
 
-/* Answer with the metrics, whoever asks, and even without a store. */
+/* Answer with the metrics. Checks no role, and works without a store. */
 void api_reply_metrics(Api *api, HttpExchange *exchange);
 
 /* Close and free the API, after the HTTP server was freed. Requests to the registry that are in

@@ -202,7 +202,6 @@ ApiCall *api_call_new(Api *api, HttpExchange *exchange, const ApiHandler *handle
         return call;
 }
 
-/* Does the call have a read, write, fetch or other request in flight? */
 static bool api_call_is_busy(const ApiCall *call) {
         return registry_read_is_pending(&call->read) || registry_write_is_pending(&call->write) ||
                store_request_is_pending(&call->request) || call->fetch.n_pending > 0;
@@ -266,7 +265,7 @@ int api_call_reply(ApiCall *call, int status, const Buf *body) {
 }
 
 int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes) {
-        /* Borrowed, and only read. */
+        /* The cast is safe: the buffer is only borrowed and read. */
         return api_call_reply(call, 200, &(Buf){ .data = (char *)json, .n_bytes = n_bytes });
 }
 

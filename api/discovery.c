@@ -11,7 +11,7 @@
 
 #include "api/api-private.h"
 
-/* discovery.json without its layout; the build makes it with embed-json. */
+/* discovery.json without whitespace; the build generates it with embed-json. */
 extern const char discovery_json[];
 
 static int reply_discovery(ApiCall *call) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET domains (docs/api.md): what the entry is to serve. While the answer would have the digest in
- * `after`, the call waits, and lists the records again whenever one changes. */
+/* GET domains (docs/api.md): the domains for the entry proxies. As long as the answer's digest equals
+ * the parameter `after`, the call waits, and lists the records again whenever one changes. */
 
 #include <inttypes.h>
 
@@ -20,7 +20,7 @@ typedef struct DomainsCall {
         LoopTimer deadline;
         DomainsRecord list;
         char *after; /* owned, or NULL */
-        int error;   /* of the present list */
+        int error;   /* the first error while building `list`, or 0 */
 } DomainsCall;
 
 static void domains_done(ApiCall *call) {

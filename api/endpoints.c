@@ -11,8 +11,8 @@
 typedef struct EndpointsCall {
         ApiCall call;
         EndpointList list;
-        char name[ENDPOINT_LABEL_BYTES]; /* name=, or empty */
-        char port[ENDPOINT_LABEL_BYTES]; /* port=, or empty */
+        char name[ENDPOINT_LABEL_BYTES]; /* the parameter "name", or empty */
+        char port[ENDPOINT_LABEL_BYTES]; /* the parameter "port", or empty */
         bool is_for_prometheus;
 } EndpointsCall;
 

@@ -5,10 +5,9 @@
  * Each slot reads one item after another. After the first failure no further reads start. The fetch
  * ends when the reads in flight have ended; then the call continues or fails.
  *
- * A request costs etcd as much as dozens of records in a reply, and more while others write. So if the
- * items are many units, they are first read as one range of names, the span. Its limit keeps it cheap
- * where other units lie between them. The slots read what it has not reached.
- */
+ * A request costs etcd as much as dozens of records in a reply, and more while others write. So many
+ * units are first read as one range of names, the span. That read has a limit, in case many unwanted
+ * units lie in the range. The slots then read the items that the span did not reach. */
 
 #include <assert.h>
 #include <stdio.h>
@@ -141,8 +140,8 @@ static void on_span(RegistryRead *read, int status, const RegistryPage *page) {
         start_slots(call);
 }
 
-/* The span is of the first item's kind. It begins after the lowest name, as ranges do. Returns whether
- * it has enough items. */
+/* Sets `span` to the range of names of the items that have the first item's kind. A range excludes its
+ * lower bound, so a slot reads that item. Returns whether the span covers enough items. */
 static bool span_plan(ApiCall *call, ApiFetchSpan *span) {
         const RegistryRange first = item_range(call, 0);
         size_t n = 0;
@@ -164,7 +163,7 @@ static bool span_plan(ApiCall *call, ApiFetchSpan *span) {
         return n >= SPAN_ITEMS_MIN && !streq(span->after, span->until);
 }
 
-/* Starts the read, if the items have a span. Returns 0 or a negative errno. */
+/* Starts reading the span, if the items are worth one. Returns 0 or a negative errno. */
 static int span_read(ApiCall *call) {
         ApiFetch *fetch = &call->fetch;
         const int64_t limit = (int64_t)fetch->n_items * SPAN_RECORDS_PER_ITEM;

@@ -50,7 +50,7 @@ void api_handle_tls_refusal(const HttpPeer *peer, const char *why, void *userdat
         log_refusal(api, &api->tls_refusals, peer, NULL, why);
 }
 
-/* An incomplete table is a passing fault of this machine, so the client may try again. */
+/* Answers 403 for a revoked key, or 503 (try again) while this machine's key table is incomplete. */
 static void refuse_key(Api *api, HttpExchange *exchange, const char *why) {
         const HttpPeer *peer = http_exchange_peer(exchange);
         const KnownKey *key = key_table_find(api->options.keys, peer->fingerprint);

@@ -14,7 +14,7 @@
 
 enum {
         FIRST_MACHINES = 100,
-        PAGE_MACHINES = 2000, /* of later pages: a request costs as much as dozens of records */
+        PAGE_MACHINES = 2000, /* size of later pages; large, because requests are costly */
         NAMED_MAX = 5,
         NAMES_BYTES = 256, /* so that fleetctl has room for the whole message */
 };
@@ -23,7 +23,7 @@ struct LevelCheck {
         LevelNeed need;
         ApiStep then;
         size_t n_older;          /* machines below the level */
-        size_t n_named;          /* those of them that are in `names` */
+        size_t n_named;          /* how many of them are listed in `names` */
         char names[NAMES_BYTES]; /* "web1 (0c1f2a3b), web2 (1d2e3f4a)" */
 };
 

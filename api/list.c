@@ -113,7 +113,7 @@ int list_read(ListCall *list, RecordKind kind, ApiReadStep then) {
         if (list->token.page <= 1)
                 return read_page(list);
 
-        /* A token of fleet 1.0 counts pages: its page begins after the last key of those before. */
+        /* A fleet 1.0 token has only a page number: read the earlier pages' keys to skip them. */
         range = list_range(list, kind, NULL);
         range.limit = (int64_t)(list->token.page - 1) * list->call.token_limit;
         range.keys_only = true;
@@ -133,7 +133,7 @@ size_t list_cut(const ListCall *list, const RegistryPage *page) {
         return n;
 }
 
-/* The units are borrowed. The caller may own the states, so those are only reordered. */
+/* Drops what the client may not see. States are only swapped, since the caller may own them. */
 static void drop_unseen(const ApiCall *call, Page *page) {
         size_t n_units = 0, n_states = 0;
 

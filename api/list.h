@@ -25,8 +25,8 @@ char *page_token_encode(uint16_t limit, int64_t revision, const char *after);
 enum {
         /* A large page ends with the entry that takes it past roughly this many bytes... */
         LIST_LARGE_BYTES = 1024 * 1024,
-        LIST_LARGE_RECORDS = 4000, /* ...or with this many records read */
-        LIST_LARGE_UNITS = 500, /* ...or units: each takes a read, and clients wait only seconds */
+        LIST_LARGE_RECORDS = 4000, /* ...or after this many records were read */
+        LIST_LARGE_UNITS = 500,    /* ...or units: each needs its own read, and clients time out */
         LIST_LARGE_STATELESS = 2000, /* ...or units whose states are not read */
         LIST_ENTRY_BYTES = 64,       /* rough size of an entry without its strings */
 };
@@ -42,13 +42,13 @@ typedef struct ListCall {
         bool is_stateless;    /* states=false */
         bool wants_current;   /* current=true */
         bool wants_facts;     /* facts=true */
-        char until[3];    /* list_read() stops at this key, and another page follows; or empty */
-        RecordKind kind;  /* of list_read() */
-        ApiReadStep then; /* likewise */
+        char until[3];        /* upper bound of this page's keys, if more pages follow; or empty */
+        RecordKind kind;      /* the argument of list_read() */
+        ApiReadStep then;     /* the argument of list_read() */
 } ListCall;
 
-/* Read the parameters. Answers, ends the call and returns false if the token is invalid, or if nothing
- * can have the prefixes. The handler must be consistent. */
+/* Read the parameters. If the token is invalid, or no name can begin with the given prefixes, answers,
+ * ends the call and returns false. The handler must set `is_consistent`. */
 bool list_call_begin(ListCall *list);
 
 /* Free the members. */
@@ -58,20 +58,20 @@ void list_call_done(ListCall *list);
  * empty filters. */
 char *list_parameter(const HttpExchange *exchange, const char *name);
 
-/* Can a unit name or a machine ID begin with this text? Takes NULL, for any. */
+/* Can a unit name or a machine ID begin with this text? True for NULL. */
 bool list_can_begin_a_name(const char *prefix);
 
 /* Does the parameter have this value? */
 bool list_parameter_is(const HttpExchange *exchange, const char *name, const char *value);
 
 /* A step: read the records of the page that the token names, then run `then`; or answer, if there are
- * none. Records of units are those with the unit prefix, all others those with the machine prefix. */
+ * none. RECORD_UNIT is filtered by `unit_prefix`, all other kinds by `machine_prefix`. */
 int list_read(ListCall *list, RecordKind kind, ApiReadStep then);
 
-/* The records of another kind that go with those of the page, up to the key `last`. */
+/* The range of records of `kind` for the same units or machines as this page, up to the key `last`. */
 RegistryRange list_range(const ListCall *list, RecordKind kind, const char *last);
 
-/* How many of the records that were read belong to the page. */
+/* How many of the records that were read fit into the page (see LIST_LARGE_BYTES). */
 size_t list_cut(const ListCall *list, const RegistryPage *page);
 
 /* Answer with these entries, and end the call. Unless `last` is NULL, another page follows after this
@@ -87,9 +87,9 @@ UnitState list_state_of(const Record *record);
  * if `after` is NULL. */
 void list_bound_states(const char *after, char ret_until[static 3]);
 
-/* The machine of a unit, or NULL. One that it is removed from counts until it has stopped there. */
+/* The unit's machine, or NULL. If it has none, a machine on which the unit may still be stopping. */
 const char *list_machine_of(const PlacementRecord *placement);
 
-/* Add a record current/ or secret/ to a list of secrets. All of current/ must come first. Returns 0 or
- * -ENOMEM. */
+/* Add a current/ or secret/ record to a list of secrets. All current/ records must come first. Returns
+ * 0 or -ENOMEM. */
 int list_take_secret(SecretList *list, const Record *record);

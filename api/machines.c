@@ -157,7 +157,7 @@ typedef struct PatchCall {
         ApiCall call;
         MetadataChange *changes; /* owned; `machine` is NULL in changes that are done */
         size_t n_changes;
-        size_t i_machine; /* the first change of the current machine */
+        size_t i_machine; /* index of the first change for the current machine */
 } PatchCall;
 
 static void patch_done(ApiCall *call) {

@@ -129,6 +129,6 @@ void api_reply_metrics(Api *api, HttpExchange *exchange) {
 
 void api_metrics(Api *api, HttpExchange *exchange) {
         api_reply_metrics(api, exchange);
-        /* For the next scrape: this one must not wait for the store. */
+        /* Refresh the store's size for the next scrape: this scrape must not wait for the store. */
         store_space_refresh(registry_store(api->registry), METRICS_SPACE_AGE_US);
 }

@@ -21,7 +21,7 @@ enum {
         TOKEN_MAX_CHARS = (TOKEN_HEAD_BYTES + TOKEN_KEY_MAX_BYTES + 2) / 3 * 4,
 };
 
-/* A token before it is encoded. It ends after `page`, or within `key`, which has no NUL. */
+/* A token before base64 encoding. The short form ends after `page`. `key` has no NUL. */
 typedef struct __attribute__((packed)) TokenBytes {
         uint16_t limit, page;
         uint64_t revision;

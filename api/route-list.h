@@ -3,13 +3,13 @@
 /* Every method of every path, sorted by path. Define ROUTE before including this. api/routes.c uses the
  * arguments up to `flags`; the rest is for api/openapi/generate.c, and does not get into fleetd.
  *
- *   path      below a prefix; with a '/' at the end a name follows
+ *   path      without the prefix (/fleet/v1); if it ends in '/', a name follows
  *   name      that name in the OpenAPI document: a placeholder, or one of its fixed values
  *   method    a 405 lists the methods of a path in the order of their rows
- *   role      the least that a client needs
+ *   role      the lowest role that may use the route
  *   handler   its ApiHandler
  *   class     for the metrics; the same in all rows of a path
- *   flags     ROUTE_*; ROUTE_LOCAL and ROUTE_FOR_ROOT likewise
+ *   flags     ROUTE_*; ROUTE_LOCAL and ROUTE_FOR_ROOT must be the same in all rows of a path
  *   ...       the members of OpenApiOperation from `id` on
  */
 /* clang-format off */

@@ -76,7 +76,7 @@ static void redirect(Api *api, HttpExchange *exchange, const char *path) {
         const char *query = http_exchange_query(exchange);
         int r;
 
-        /* These may appear in a path (RFC 3986 section 3.3). */
+        /* These characters need no escaping in a path (RFC 3986 section 3.3). */
         r = buf_append_encoded(&location, path, "/-._~!$&'()*+,;=:@");
         if (r == 0 && query)
                 r = buf_printf(&location, "?%s", query);
@@ -88,7 +88,7 @@ static void redirect(Api *api, HttpExchange *exchange, const char *path) {
                 api_reply_failure(api, exchange, r);
 }
 
-/* The row of this path and method, or else another one of the path, or NULL. */
+/* The row with this path and method; failing that, a row with this path and another method; or NULL. */
 static const ApiRoute *route_find(const char *rest, HttpMethod method, const char **ret_name) {
         const ApiRoute *found = NULL;
 
@@ -134,7 +134,7 @@ static void refuse_method(Api *api, HttpExchange *exchange, const char *path) {
                 last = verbs[routes[i].method];
         }
 
-        /* These two are refused as fleet 1.0 did. */
+        /* For these two paths, keep the exact status and message of fleet 1.0. */
         if (streq(path, "/discovery"))
                 api_reply_error(api, exchange, 400,
                                 "only HTTP GET supported against this resource");
@@ -183,9 +183,9 @@ static bool api_route_admit(Api *api, HttpExchange *exchange) {
         const char *rest = path ? path_rest(path) : NULL;
         HttpMethod method = http_exchange_method(exchange);
         const ApiRoute *route = rest ? route_find(rest, method, &name) : NULL;
-        /* What has no handler in the table changes nothing: metrics, redirections and errors. */
+        /* Requests without a handler (metrics, redirects, errors) change nothing: view is enough. */
         const Role listed = route && route->method == method ? route->role : ROLE_VIEW;
-        /* Decoding also fails for lack of memory, and might then succeed in api_route(). */
+        /* An undecodable path needs admin: if memory was the cause, api_route() may yet decode it. */
         const Role needed = path ? listed : ROLE_ADMIN;
         const bool admits_deploy = route && route->method == method &&
                                    (route->flags & ROUTE_DEPLOY_ANY);
@@ -210,7 +210,7 @@ static bool api_route_is_local(const HttpExchange *exchange) {
                          (route->class == API_CLASS_LOGS && api_local_is_asked(exchange)));
 }
 
-/* No handler sees a malformed parameter: taken for a missing one, it would switch a guard off. */
+/* Rejects malformed parameters: a handler would treat one as absent, and might skip a safeguard. */
 static int query_check(const char *query, Diag *diag) {
         static const char booleans[][12] = { "current",  "facts",    "follow", "generations",
                                              "globals",  "health",   "list",   "local",

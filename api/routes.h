@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The routes of the API, which route-list.h lists. api_handle() finds that of a request. */
+/* The routes of the API, which route-list.h lists. api_handle() finds the route of a request. */
 
 /* The flags of a route. */
 enum {
         ROUTE_LOCAL = 1 << 0,    /* can be answered without a store */
-        ROUTE_FOR_ROOT = 1 << 1, /* on the socket; no role is enough */
+        ROUTE_FOR_ROOT = 1 << 1, /* only for root on the socket; no role is enough */
 
         /* The role deploy is admitted... */
         ROUTE_DEPLOY = 1 << 2,       /* ...and the handler shows it only what it may see */

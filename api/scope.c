@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The sets are in the record of the client's key, and versions/ says which set each unit is in. Both
- * are read for each request, so that the daemon keeps nothing for this role. */
+/* Confines the role deploy to its sets. The record of the client's key lists them, and versions/ says
+ * which set each unit is in. Both are read for each request, so the daemon keeps no state for this. */
 
 #include "api/api-private.h"
 #include "api/routes.h"

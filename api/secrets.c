@@ -18,12 +18,11 @@ typedef struct SecretCall {
         CipherStep then;
 } SecretCall;
 
-/* The key of the record that names the current version. Borrows from the call. */
 static RecordKey key_of_current(const ApiCall *call) {
         return (RecordKey){ .kind = RECORD_CURRENT, .unit = call->name };
 }
 
-/* The key of a version, or with NULL of all. Borrows from both. */
+/* The key of one version, or of all versions if `version` is NULL. Borrows from both arguments. */
 static RecordKey key_of_version(const ApiCall *call, const char *version) {
         return (RecordKey){ RECORD_SECRET, .machine = call->name, .unit = version };
 }
@@ -66,7 +65,7 @@ static int secret_call_cipher(SecretCall *secret, CipherJob job, CipherStep then
         return cipher_call(&secret->call.api->cipher, &job, on_cipher, &secret->cipher);
 }
 
-/* GET secrets: their names and versions, read at one revision. Even the ciphertext stays here. */
+/* GET secrets: their names and versions, read at one revision. Not even the ciphertext is sent. */
 
 enum { VERSIONS_PAGE_KEYS = 16 /* each may have CIPHER_DATA_MAX_BYTES */ };
 
@@ -130,7 +129,7 @@ static int list_start(ApiCall *call) {
 const ApiHandler api_secrets_list = { list_start, sizeof(SecretsCall), .done = secrets_done,
                                       .is_consistent = true };
 
-/* GET secrets/NAME: the ciphertext of one version, which a backup has, too. */
+/* GET secrets/NAME: the ciphertext of one version. This reveals no more than a backup does. */
 
 static int get_on_version(ApiCall *call, const Record *record) {
         if (!record || record->is_bad)
@@ -167,9 +166,9 @@ typedef struct ValueCall {
         int64_t mod_revision; /* of current/<name>; 0 = it does not exist */
         CurrentRecord stored; /* zeroed if it is missing or damaged */
         CurrentRecord wanted;
-        uint64_t replaces; /* of a PATCH */
+        uint64_t replaces; /* PATCH: the version that must be the current one */
         const char *by;    /* owned, or NULL */
-        uint8_t *value;    /* of a PUT; owned */
+        uint8_t *value;    /* PUT: the clear text; owned */
         size_t n_bytes;
 } ValueCall;
 
@@ -216,7 +215,7 @@ static int put_reply(ValueCall *set, CurrentRecord current) {
                                     .current = current,
                                     .is_unchanged = current.version != set->wanted.version };
 
-        /* The log also has those that change nothing. */
+        /* Have the request logged even if it has changed nothing. */
         set->secret.call.change = API_CHANGE_SENT;
         return api_call_reply_value(&set->secret.call, &secret_entry_schema, &entry);
 }
@@ -252,7 +251,7 @@ static int encrypt_value(ValueCall *set) {
                                   put_on_encrypted);
 }
 
-/* Runs in the cipher's child. The time does not show how much of the values is the same. */
+/* Runs in the cipher's child process. Takes constant time, so as not to reveal a matching prefix. */
 static int compare_value(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
         const ValueCall *set = userdata;
         volatile uint8_t difference = n_bytes != set->n_bytes;
@@ -263,7 +262,7 @@ static int compare_value(const void *value, size_t n_bytes, void *userdata, Diag
         return difference ? -ESTALE : 0;
 }
 
-/* A version that cannot be decrypted is replaced, too: that is how a lost key is overcome. */
+/* Stores a new version if the value differs, or if the old one cannot be decrypted (a lost key). */
 static int put_on_compared(ApiCall *call, const CipherResult *result) {
         ValueCall *set = value_of(call);
 
@@ -380,7 +379,7 @@ const ApiHandler api_secret_revert = { revert_start, sizeof(ValueCall), .attempt
 typedef struct ReencryptCall {
         SecretCall secret;
         char after[SECRET_VERSION_BYTES];   /* the last version that is done; empty = none */
-        char version[SECRET_VERSION_BYTES]; /* the present one... */
+        char version[SECRET_VERSION_BYTES]; /* the version being encrypted again... */
         SecretRecord record;                /* ...its record, owned... */
         int64_t mod_revision;               /* ...and its revision */
 } ReencryptCall;
@@ -461,10 +460,10 @@ const ApiHandler api_secret_reencrypt = { reencrypt_start, sizeof(ReencryptCall)
                                           .attempt = reencrypt_read, .cancel = secret_call_cancel,
                                           .done = reencrypt_done };
 
-/* DELETE secrets/NAME: removes all versions of a secret, unless a unit pins one.
+/* DELETE secrets/NAME: removes all versions of a secret, unless a unit uses (pins) one.
  *
- * It reads the contents, the units if a content pins the secret, and the versions, all at one revision.
- * Whoever gives a unit a content writes that again, so the removal compares that none was written
+ * It reads the unit files, the units if a file pins the secret, and the versions, all at one revision.
+ * Giving a unit a file always rewrites that file, so the removal requires that no file was written
  * since. */
 
 enum {
@@ -475,7 +474,7 @@ enum {
 typedef struct RemoveCall {
         ApiCall call;
         const char *user; /* owned: a unit that has one of `files`, or NULL */
-        StrList files;    /* hashes of the contents that pin it */
+        StrList files;    /* hashes of the unit files that pin the secret */
         bool has_more;    /* versions remain after the present transaction */
 } RemoveCall;
 

@@ -9,9 +9,9 @@
  * `lines`, and on_turn() sends them. Only when the connection has accepted all of them does it read the
  * next page, or resume the watch: what a slow client has not read yet stays in the store.
  *
- * Any store error ends the reply. The client knows its revision, and asks again, here or on another
- * machine. That fails if the revision has been compacted, so marks keep it close to the store's, which
- * in a shared etcd also rises without any event. */
+ * Any store error ends the reply. The client then asks again from its last revision, here or on another
+ * machine. That fails if the revision has been compacted. So "marks", lines with only a revision, keep
+ * the client close to the store's revision, which in a shared etcd also rises without any event. */
 
 #include <inttypes.h>
 
@@ -23,13 +23,13 @@
 enum {
         EVENTS_PAGE_KEYS = 2000,
         EVENTS_PIECE_BYTES = 64 * 1024,
-        EVENTS_PAUSE_BYTES = 256 * 1024, /* of `lines`: the watch stops at the end of this commit */
-        /* The limit instead while the client keeps up: after a pause, the store must resend the rest of
-         * its response. */
+        EVENTS_PAUSE_BYTES = 256 * 1024, /* above this size of `lines`, the watch is paused */
+        /* Replaces EVENTS_PAUSE_BYTES while the client keeps up, because after each pause the store
+         * must resend the rest of its response. */
         EVENTS_BURST_BYTES = 8 * 1024 * 1024,
-        EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* that, plus the largest commit */
-        EVENTS_SETTLE_US = 100 * US_PER_MS, /* of silence, until a mark completes the last event */
-        EVENTS_QUIET_US = 4 * US_PER_S,     /* within which a watch reports a change */
+        EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* a burst, plus the largest commit */
+        EVENTS_SETTLE_US = 100 * US_PER_MS, /* silence after an event until a mark follows it */
+        EVENTS_QUIET_US = 4 * US_PER_S,     /* a watch reports any change within this time */
 };
 
 static const RecordKind listed_kinds[] = { RECORD_MACHINE,   RECORD_LEADER, RECORD_PAUSE,
@@ -47,19 +47,19 @@ typedef struct EventsCall {
                 EVENTS_ENDING
         } state;
         int64_t asked_at; /* the store's revision when the request came */
-        int64_t revision; /* the lines reach up to this one; SEEKING: the oldest known to exist */
+        int64_t revision; /* the last revision in the lines; SEEKING: oldest known to exist */
         int64_t too_old;  /* SEEKING: the newest revision that is compacted or not wanted */
         int64_t probed;   /* SEEKING: the revision being read */
         int64_t marked;   /* the revision of the last mark */
         int64_t quiet_at; /* the store's revision at the last heartbeat; 0 = a commit came since */
-        /* When the store confirmed that no record was written since; 0 = it has not. */
+        /* When the store confirmed that no record was written after `revision`; 0 = it has not. */
         uint64_t quiet_us;
         bool is_present;        /* EVENT_PRESENT has been sent */
-        uint64_t n_connections; /* the store's count when the request arrived */
-        size_t i_kind;          /* LISTING: in listed_kinds */
-        char *last_key;         /* LISTING: of the previous page; owned, or NULL */
+        uint64_t n_connections; /* count_connections() when the request arrived */
+        size_t i_kind;          /* LISTING: index into listed_kinds */
+        char *last_key;         /* LISTING: last key of the previous page; owned, or NULL */
         Buf lines;
-        size_t n_sent_bytes; /* of `lines` */
+        size_t n_sent_bytes; /* how much of `lines` has been sent */
         bool is_sending;     /* the connection has not taken the last piece yet */
         RegistryChanges changes;
         LoopDeferred turn;
@@ -84,7 +84,7 @@ static void events_end(EventsCall *events) {
 static void events_add(EventsCall *events, const Event *event) {
         if (event->kind == EVENT_UNKNOWN || events->state == EVENTS_ENDING)
                 return;
-        /* A new connection may lead to a restored store, in which the watch resumes regardless. */
+        /* End the reply on a reconnection: the watch would not notice a restored store. */
         if (count_connections(events->call.api) != events->n_connections ||
             event_encode(event, &events->lines) < 0 || buf_append(&events->lines, "\n", 1) < 0)
                 events_end(events);
@@ -163,9 +163,9 @@ static int on_compared(ApiCall *call, int status) {
         return 0;
 }
 
-/* The watch is silent, but has not reached the present. Either etcd is slow with a long history, or the
- * last revisions belong to its other users and will never be delivered. A transaction that writes
- * nothing distinguishes the two. */
+/* Tests, with a transaction that writes nothing, whether fleet's records have changed since `revision`.
+ * A silent watch can lag behind because etcd is slow with a long history, or because the latest
+ * revisions belong to other users of etcd and will never be delivered. */
 static int events_compare(EventsCall *events) {
         static const RecordKind kinds[] = { RECORD_MACHINE, RECORD_PLACEMENT, RECORD_REMOVED,
                                             RECORD_STATE, RECORD_UNIT };
@@ -178,7 +178,7 @@ static int events_compare(EventsCall *events) {
         return api_call_write(call, on_compared);
 }
 
-/* Reads any one key at this revision; 0 = now. */
+/* Reads an arbitrary key, to learn whether `revision` still exists; or with 0, the current revision. */
 static int events_probe(EventsCall *events, int64_t revision, ApiReadStep then) {
         const RegistryRange range = { .key = { .kind = RECORD_LEADER },
                                       .revision = revision,
@@ -327,7 +327,7 @@ static int events_begin(EventsCall *events) {
 
 static int on_probed(ApiCall *call, const RegistryPage *page);
 
-/* The store does not say how far back it reaches, so that is found by bisection. */
+/* Bisects for the oldest wanted revision that is not compacted; the store does not report it. */
 static int events_seek(EventsCall *events) {
         int64_t distance = events->revision - events->too_old;
 

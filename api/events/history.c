@@ -19,7 +19,7 @@ enum {
         READ_INDEXES = 512,
         ROUND_BYTES = 96 * 1024,
         PAGE_BYTES = 512 * 1024, /* a page ends with the event that reaches this */
-        /* A history with more was not written by fleet. */
+        /* Only a history that fleet did not write can have more batches. */
         BATCHES_MAX = 4 * HISTORY_BATCHES_MAX,
 };
 
@@ -38,13 +38,13 @@ typedef struct HistoryCall {
         ApiCall call;
         HistoryRequest request;
         HistoryPage page;
-        Batch *batches; /* owned: those to read, the latest first */
+        Batch *batches; /* owned: the batches to read, the latest first */
         size_t n_batches, n_read;
-        HistoryPosition at; /* in the batch that is being decoded */
+        HistoryPosition at; /* the position in the batch that is being decoded */
         Match *matches;     /* owned; after a round, the latest first */
         size_t n_matches;
         bool has_more;         /* a match did not fit into the page... */
-        HistoryPosition floor; /* ...and this is the latest of them */
+        HistoryPosition floor; /* the latest match that did not fit, if has_more */
 } HistoryCall;
 
 static HistoryCall *history_of(ApiCall *call) {
@@ -146,7 +146,7 @@ static int reply(HistoryCall *history) {
         return api_call_reply_value(&history->call, &history_page_schema, page);
 }
 
-/* The batches of the round end at `n_read`. */
+/* The i-th batch of the current round, whose batches are the last ones before index `n_read`. */
 static const Batch *batch_of(ApiCall *call, size_t i) {
         const HistoryCall *history = history_of(call);
 
@@ -196,9 +196,9 @@ static int take_index(ApiCall *call, const Record *record) {
         HistoryIndexRecord index = record->index;
         Batch *batch;
 
-        if (record->is_bad) /* then nothing is known of the batch */
+        if (record->is_bad) /* unknown contents: assume any time and a large size */
                 index = (HistoryIndexRecord){ .last_ms = UINT64_MAX, .n_bytes = ROUND_BYTES };
-        else if (is_open) /* its gap may have no end */
+        else if (is_open) /* the open batch may have a gap that has not ended */
                 index.last_ms = UINT64_MAX;
         if (!history_request_needs(&history->request, &index) || history->n_batches == BATCHES_MAX)
                 return 0;
@@ -224,7 +224,7 @@ static int read_indexes(ApiCall *call) {
         return api_call_scan(call, (ApiScan){ range, take_index, on_indexes });
 }
 
-/* Takes `text`, which is NULL if memory has run out. */
+/* Takes ownership of `text`, which is NULL if memory has run out. */
 static int warn_and_continue(ApiCall *call, const char *text) {
         history_of(call)->page.warning = text;
         if (!text)

@@ -68,7 +68,7 @@ static int parse_kinds(const char *query, uint32_t *kinds, Diag *diag) {
         _cleanup_(strlist_done) StrList words = { 0 };
         int r = parse_list(query, "event", &words, diag);
 
-        /* The kind of a later version matches nothing, like EVENT_UNKNOWN. */
+        /* An unknown kind, as from a later version, becomes EVENT_UNKNOWN and matches nothing. */
         for (size_t i = 0; i < words.n_items; i++)
                 *kinds |= HISTORY_KIND(event_kind_from_string(words.items[i]));
         return r;
@@ -125,7 +125,7 @@ int history_request_parse(const char *text, HistoryRequest *request, Diag *diag)
         return 0;
 }
 
-/* An index knows whole names, and the beginnings of instances up to their '@'. */
+/* May the batch have a unit matching `glob`? An index has whole names, and prefixes like "web@". */
 static bool may_have_unit(const HistoryIndexRecord *index, const char *glob) {
         const size_t n_literal = strcspn(glob, glob_characters), n_prefix = strcspn(glob, "@") + 1;
         char prefix[VALUE_MAX_BYTES + 1];
@@ -143,7 +143,7 @@ static bool is_whole_id(const char *word) {
         return strspn(word, "0123456789abcdef") == ID_DIGITS && word[ID_DIGITS] == '\0';
 }
 
-/* A host name may be given without its domain, or in another case. */
+/* Only a full ID can be looked up in the index: a host name may lack its domain, or differ in case. */
 static bool may_have_machine(const HistoryIndexRecord *index, const char *word) {
         return !is_whole_id(word) || history_index_may_have(index, word);
 }

@@ -10,9 +10,8 @@
 /* Parse the text after '?' of GET events, which may be NULL. Returns 0, or -EINVAL with a message. */
 int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag);
 
-/* Read a parameter that is a positive number. If it is absent, `*number` is unchanged. Returns 0,
- * or -EINVAL with a message that the parameter must be `what`; if `what` is NULL, the message asks
- * for such a number. */
+/* Read a parameter that is a positive number. If it is absent, `*number` is unchanged. Returns 0, or
+ * -EINVAL with the message "<name> must be <what>"; `what` may be NULL for a default text. */
 int events_parameter(const char *query, const char *name, const char *what, uint64_t *number,
                      Diag *diag);
 
@@ -24,10 +23,10 @@ typedef struct HistoryPosition {
 
 /* The parameters of GET history. It must not be moved, since `query` points to the lists. */
 typedef struct HistoryRequest {
-        HistoryQuery query; /* with a limit */
+        HistoryQuery query; /* its `limit` is always set */
         StrList units, machines, authors;
         int64_t revision;       /* from nextPageToken; 0 = this is the first page */
-        HistoryPosition before; /* likewise: of the last event of the previous page */
+        HistoryPosition before; /* from nextPageToken: the previous page's last event */
 } HistoryRequest;
 
 /* Parse the text after '?', which may be NULL, into a zeroed request. The caller calls
@@ -43,6 +42,6 @@ bool history_request_needs(const HistoryRequest *request, const HistoryIndexReco
 
 enum { HISTORY_NEEDLE_BYTES = 256 /* with the NUL */ };
 
-/* Text that the line of each matching event contains; it may be empty. Returns `text`. */
+/* Write a substring (maybe empty) that every matching event's line contains. Returns `text`. */
 const char *history_request_needle(const HistoryRequest *request,
                                    char text[static HISTORY_NEEDLE_BYTES]);

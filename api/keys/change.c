@@ -19,13 +19,13 @@ typedef enum ChangeVerb { CHANGE_REVOKE, CHANGE_ROLE, CHANGE_DISCARD } ChangeVer
 typedef struct ChangeCall {
         ApiCall call;
         ChangeVerb verb;
-        RevocationRequest whom; /* unless it discards */
+        RevocationRequest whom; /* whose keys change; unused for CHANGE_DISCARD */
         RoleRequest role;
         DiscardRequest discard;
         KeyList answer;
-        /* Of this attempt: */
-        size_t n_changes;     /* also those that have to wait for the next one */
-        size_t n_invitations; /* in the write */
+        /* The following are reset for each attempt. */
+        size_t n_changes;     /* records to change, including those that exceed this write */
+        size_t n_invitations; /* invitations that this write changes */
         bool is_known;        /* some record is about this person, machine or key */
 } ChangeCall;
 
@@ -120,7 +120,7 @@ static void change_token(ChangeCall *change, const Record *stored) {
         change->is_known = true;
         if (change->verb == CHANGE_REVOKE)
                 next.token.is_revoked = true;
-        else if (stored->token.role != ROLE_DEPLOY) /* that has sets, and is for no person */
+        else if (stored->token.role != ROLE_DEPLOY) /* deploy invitations keep their role */
                 next.token.role = change->role.role;
         if (!token_record_equals(&next.token, &stored->token))
                 change->n_invitations += change_add(change, stored, &next);
@@ -181,7 +181,7 @@ static int on_written(ApiCall *call) {
         return change_reply(call);
 }
 
-/* The CRL would cut a member off from its peers, whatever that does to the quorum. */
+/* Refuses to revoke a store member's last key: the CRL would cut it off, and could break the quorum. */
 static int on_cluster(ApiCall *call, const Record *record) {
         const char *machine = change_of(call)->answer.items[0].key.name;
 

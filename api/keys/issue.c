@@ -14,8 +14,8 @@
 
 typedef struct IssueCall {
         ApiCall call;
-        KeyRequest request; /* has no token for a renewal */
-        KeyRecord key;      /* what is to be recorded */
+        KeyRequest request; /* its `token` is NULL for a renewal */
+        KeyRecord key;      /* the record to write for the key */
         bool is_repeated;   /* this key has used the invitation before */
 } IssueCall;
 
@@ -115,7 +115,7 @@ static int on_key(ApiCall *call, const Record *stored) {
         return reply_key(call, &stored->public_key);
 }
 
-/* `token` is NULL for a renewal. */
+/* Builds the key's new record, then reads the stored one. `token` is NULL for a renewal. */
 static int read_key(ApiCall *call, const TokenRecord *token) {
         IssueCall *issue = issue_of(call);
         const KeyRequest *request = &issue->request;

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What a machine knows of the records key/: the roles of people's keys, and the revoked keys. A role
- * follows the store. A revocation is never forgotten, whatever the store says later. Pure. */
+/* A machine's copy of the key/ records: the roles of people's keys, and the revoked keys. Roles follow
+ * the store, but a revocation is never forgotten, whatever the store says later. Pure. */
 
 #include "lib/base/buf.h"
 #include "lib/model/record/access.h"
 
 enum {
         KEY_TABLE_MAX = 2 * KEYS_MAX, /* leaves room for revoking keys that others have issued */
-        KEY_TABLE_TEXT_MAX_BYTES = (KEY_TABLE_MAX + 1) * 80, /* of key_table_format() */
+        KEY_TABLE_TEXT_MAX_BYTES = (KEY_TABLE_MAX + 1) * 80, /* for key_table_format() */
 };
 
 /* A key that has a role, is revoked, or has just lost its role. */
 typedef struct KnownKey {
         char fingerprint[FINGERPRINT_BYTES];
         bool is_revoked;
-        bool is_stored; /* the store is known to say the same */
+        bool is_stored; /* the store is known to agree with this entry */
         Role role;
         uint64_t lowered_us; /* when it was revoked or demoted; 0 after key_table_settle() */
 } KnownKey;
@@ -34,21 +34,21 @@ void key_table_done(KeyTable *table);
 /* The entry of a key, or NULL. Borrowed until the table changes. */
 const KnownKey *key_table_find(const KeyTable *table, const char *fingerprint);
 
-/* Why the holder of this key is refused whatever its role, as a static phrase for that holder; NULL if
- * it is not. The API and the served store both ask this. */
+/* Why this key is refused regardless of its role, as a static message for its holder; NULL if it is not
+ * refused. Used by the API, and by the server of the built-in store. */
 const char *key_table_refusal(const KeyTable *table, const char *fingerprint);
 
-/* Take over the store's record of a key; NULL if it has none that can be read. Returns 1 if a role or
- * revocation has changed, 0, -ENOMEM, or -ENOBUFS if the table is full. */
+/* Apply the store's record of a key; `record` is NULL if it is missing or unreadable. Returns 1 if a
+ * role or revocation has changed, 0 if not, -ENOMEM, or -ENOBUFS if the table is full. */
 int key_table_apply(KeyTable *table, const char *fingerprint, const KeyRecord *record,
                     uint64_t now_us);
 
-/* Begin and end a list of the store. Keys that were not applied in between lose their role; returns
- * whether there were any. */
+/* Call before and after applying a full list from the store. Keys that were not applied in between lose
+ * their role; key_table_end_list() returns whether there were any. */
 void key_table_begin_list(KeyTable *table);
 bool key_table_end_list(KeyTable *table, uint64_t now_us);
 
-/* Forget which keys were lowered, once their connections are closed. */
+/* Clear `lowered_us` in all keys. Call once the connections of revoked and demoted keys are closed. */
 void key_table_settle(KeyTable *table);
 
 /* A revoked key whose revocation the store lacks, or NULL. */
@@ -58,6 +58,6 @@ const KnownKey *key_table_unstored(const KeyTable *table);
  */
 int key_table_format(const KeyTable *table, Buf *out);
 
-/* Read that text into an empty table. If it is damaged or memory runs out,
- * the table is incomplete, and has the revocations that could be read but no roles. */
+/* Parse the output of key_table_format() into an empty table. If it is damaged or memory runs out, the
+ * table is incomplete, and has the revocations that could be read but no roles. */
 void key_table_parse(KeyTable *table, const char *text, size_t n_bytes);

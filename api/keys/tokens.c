@@ -14,7 +14,6 @@
 
 enum { EXPIRED_KEPT_S = 24 * 60 * 60 };
 
-/* A PUT. */
 typedef struct TokenCall {
         ApiCall call;
         TokenRequest request;
@@ -104,7 +103,8 @@ static int put_on_written(ApiCall *call) {
         return put_reply(call, &token_of(call)->request.token);
 }
 
-/* Returns how many records are left. */
+/* Adds deletions of damaged and long-expired tokens to the write; at the limit, of all unusable ones.
+ * Returns how many records remain. */
 static size_t remove_useless(ApiCall *call, const RegistryPage *page) {
         const uint64_t now_s = api_call_wall_s(call);
         const bool is_full = page->n_records >= TOKENS_MAX;
@@ -154,7 +154,7 @@ static int put_read(ApiCall *call) {
 static int put_on_level(ApiCall *call) {
         TokenRequest *request = &token_of(call)->request;
 
-        request->token.by = call->user; /* borrowed: it is no field of the request */
+        request->token.by = call->user; /* borrowed: token_request_done() does not free it */
         request->token.created_s = api_call_wall_s(call);
         request->token.expires_s = request->token.created_s +
                                    (request->ttl_s ?: TOKEN_TTL_DEFAULT_S);

@@ -22,8 +22,8 @@
 
 enum {
         KEEP_ALIVE_US = 15 * US_PER_S,
-        LINE_MAX_BYTES = 7 * PROGRAM_PIECE_MAX_BYTES, /* JSON takes up to six bytes for one */
-        /* The history is up to a second behind. Clients give up after three. */
+        LINE_MAX_BYTES = 7 * PROGRAM_PIECE_MAX_BYTES, /* JSON escapes a byte in up to six */
+        /* Retries while the history catches up: it lags by up to 1 s, and clients give up after 3 s. */
         HISTORY_PAUSE_US = 300 * US_PER_MS,
         HISTORY_PAUSES_MAX = 5,
 };
@@ -34,16 +34,16 @@ typedef struct LogsCall {
         bool is_admin;
         const char *unscheduled; /* borrowed: a unit that is not scheduled here, or NULL */
         Program *program;        /* owned; NULL until the reply begins */
-        Redactor redactor;       /* of standard output */
+        Redactor redactor;       /* filters the program's standard output */
         LogsCarry carries[_PROGRAM_OUTPUT_MAX];
         LoopDeferred taken;
         LoopTimer keep_alive;
         /* For previous=true, from the history: */
         int64_t revision;
-        uint64_t first_ms; /* the history begins here */
-        StrList batches;   /* the numbers of those that may name the unit */
+        uint64_t first_ms; /* the time at which the history begins */
+        StrList batches;   /* the numbers of the batches that may mention the unit */
         Stays stays;
-        LoopTimer pause; /* before it is read again */
+        LoopTimer pause; /* delays the next read of the history */
         unsigned n_pauses;
 } LogsCall;
 
@@ -163,7 +163,7 @@ static int assignment_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return 0;
 }
 
-/* The latest stay within the time that was asked for, or NULL. */
+/* The unit's latest stay on this machine that began by the end of the requested time; or NULL. */
 static const Stay *choose_stay(const LogsCall *logs) {
         const LogsRequest *asked = &logs->query.logs;
 
@@ -176,9 +176,9 @@ static const Stay *choose_stay(const LogsCall *logs) {
         return NULL;
 }
 
-/* The history may still show a unit on this machine after it has gone. Its journal is then readable
- * only up to its last event. Otherwise a history that has stopped would expose the journal of a
- * later local unit with the same name. */
+/* Limits the request to the unit's stay on this machine. If the unit has gone but the history does not
+ * say so yet, the stay ends at its last event. Otherwise a history that has stopped would expose the
+ * journal of a later local unit with the same name. */
 static int on_stays(ApiCall *call) {
         LogsCall *logs = container_of(call, LogsCall, call);
         LogsRequest *asked = &logs->query.logs;
@@ -255,7 +255,7 @@ static int on_head(ApiCall *call, const Record *record) {
         return api_call_read(call, &(RegistryRange){ .key = { .kind = RECORD_INDEX } }, on_indexes);
 }
 
-/* Reads from the history when the unit was on this machine. */
+/* Reads the history to find the times (stays) during which the unit was on this machine. */
 static int read_stays(LogsCall *logs) {
         strlist_done(&logs->batches);
         stays_done(&logs->stays);

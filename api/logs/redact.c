@@ -14,7 +14,7 @@
 #define VERBOSE_INDENT  "    "
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
-/* Lists what may be shown, so that a field of a later systemd is omitted until it is known. */
+/* Must this field be hidden? All COREDUMP fields are, except those known to be harmless. */
 static bool is_omitted(const char *name, size_t n_bytes) {
         static const char prefix[] = "COREDUMP";
         static const char shown[] =
@@ -36,7 +36,7 @@ static bool is_omitted(const char *name, size_t n_bytes) {
         return true;
 }
 
-/* An empty list would mean journalctl's default, so a field that no entry has stands in for it. */
+/* Filters logs->fields. An empty list would mean journalctl's default, so it gets a dummy field. */
 static int redact_fields(LogsRequest *logs) {
         static const char none[] = "FLEET_NO_FIELD";
         char *list = malloc(strlen(logs->fields) + sizeof(none)), *end = list;
@@ -104,7 +104,7 @@ static char *take_verbose_name(Redactor *redactor, char c, char *out) {
         return pass(redactor, c, pass_held(redactor, out));
 }
 
-/* The comma before a field is written only when that is known to pass. */
+/* Collects a field's name. The comma before it is written only once the field is known to be shown. */
 static char *take_json_name(Redactor *redactor, char c, char *out) {
         const char *quote = memchr(redactor->held, '"', redactor->n_held);
         const char *end = redactor->held + redactor->n_held;

@@ -11,7 +11,7 @@ enum { REDACT_HELD_BYTES = 96 }; /* a field's name has at most 64, and some punc
 
 /* Where in the output the next byte is. */
 typedef enum RedactState {
-        REDACT_OFF, /* all passes: the reader is an admin, or the format shows no fields by itself */
+        REDACT_OFF, /* no filtering: the reader is an admin, or the format adds no fields */
         REDACT_VERBOSE_NAME,
         REDACT_VERBOSE_VALUE,
         REDACT_JSON_OUTSIDE, /* between entries */
@@ -24,15 +24,15 @@ typedef enum RedactState {
 /* Zeroed, it lets everything pass. */
 typedef struct Redactor {
         RedactState state;
-        bool is_omitted; /* the current field */
-        bool has_member; /* of JSON: a field of this entry has passed */
-        size_t depth;    /* of JSON: arrays that are open */
-        size_t n_held;   /* the beginning of a field, until its name is complete */
+        bool is_omitted; /* the current field is being left out */
+        bool has_member; /* JSON: a field of this entry has been written */
+        size_t depth;    /* JSON: the number of open arrays */
+        size_t n_held;   /* bytes held back until the field's name is complete */
         char held[REDACT_HELD_BYTES];
 } Redactor;
 
-/* Take those fields out of the request's `fields`, which it must own, and prepare the redactor for its
- * format. Returns 0 or -ENOMEM. */
+/* Remove the sensitive core dump fields from logs->fields, which `logs` must own, and prepare the
+ * redactor for the output format. Returns 0 or -ENOMEM. */
 int redact_request(LogsRequest *logs, Redactor *ret_redactor);
 
 /* Filter the next piece of output into `out`, which has room for n_bytes + REDACT_HELD_BYTES. Returns

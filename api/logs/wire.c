@@ -20,7 +20,7 @@ void logs_query_done(LogsQuery *query) {
         strlist_done(&query->units);
 }
 
-/* A valid name is neither a pattern, a path nor a process ID, all of which the programs accept. */
+/* Accepts only valid unit names: journalctl and systemctl would also take patterns, paths or PIDs. */
 static int parse_units(LogsQuery *query, const char *text, Diag *diag) {
         _cleanup_(freep) char *list = http_query_parameter(text, "units", 0);
 
@@ -37,7 +37,7 @@ static int parse_units(LogsQuery *query, const char *text, Diag *diag) {
         return 0;
 }
 
-/* Nothing else may tell journalctl where to begin or end. */
+/* previous=true excludes since, after and follow, which could reach outside the unit's time here. */
 static int parse_previous(LogsQuery *query, const char *text, Diag *diag) {
         static const char unit[] = "milliseconds since the epoch";
         LogsRequest *logs = &query->logs;

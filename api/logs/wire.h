@@ -10,7 +10,7 @@ typedef struct LogsQuery {
         LogsRequest logs;
         StrList units;
         const char *machine; /* the machine that the client means to ask, or NULL */
-        bool is_previous;    /* the times in `logs` are what it asks for, and not yet a stay */
+        bool is_previous;    /* previous=true: logs.c limits the times to the unit's stay */
 } LogsQuery;
 
 /* Free the members. */
@@ -20,7 +20,7 @@ void logs_query_done(LogsQuery *query);
  * even after an error. Returns 0, -ENOMEM, or -EINVAL with a message. */
 int logs_query_parse(LogsQuery *query, const char *text, Diag *diag);
 
-/* The beginning of a UTF-8 character whose rest has not been read yet. Zeroed is none. */
+/* The first bytes of a UTF-8 character whose rest has not been read yet. Zeroed, it is empty. */
 typedef struct LogsCarry {
         char bytes[3];
         uint8_t n_bytes;

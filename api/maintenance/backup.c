@@ -21,8 +21,8 @@ enum {
 
 typedef struct BackupCall {
         ApiCall call;
-        RecordKind kind;                       /* that is being read */
-        char after[BACKUP_NAME_MAX_BYTES + 1]; /* its word, then the rest of the last key, if any */
+        RecordKind kind;                       /* the kind of record being read */
+        char after[BACKUP_NAME_MAX_BYTES + 1]; /* the last key read, or the kind's prefix */
         Buf page;
 } BackupCall;
 
@@ -139,7 +139,7 @@ static int on_origin(ApiCall *call, const RegistryPage *page) {
         if (r < 0)
                 return r;
 
-        /* It changes nothing, but hands out all that the cluster has. */
+        /* Log the backup like a change, since it hands out everything that the cluster has. */
         call->change = API_CHANGE_MADE;
         api_call_log(call, (LogSubject){ .action = "backup" }, "of all records");
         call->change = API_CHANGE_NONE;

@@ -40,7 +40,7 @@ static int evict_write(ApiCall *call) {
         return api_call_commit(call);
 }
 
-/* A missing machine without units keeps the eviction pause on like any other. */
+/* A missing machine without units can be evicted too, since it also keeps the eviction pause on. */
 static int on_missing(ApiCall *call, const Record *record) {
         const char *machine = call->name;
         bool is_missing = false;
@@ -49,7 +49,7 @@ static int on_missing(ApiCall *call, const Record *record) {
                 is_missing |= streq(record->pause.machines[i].id, machine);
         if (is_missing)
                 return evict_write(call);
-        if (call->n_retries > 0) /* an attempt whose answer was lost has moved the units */
+        if (call->n_retries > 0) /* an earlier attempt succeeded, but its answer was lost */
                 return api_call_reply(call, 204, NULL);
         return api_call_error(call, 404, "no unit is scheduled to a machine %s", machine);
 }
@@ -67,7 +67,7 @@ static int on_earlier(ApiCall *call, const Record *record) {
                 .keys_only = true,
         };
 
-        /* Somebody has already asked for it. */
+        /* The eviction has already been requested. */
         if (record)
                 return api_call_reply(call, 204, NULL);
         return api_call_read(call, &assignments, on_assignments);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* All records are read as of before the members were asked. So a member that was sent away is either
- * seen as away, or was asked after its return, or fails the comparisons. */
+/* All records are read at a revision from before the members are asked. So a member that is told to
+ * leave either shows as away in the records, answers after its return, or fails our write. */
 
 #include "api/maintenance/members.h"
 
@@ -15,19 +15,19 @@ enum { PAGE_LOCKS = STORE_TXN_OPS_MAX / 4 };
 struct MembersCheck {
         ApiStep then;
         ClusterRecord cluster;    /* owned */
-        int64_t revision;         /* at which all records are read */
-        int64_t cluster_revision; /* of its last change; 0 = there is none */
+        int64_t revision;         /* the revision of all reads */
+        int64_t cluster_revision; /* mod_revision of the record `cluster`; 0 = none */
         Quorum quorum;            /* owned */
         struct {
-                const char *boot_id;     /* owned; NULL if its machine is absent, or leaves */
-                int64_t reboot_revision; /* of the last change; 0 = there is no request */
+                const char *boot_id;     /* owned; NULL if the machine is absent or leaving */
+                int64_t reboot_revision; /* mod_revision of its reboot request; 0 = none */
         } seen[STORE_MEMBERS_MAX];
         struct {
-                size_t i_member; /* in `cluster` */
+                size_t i_member; /* index into cluster.members */
                 int64_t lease;
                 uint32_t ttl_s;
-                const char *after; /* owned: its last lock that was prolonged, or NULL */
-        } dropped;                 /* the one whose lease is being ended */
+                const char *after; /* owned: unit of the last lock that was extended, or NULL */
+        } dropped; /* the member that etcd has dropped, whose lease is being revoked */
 };
 
 void members_check_free(MembersCheck *check) {
@@ -41,9 +41,9 @@ void members_check_free(MembersCheck *check) {
         free(check);
 }
 
-/* ---- their records */
+/* Reading the members' machine and reboot records */
 
-/* No record has this key, for a member that is not a machine of ours. */
+/* The key of a member's record. A member that is no fleet machine gets a key that matches nothing. */
 static RecordKey key_of(const QuorumMember *member, RecordKind kind) {
         return (RecordKey){ kind, member->machine ?: "none" };
 }
@@ -53,7 +53,7 @@ static void range_of_reboot(ApiCall *call, size_t i, RegistryRange *range) {
         range->revision = call->members->revision;
 }
 
-/* A request that is due names the boot that is to end, and stays after it has. */
+/* A due reboot request outlasts the reboot, so it applies only until the machine has a new boot ID. */
 static int take_reboot(ApiCall *call, size_t i, const RegistryPage *page) {
         const Record *record = api_page_record(page);
         QuorumMember *member = &call->members->quorum.members[i];
@@ -92,10 +92,10 @@ static int take_machine(ApiCall *call, size_t i, const RegistryPage *page) {
                                    : text_copy(machine->boot_id, &call->members->seen[i].boot_id);
 }
 
-/* ---- their answers */
+/* Asking the members */
 
 static QuorumAbsence absence_of(const ClusterRecord *cluster, const char *machine) {
-        /* The list also has machines that were removed long ago, and may be joining again. */
+        /* `removed` alone is not enough: a machine removed long ago may be joining again. */
         if (cluster_record_member(cluster, machine) && strlist_has(&cluster->removed, machine))
                 return QUORUM_REMOVED;
         return streq_optional(cluster->busy, machine) ? QUORUM_MAINTAINED : QUORUM_STAYS;
@@ -167,7 +167,7 @@ int api_call_read_members(ApiCall *call, ApiStep then) {
         return api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
 }
 
-/* ---- what follows */
+/* Using the result */
 
 const Quorum *api_call_quorum(const ApiCall *call) {
         return &call->members->quorum;
@@ -214,7 +214,8 @@ const ApiHandler api_members = { members_start };
  * The request only marks the member in the record `cluster`; fleet-members.service on the other
  * members does the rest. */
 
-/* After an interrupted `fleetd join --store`, only etcd may know the member. */
+/* Marks a member as removed. After an interrupted `fleetd join --store` only etcd may know the member,
+ * so it is first added to the record. */
 static int take_out_mark(ClusterRecord *cluster, const char *machine, const QuorumMember *listed) {
         char host[CLUSTER_HOST_BYTES];
         int r = 0;
@@ -253,11 +254,11 @@ static int take_out_read_cluster(ApiCall *call) {
 
 /* After a lost quorum, the survivor's etcd has dropped the other members, but gives their leases a
  * whole agent_ttl again. Meanwhile those machines seem to lead and to run units. So removing one of
- * them ends the leases of all; otherwise its units would move to another dropped machine.
+ * them revokes the leases of all; otherwise its units would move to another dropped machine.
  *
  * A dropped machine may only be cut off, and then runs Exclusive units for as long as it trusts its
- * lease. So before a lease is ended, that time is added to the time that the machine's locks allow
- * for a stop (engine/failure/locks.c). */
+ * lease. So before a lease is revoked, its TTL is added to the stop time (`stop_s`) in each of the
+ * machine's locks (engine/failure/locks.c). */
 
 static int dropped_next(ApiCall *call);
 static int dropped_read_locks(ApiCall *call);

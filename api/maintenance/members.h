@@ -14,10 +14,10 @@
 /* A step: look at the members, then run `then`. */
 int api_call_read_members(ApiCall *call, ApiStep then);
 
-/* What that step found last. Borrowed until it runs again. */
+/* The members that api_call_read_members() found. Borrowed until it runs again. */
 const Quorum *api_call_quorum(const ApiCall *call);
 
-/* After that step: returns true if the action is safe. Otherwise answers 409 and ends the call. */
+/* After api_call_read_members(): true if the action is safe; else answers 409 and ends the call. */
 bool api_call_require_quorum(ApiCall *call, const char *machine, QuorumAction action);
 
 /* Add comparisons to call->write that fail if another member was told to leave since
@@ -27,5 +27,5 @@ void api_call_compare_members(ApiCall *call);
 /* Free ApiCall.members. Takes NULL. */
 void members_check_free(MembersCheck *check);
 
-/* The record `cluster` that was read with them; zeroed unless the store is replicated. Borrowed. */
+/* The record `cluster` from api_call_read_members(); zeroed for an unreplicated store. Borrowed. */
 const ClusterRecord *api_call_cluster(const ApiCall *call);
