@@ -61,7 +61,7 @@ const char *unit_write_action(const UnitWrite *change) {
 }
 
 void write_log(ApiCall *call) {
-        /* All results of unit_write_action(), in the order of the log. */
+        /* All results of unit_write_action(), in the order in which they are logged. */
         static const char actions[][8] = { "submit", "replace", "start",  "restart",
                                            "load",   "stop",    "unload", "set" };
         const WriteCall *write = write_of(call);

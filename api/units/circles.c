@@ -15,9 +15,9 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        READ_MAX = 4096,              /* names, and units, after which the search ends */
-        NAMED_MAX_BYTES = 768 * 1024, /* the same for the memory of the names: 4,096 of 16 bytes */
-        INSTANCES_MAX = 256,          /* that are read of one template */
+        READ_MAX = 4096,              /* the search ends after this many names, or units */
+        NAMED_MAX_BYTES = 768 * 1024, /* memory limit for the names: enough for 4,096 of 16 bytes */
+        INSTANCES_MAX = 256,          /* most instances that are read of one template */
 };
 
 static void clear_units(Circles *circles) {
@@ -102,7 +102,7 @@ static int read_files(ApiCall *call) {
                               find_circle);
 }
 
-/* Begins another round of reads or, if all is known, checks. */
+/* Begins another round of reads or, once all named units have been read, looks for a circle. */
 static int find_circle(ApiCall *call) {
         WriteCall *write = write_of(call);
         Circles *circles = &write->circles;
@@ -135,7 +135,7 @@ int write_check_circles(ApiCall *call) {
 
         circles_done(&write->circles);
         order->max_named_bytes = NAMED_MAX_BYTES;
-        /* All units come before their contents, so that the limit never hides one from another. */
+        /* Add all names before any content, so the memory limit cannot hide a unit of the request. */
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
                 if (change->status == 201 &&
                     start_order_add(order, change->asked.name, NULL, true) < 0)
@@ -147,7 +147,7 @@ int write_check_circles(ApiCall *call) {
         return find_circle(call);
 }
 
-/* Without WaitFor= in sight, the comparison would only make other requests conflict. */
+/* If no unit has WaitFor=, nothing is compared: that would only cause needless conflicts. */
 void circles_compare(const Circles *circles, RegistryWrite *txn, int64_t revision) {
         for (size_t i = 0; circles->order.has_wait_for && i < circles->keys.n_items &&
                            txn->n_compares < STORE_TXN_OPS_MAX;

@@ -13,7 +13,7 @@
 
 typedef struct DeleteCall {
         ApiCall call;
-        char *replaces; /* owned; or NULL: whatever its content is */
+        char *replaces; /* owned: the hash from ?replaces=; NULL = any content */
         char author[ACCESS_USER_BYTES];
 } DeleteCall;
 
@@ -21,7 +21,7 @@ static void delete_done(ApiCall *call) {
         free(container_of(call, DeleteCall, call)->replaces);
 }
 
-/* An entry that is left behind in the index of sets only costs its readers some time. */
+/* Also removes the unit from the index of sets. A leftover entry would only cost readers time. */
 static int on_versions(ApiCall *call, const Record *record) {
         const char *set = record ? record->versions.set : NULL;
 

@@ -2,13 +2,13 @@
 
 /* Keeps the records domains/ in step with the units, and refuses a domain that another service has.
  *
- * Units of one set may share a domain, because an apply that moves it from one service to another
- * changes them one after the other. fleetctl has checked that only one has it in the end. */
+ * Units of one set may share a domain, because an apply that moves the domain from one service to
+ * another changes them one after the other. fleetctl has checked that only one keeps it in the end. */
 
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
 
-/* The first change with a claim that competes with this one, of a unit in the set `set`; or NULL. */
+/* The first change whose domain competes with `claim`, or NULL. Skips units in `set`, if given. */
 static const UnitWrite *find_rival(const WriteCall *write, const DomainClaim *claim,
                                    const char *set) {
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes)
@@ -110,7 +110,7 @@ static int read_all_claims(WriteCall *write) {
                 const UnitWrite *change = &write->changes[write->n_claims_read];
                 const RegistryRange range = { { RECORD_FILE, .unit = change->record.file } };
 
-                /* A request that takes back the rollout of a global unit does not bring the content. */
+                /* A request that undoes a global unit's rollout has no content: read the stored one. */
                 if (change->changes_content && !change->asked.options)
                         return api_call_read(&write->call, &range, on_content);
                 if (read_claims(write, change->changes_content ? change->asked.options : NULL) < 0)

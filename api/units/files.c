@@ -3,7 +3,7 @@
 /* PUT files/HASH: uploads a file that is attached to a unit (File=), before the unit itself. The engine
  * removes it after an hour or two if no unit refers to it by then.
  *
- * GET returns it. Such files may hold passwords, so it takes an admin whose identity is known. */
+ * GET returns the file. It may hold passwords, so only an admin whose identity is known may read it. */
 
 #include "api/api-private.h"
 #include "lib/unit/options/attached.h"
@@ -40,7 +40,7 @@ static int on_read(ApiCall *call, const Record *record) {
 
         if (!record)
                 return api_call_error(call, 404, "the store does not have the content of the file");
-        /* Borrowed, and only read. */
+        /* The Buf borrows the record's text, and is never written to. */
         content = (Buf){ .data = (char *)record->text, .n_bytes = record->n_text_bytes };
         return api_call_reply_as(call, 200, "application/octet-stream", &content);
 }

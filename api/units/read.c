@@ -134,7 +134,7 @@ size_t units_item_bytes(const UnitsItem *item) {
         return file ? (1 + file->n_options) * LIST_ENTRY_BYTES + unit_file_bytes(file) : 0;
 }
 
-/* Ends a large page where it has enough bytes, now that the files are known. */
+/* Now that the sizes of the files are known, ends a large page once it has LIST_LARGE_BYTES. */
 static int units_cut(UnitsCall *units) {
         size_t n = 0;
 
@@ -168,7 +168,7 @@ static int units_fetch_states(ApiCall *call) {
 
 /* One fetch reads the files, then the placements, then the versions. */
 
-/* Units that follow each other by name need one read for each kind of record, others one each. */
+/* Are the items adjacent by name? Then one range read per kind of record replaces one per unit. */
 static bool is_contiguous(const UnitsCall *units) {
         return units->list.kind == RECORD_UNIT;
 }
@@ -210,14 +210,14 @@ static int versions_take(UnitsItem *item, const Record *record) {
 
         if (record->is_bad || record->mod_revision < item->create_revision)
                 return 0;
-        /* If the content is not the first, fleetd 2.0.0 has stored it again, which clears its failed
-         * mark. */
+        /* If the current content is not the newest version, fleetd 2.0.0 has stored it again, which
+         * clears its failed mark. */
         item->has_failed = versions->n_versions > 0 && versions->versions->has_failed &&
                            streq(versions->versions->file, item->hash);
         return text_copy(versions->set, &item->set);
 }
 
-/* Joins the records with the items from number `i` on; both are sorted by name. */
+/* Joins the page's records with the items from index `i` on; both are sorted by name. */
 static int range_take(UnitsCall *units, size_t i, const RegistryPage *page) {
         int r = 0;
 
@@ -250,7 +250,7 @@ static int content_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return api_page_parse(page, &container_of(units->fetched[i], UnitsFile, node)->file);
 }
 
-/* A selection has a fetch for each kind, which reads neighbouring names as one range (api/fetch.c). */
+/* A selection fetches each kind of record separately, so api/fetch.c can merge adjacent names. */
 static void kind_range(ApiCall *call, size_t i, RegistryRange *range) {
         content_range(call, container_of(call, UnitsCall, list.call)->n_reads + i, range);
 }
@@ -338,7 +338,7 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return units_take_record(units, &units->items[i], page->records);
 }
 
-/* A file may have a megabyte, so even a large page has no more different ones than any other. */
+/* A unit file may have 1 MB, so even a large page ends after `token_limit` distinct files. */
 static int on_names(ApiCall *call, const RegistryPage *page) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
         size_t n = 0;
@@ -387,7 +387,7 @@ static int units_start(ApiCall *call) {
         }
         if (!list_call_begin(&units->list))
                 return 0;
-        /* Assignments do not show how many different files their units have. */
+        /* No large pages by machine: assignments do not show how many distinct files must be read. */
         units->list.is_large &= !units->list.machine_prefix;
         return list_read(&units->list, units->list.machine_prefix ? RECORD_SCHEDULE : RECORD_UNIT,
                          on_names);

@@ -18,18 +18,18 @@ typedef struct UnitsItem {
         int64_t create_revision;
         char hash[UNIT_HASH_BYTES]; /* hash of its file */
         JobState desired;
-        UnitRollout *rollout; /* or NULL */
+        UnitRollout *rollout; /* NULL unless a global unit is being rolled out */
         UnitsFile *file;      /* borrowed */
-        const char *machine;  /* of its placement, or NULL */
-        /* The machine whose assignment named it, in a list by machine; else NULL. */
+        const char *machine;  /* the machine that its placement names, or NULL */
+        /* In a list by machine: the machine whose assignment named this unit. Otherwise NULL. */
         const char *scheduled;
-        StrList formers; /* with `then`: other machines on which it may still run */
-        const char *why; /* or NULL */
-        const char *set; /* or NULL */
+        StrList formers; /* only in a selection: other machines where it may still run */
+        const char *why; /* reason from its placement or its state, or NULL */
+        const char *set; /* name of the set that it belongs to, or NULL */
         JobState current;
         uint32_t healthy_ms; /* only with wants_sets, like `set` and `has_failed` */
         uint64_t generation; /* only with wants_generations */
-        uint32_t update;     /* likewise */
+        uint32_t update;     /* only with wants_generations */
         bool has_failed;
 } UnitsItem;
 
@@ -39,7 +39,7 @@ typedef struct UnitsCall {
         bool wants_sets, wants_generations;
         UnitsItem *items; /* owned */
         size_t n_items;
-        size_t n_shown; /* of these, how many the page has room for */
+        size_t n_shown; /* how many of `items` the page has room for */
         bool more;
         char *last;         /* owned: key of the last record of the page, bad ones included */
         HashMap files;      /* UnitsFile.node */
@@ -47,25 +47,25 @@ typedef struct UnitsCall {
         size_t *placed;     /* owned array: indexes of items with a machine */
         size_t n_placed;
         /* For selection.c. */
-        ApiStep then;        /* follows units_complete(), instead of states and answer; or NULL */
-        size_t n_reads;      /* of the fetches before the present one */
-        size_t n_file_bytes; /* read so far */
+        ApiStep then;        /* if set, runs after units_complete() instead of states and reply */
+        size_t n_reads;      /* reads of earlier fetches: the index offset of this one */
+        size_t n_file_bytes; /* total size of the unit files read so far */
         bool is_files_only;  /* read no placements */
 } UnitsCall;
 
-enum { SELECTION_MAX_BYTES = 16 * 1024 * 1024 /* of unit files, in a call with `then` */ };
+enum { SELECTION_MAX_BYTES = 16 * 1024 * 1024 /* most bytes of unit files in a selection */ };
 
 /* Free the members of a UnitsCall, for its ApiHandler. */
 void units_call_done(ApiCall *call);
 
-/* Fill in an item, which has its name, from its unit's valid record. Returns 0 or -ENOMEM. */
+/* Fill in an item from its unit's valid record; the name is already set. Returns 0 or -ENOMEM. */
 int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record);
 
-/* Fill in a Unit that borrows everything from the item, which has a file. Returns 0 or -ENOMEM. */
+/* Fill in a Unit that borrows from the item, whose file must have been read. Returns 0 or -ENOMEM. */
 int units_item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_unit);
 
 /* Roughly, the size of the item in an answer. */
 size_t units_item_bytes(const UnitsItem *item);
 
-/* A step: read the rest for all items, and answer. Those without a record are left out. */
+/* A step: read the items' files, placements and states, and answer. Skips items without a record. */
 int units_complete(ApiCall *call);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET and PUT releases/SET. fleetctl decides what the list says; this stores it, with the contents.
+/* GET and PUT releases/SET. fleetctl builds the list of releases; this file stores it and the contents.
  *
  *   GET   the list ─> with contents=N, that release ─> its texts
  *   PUT   the list ─> with contents: the feature level ─> the texts, in batches ─> list and release
  *
- * The texts come first, like attached files, so the leader does not take them for unused. */
+ * The texts are written first, like attached files, so the leader does not take them for unused. */
 
 #include "api/api-private.h"
 #include "api/list.h"
@@ -15,10 +15,10 @@
 typedef struct ReleasesCall {
         ApiCall call;
         ReleasesRecord record; /* the request, or the answer */
-        ReleasesRecord stored; /* of a PUT: what it replaces */
-        int64_t mod_revision;  /* of that */
-        size_t n_texts;        /* how many are stored */
-        uint64_t wanted;       /* contents=, or 0 */
+        ReleasesRecord stored; /* for a PUT: the stored list that it replaces */
+        int64_t mod_revision;  /* of the stored list; 0 = there is none */
+        size_t n_texts;        /* how many texts of the contents have been written so far */
+        uint64_t wanted;       /* release number from the parameter contents=, or 0 */
 } ReleasesCall;
 
 static ReleasesCall *releases_of(ApiCall *call) {
@@ -39,7 +39,7 @@ static RecordKey release_key(const ReleasesCall *self, uint64_t number,
         return (RecordKey){ RECORD_RELEASE, self->call.name, secret_version_format(number, room) };
 }
 
-/* A damaged list counts as none, so that the next apply replaces it. doctor reports it. */
+/* A damaged list reads as empty, so that the next apply replaces it. doctor reports the damage. */
 static int take_list(const Record *record, ReleasesRecord *ret_record) {
         releases_record_done(ret_record);
         ret_record->outcome = RELEASE_COMPLETE;
@@ -99,7 +99,7 @@ const ApiHandler api_releases_get = { get_start, sizeof(ReleasesCall), .done = r
 
 /* --- PUT --- */
 
-/* Without the contents. Borrows. */
+/* The request's list of releases, without the contents. The result borrows from `self`. */
 static ReleasesRecord list_of(const ReleasesCall *self) {
         ReleasesRecord list = self->record;
 
@@ -183,7 +183,7 @@ static int write_texts(ApiCall *call) {
         return write_list(call);
 }
 
-/* Only a set's first release costs a read of all machines. */
+/* Only a set's first release checks the level of all machines; later ones check the leader's. */
 static int on_stored(ApiCall *call, const Record *record) {
         ReleasesCall *self = releases_of(call);
         const ReleasesRecord list = list_of(self);
@@ -193,7 +193,7 @@ static int on_stored(ApiCall *call, const Record *record) {
                 return -ENOMEM;
         if (releases_record_equals(&list, &self->stored) ||
             list.n_releases + self->stored.n_releases == 0)
-                return api_call_reply(call, 204, NULL); /* as after a write whose answer was lost */
+                return api_call_reply(call, 204, NULL); /* stored already, e.g. by a lost write */
         if (list.serial != self->stored.serial + 1)
                 return api_call_error(call, 412,
                                       "the releases of set %s have changed: read them again",
@@ -230,7 +230,7 @@ static int put_start(ApiCall *call) {
             !api_call_check_set(call))
                 return 0;
 
-        /* The other writes only say how far an update has come. */
+        /* Log only a new release: a PUT without contents just records an update's progress. */
         if (self->record.of_one.n_contents > 0)
                 call->logged.action = "release";
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A rollout: a global unit has new content on the machines up to one of them, and the former content
- * on the others.
+/* A rollout: a global unit has new content on the machines whose IDs sort up to `upto`, and the former
+ * content on the others.
  *
  *                     new content                  `upto` behind the last machine
  *       one content ---------------> a rollout --------------------------------> one content
@@ -9,12 +9,11 @@
  *            +-----------------------+  +---+
  *             no machine has the new content
  *
- * A machine acts on other content only if the number of its request changes, too, and a client waits
- * for that number. So the new content has a higher number than the former one, and a move changes
- * the numbers of the machines that it passes and of no other. A machine that gets its former content
- * back would have an old number, for which nobody can wait. It gets one of its own, as for a restart
- * on that machine. The 2.0.0 preview carries that out, too.
- */
+ * A machine acts on changed content only if the generation changes, too, and a client waits for that
+ * generation. So the new content has a higher generation than the former one, and moving `upto` changes
+ * it only for the machines that `upto` passes. A machine that gets its former content back would have
+ * an old generation, for which nobody can wait. So it gets a new one of its own, as for a restart on
+ * that machine. The 2.0.0 preview carries out such a restart, too. */
 
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
@@ -23,7 +22,7 @@ bool unit_rollout_is_asked(const Unit *asked) {
         return asked->former || asked->upto;
 }
 
-/* The content of the machines whose turn is yet to come. */
+/* The hash of the content on the machines that the rollout has not reached yet. */
 static const char *former_of(const UnitRecord *stored) {
         return stored->rollout ? stored->rollout->former : stored->file;
 }
@@ -32,7 +31,7 @@ static bool is_new_content(const UnitWrite *change, const UnitRecord *stored) {
         return change->text.n_bytes > 0 && !streq(change->hash, stored->file);
 }
 
-/* Has somebody else moved `upto` since the client saw it? A move that has been made may be repeated. */
+/* Has somebody else moved `upto` since the client saw it? Repeating the same move is allowed. */
 static bool is_overtaken(const Unit *asked, const UnitRollout *rollout, bool is_new) {
         return rollout && asked->replaces_upto && !streq(asked->replaces_upto, rollout->upto) &&
                (is_new || !streq_optional(asked->upto, rollout->upto));
@@ -69,7 +68,7 @@ int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *
         return 0;
 }
 
-/* All machines have the unit's content. */
+/* Ends the rollout: from now on, all machines have the content in `record->file`. */
 static void end_rollout(UnitRecord *record) {
         free(TAKE(record->rollout));
 }
@@ -85,8 +84,8 @@ static int set_rollout(UnitRecord *record, const char *former, const char *upto,
         return 0;
 }
 
-/* Machines that were restarted, or got their former content back, have numbers of their own. If one
- * of them has its turn now and its number is not below that of the new content, it gets another. */
+/* Machines that were restarted or rolled back have their own generations. Those in (`after`, `upto`]
+ * now get the new content: any whose generation is not below the record's gets `next`. */
 static int renumber(UnitRecord *record, const char *after, const char *upto, uint64_t next) {
         Restarts *restarts = &record->restarts;
 
@@ -94,7 +93,7 @@ static int renumber(UnitRecord *record, const char *after, const char *upto, uin
                 if (entry->generation >= record->generation && strcmp(entry->machine, after) > 0 &&
                     (!upto || strcmp(entry->machine, upto) <= 0))
                         entry->generation = next;
-        /* A full list may have dropped this machine's number. */
+        /* A full list of restarts may have dropped the entry of machine `upto`. */
         return upto && restarts->n_entries == RESTARTS_MAX ? restarts_set(restarts, upto, next) : 0;
 }
 
@@ -107,7 +106,7 @@ static int move(UnitRecord *record, const UnitRecord *stored, const Unit *asked)
         record->generation = stored->generation;
         if (!rollout)
                 return 0;
-        /* The machines that it passes have never had the request for the new content. */
+        /* Cap `keeps`: the machines with the former content have seen no later generation. */
         if (record->keeps > rollout->generation)
                 record->keeps = rollout->generation;
         if (streq(asked->former, stored->file)) {

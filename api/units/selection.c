@@ -14,8 +14,8 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        TERMS_MAX = 256,   /* values of one parameter */
-        UNITS_MAX = 20000, /* units, assignments, or states */
+        TERMS_MAX = 256,   /* most values of one parameter */
+        UNITS_MAX = 20000, /* most units, assignments, or states in a selection */
 };
 
 /* A state to read. */
@@ -28,8 +28,8 @@ typedef struct Copy {
 typedef struct SelectionCall {
         UnitsCall units;
         StrList prefixes, machines, sets;
-        int64_t completed; /* revision at which the index of sets was called complete */
-        StrList members;   /* of the sets */
+        int64_t completed; /* revision at which a leader marked the index of sets complete */
+        StrList members;   /* names of the units in `sets` */
         Copy *copies;      /* owned array, in the order of the items */
         size_t n_copies;
 } SelectionCall;
@@ -64,8 +64,8 @@ static bool is_shown(const UnitsItem *item) {
 
 /* The answer */
 
-/* A state on a unit's former machine counts only until its present machine reports the unit. In
- * `copies`, the copy on the present machine comes first. */
+/* Collects the states to report. Those on a unit's former machines are left out once its present
+ * machine reports the unit; in `copies`, the copy on the present machine comes first. */
 static size_t take_states(const SelectionCall *selection, UnitState *states) {
         const UnitsItem *settled = NULL;
         size_t n = 0;
@@ -239,7 +239,7 @@ static void member_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->key = (RecordKey){ RECORD_UNIT, .unit = selection->members.items[i] };
 }
 
-/* Most members of a set have been read by their prefixes. */
+/* Reads the records of those members of the set that the prefixes have not covered already. */
 static int read_members(ApiCall *call) {
         SelectionCall *selection = selection_of(call);
         UnitsCall *units = &selection->units;
@@ -269,7 +269,7 @@ static void term_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->limit = UNITS_MAX;
 }
 
-/* What an earlier leader has said of the index does not count (engine/set-index.h). */
+/* Trust the index only if the current leader has marked it complete (engine/set-index.h). */
 static int on_leader(ApiCall *call, const Record *record) {
         const SelectionCall *selection = selection_of(call);
 
@@ -298,7 +298,7 @@ static bool is_prefix(const char *text) {
         return *text && list_can_begin_a_name(text);
 }
 
-/* Values that another one covers are left out, so that no unit is read twice. */
+/* Reads all values of a parameter. Drops those that another one covers, so no unit is read twice. */
 static int read_terms(const HttpExchange *exchange, const char *name,
                       bool (*is_valid)(const char *), StrList *terms) {
         size_t n = 0;
@@ -306,7 +306,7 @@ static int read_terms(const HttpExchange *exchange, const char *name,
         for (unsigned i = 0;; i++) {
                 _cleanup_(freep) char *value = http_exchange_parameter(exchange, name, i);
 
-                /* An answer that lacks some units would be misread. */
+                /* Do not skip a value: the client would take an incomplete answer for complete. */
                 if (!value && http_query_has(http_exchange_query(exchange), name, i, NULL))
                         return -ENOMEM;
                 if (!value)

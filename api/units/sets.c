@@ -3,21 +3,20 @@
 /* GET, PUT and DELETE sets/NAME: the record of a set's last apply.
  *
  * The last writer wins. A write still compares the revision that it has read, so that a copy which
- * arrives late cannot replace a newer record. fleetd 2.0.0 would log the key as foreign, so none is
- * written while one is a member.
- */
+ * arrives late cannot replace a newer record. fleetd 2.0.0 would log the key as foreign, so no such
+ * record is written while a machine runs that version. */
 
 #include "api/api-private.h"
 
 typedef struct SetCall {
         ApiCall call;
         HttpMethod method;
-        SetRecord record; /* of a PUT */
+        SetRecord record; /* the body of a PUT */
 } SetCall;
 
 static const LevelNeed sets_need = { FEATURE_SET_RECORDS, LEVEL_OF_ALL };
 
-/* The leader keeps an index of sets only while no member is older. That saves reading all machines. */
+/* If the index of sets exists, no machine runs an older fleetd, so no machine needs to be read. */
 static int require_level(ApiCall *call, ApiStep then) {
         return api_call_require_level(
                 call, call->api->has_set_index ? (LevelNeed){ FEATURE_NONE } : sets_need, then);

@@ -8,7 +8,7 @@
  *   PUT updates/NUMBER   replaces one, for its owner
  *   POST deployments/SET begins one that has no owner, so that the leader runs it
  *
- * Other requests of an owner name their update and term, and api_call_check_owner() fences them. */
+ * An owner's other requests name its update and term; api_call_check_owner() refuses former owners. */
 
 #include "api/api-private.h"
 #include "api/list.h"
@@ -21,9 +21,9 @@ typedef struct UpdatesCall {
         ApiCall call;
         UpdateRecord asked;
         UpdateList stored;
-        UpdateRecord *own; /* of a POST: in `stored` */
+        UpdateRecord *own; /* for a POST: the requested update; points into `stored` */
         bool has_stopped_other;
-        uint64_t unfinished; /* of a deployment: the set's latest release, unless that has ended */
+        uint64_t unfinished; /* for a deployment: number of the set's unfinished release, or 0 */
 } UpdatesCall;
 
 static UpdatesCall *updates_of(ApiCall *call) {
@@ -104,7 +104,7 @@ static int compare_numbers(const void *left, const void *right) {
 
 static int list_start(ApiCall *call);
 
-/* A damaged record counts as none. doctor reports it. */
+/* Adds an update to `stored`. A damaged record is skipped; doctor reports it. */
 static int take_update(ApiCall *call, const Record *record) {
         UpdateList *list = &updates_of(call)->stored;
         UpdateRecord *copy;
@@ -138,7 +138,8 @@ const ApiHandler api_updates_list = { list_start, sizeof(UpdatesCall), .done = u
 
 /* --- POST --- */
 
-/* An owner that has planned again replaces its own update. */
+/* Finds the update to reuse: the one that the request names, because its owner has planned again, or an
+ * active one with the same request. */
 static UpdateRecord *find_same(const UpdatesCall *self) {
         FOREACH_IN_ARRAY (UpdateRecord, record, self->stored.items, self->stored.n_items)
                 if (record->number == self->asked.number ||
@@ -148,12 +149,12 @@ static UpdateRecord *find_same(const UpdatesCall *self) {
         return NULL;
 }
 
-/* Makes `self->own` the requested update. One that is joined keeps its number and its progress. Returns
- * 0 or -ENOMEM. */
+/* Puts the requested update into `self->own`. If it joins an active update, that update's number and
+ * progress are kept. Returns 0 or -ENOMEM. */
 static int take_request(UpdatesCall *self) {
         UpdateList *stored = &self->stored;
         const uint32_t last = stored->n_items > 0 ? stored->items[stored->n_items - 1].number : 0;
-        UpdateRecord next = self->asked, copy; /* borrows */
+        UpdateRecord next = self->asked, copy; /* `next` is a shallow copy */
 
         self->own = find_same(self) ?: ARRAY_APPEND(stored->items, stored->n_items);
         if (!self->own)
@@ -172,7 +173,7 @@ static int take_request(UpdatesCall *self) {
         return 0;
 }
 
-/* Adds what happens to another update to the transaction. Returns 0 or -ENOMEM. */
+/* Deletes another update that is too old, or marks one that overlaps. Returns 0 or -ENOMEM. */
 static int write_other(UpdatesCall *self, UpdateRecord *other, bool is_kept) {
         char room[SECRET_VERSION_BYTES];
 
@@ -222,7 +223,7 @@ static int write_begun(ApiCall *call) {
         return api_call_save(call, reply_own);
 }
 
-/* Only the first update of a cluster costs a read of all machines. */
+/* Only a cluster's first update checks the level of all machines; later ones check the leader's. */
 static int on_others(ApiCall *call) {
         UpdatesCall *self = updates_of(call);
         const LevelScope scope = self->stored.n_items > 0 ? LEVEL_OF_LEADER : LEVEL_OF_ALL;
@@ -270,10 +271,10 @@ const ApiHandler api_updates_begin = { begin_start,
 
 /* --- PUT --- */
 
-/* A record without an owner ends the term, so that a late heartbeat cannot bring the owner back. */
+/* Storing an update without an owner raises its term, so the old owner's late heartbeat is refused. */
 static int on_stored(ApiCall *call, const Record *record) {
         const UpdateRecord *stored = record && !record->is_bad ? &record->update : NULL;
-        UpdateRecord next = updates_of(call)->asked; /* borrows */
+        UpdateRecord next = updates_of(call)->asked; /* a shallow copy */
 
         if (stored && stored->nonce == next.nonce)
                 return api_call_reply(call, 204, NULL);
@@ -350,7 +351,7 @@ static int check_values(const StrList *values, const Release *present, Diag *dia
         return r;
 }
 
-/* Completes the request, whose values are valid. Returns 0 or -ENOMEM. */
+/* Fills in the rest of a deployment whose values have been checked. Returns 0 or -ENOMEM. */
 static int describe(UpdateRecord *asked, const char *set, const StrList *uses) {
         _cleanup_(freep) char *values = strlist_join(&asked->values, " ");
         int r = text_copy(set, &asked->set);

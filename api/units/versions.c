@@ -2,11 +2,10 @@
 
 /* GET versions/NAME: a unit's latest contents, newest first.
  *
- * The unit's own record says which content it has; versions/ may not know it, because a daemon that
- * keeps no versions may have written it. The current content is under file/, the former ones are
- * under kept/, or still under file/ if such a daemon replaced them. One that is missing in both is
- * listed without its options.
- */
+ * The unit's own record says which content it has; versions/ may lack that content, because a daemon
+ * that keeps no versions may have written the unit. The current content is under file/, the former ones
+ * are under kept/, or still under file/ if such a daemon replaced them. A content that is missing in
+ * both places is listed without its options. */
 
 #include "lib/model/entity/versions.h"
 #include "api/api-private.h"
@@ -15,7 +14,7 @@
 typedef struct VersionsCall {
         ApiCall call;
         UnitVersions answer;
-        char file[UNIT_HASH_BYTES]; /* the unit's content */
+        char file[UNIT_HASH_BYTES]; /* hash of the unit's current content */
         int64_t create_revision;    /* of the unit */
 } VersionsCall;
 
@@ -41,7 +40,7 @@ static int versions_reply(ApiCall *call) {
                                     &container_of(call, VersionsCall, call)->answer);
 }
 
-/* Where content may be stored. */
+/* The kinds of record that may hold the text of a version. */
 static const RecordKind places[] = { RECORD_FILE, RECORD_BLOB };
 
 static void text_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -121,23 +120,22 @@ static int versions_start(ApiCall *call) {
 const ApiHandler api_versions_get = { versions_start, sizeof(VersionsCall),
                                       .done = versions_call_done, .is_consistent = true };
 
-/* PUT versions/NAME: how an update to one content has ended.
+/* PUT versions/NAME: a verdict, which says whether the update of a unit to one content has failed.
  *
- * The versions and the unit are read at one revision, and one transaction compares both. A verdict
- * that is given twice changes nothing the second time, so after a conflict or a lost answer the call
- * just starts again. It completes a request and is not one itself: the unit keeps its generation and
- * its `by`. It is logged only if it changes a mark.
+ * The versions and the unit are read at one revision, and one transaction compares both. A verdict that
+ * is given twice changes nothing the second time, so after a conflict or a lost answer the call just
+ * starts again. A verdict is not a new request: the unit keeps its generation and its `by`. It is
+ * logged only if it sets or clears a version's failed mark.
  *
- * Rollbacks skip marked versions, so only an admin's verdict changes a mark.
- */
+ * Rollbacks skip versions that are marked as failed, so only an admin's verdict changes the mark. */
 
 typedef struct VerdictCall {
         ApiCall call;
         VersionVerdict verdict;
         VersionsRecord versions;   /* as read; empty if they are missing or damaged */
-        int64_t versions_revision; /* of their last change; 0 = they are missing */
+        int64_t versions_revision; /* mod_revision of `versions`; 0 = they are missing */
         bool is_admin;
-        bool changes_mark; /* in any attempt */
+        bool changes_mark; /* some attempt has set or cleared a failed mark */
 } VerdictCall;
 
 static VerdictCall *verdict_of(ApiCall *call) {
@@ -152,8 +150,8 @@ static void verdict_done(ApiCall *call) {
         versions_record_done(&verdict_of(call)->versions);
 }
 
-/* Writes the record of versions if the verdict changes it, or if the transaction already ends the
- * watch of an update. The history learns of the verdict from this write. */
+/* Writes the record of versions if the verdict changes a mark, or if end_watch() has already added a
+ * write to the transaction. The history learns of the verdict from this write. */
 static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
         bool is_news = !registry_write_is_empty(txn);
 
@@ -162,7 +160,7 @@ static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
                 if (!streq(version->file, verdict->verdict.hash) ||
                     version->has_failed == verdict->verdict.has_failed)
                         continue;
-                /* The history reads the outcome from the mark, so it must not get this verdict. */
+                /* Write no versions: the history would take the unchanged mark for the outcome. */
                 if (!verdict->is_admin)
                         return;
                 version->has_failed = verdict->verdict.has_failed;
@@ -175,7 +173,7 @@ static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
 }
 
 static void end_watch(const VerdictCall *verdict, const UnitRecord *stored, RegistryWrite *txn) {
-        UnitRecord record = *stored; /* borrows */
+        UnitRecord record = *stored; /* a shallow copy */
 
         if (!streq(stored->file, verdict->verdict.hash) ||
             (stored->healthy_ms == 0 && !stored->starts_once))
@@ -193,7 +191,7 @@ static int verdict_on_unit(ApiCall *call, const Record *unit) {
         if (!check_unit(call, unit))
                 return 0;
         if (verdict->versions_revision < unit->create_revision)
-                versions_record_done(&verdict->versions); /* of a destroyed unit of that name */
+                versions_record_done(&verdict->versions); /* left by a destroyed unit */
         if (versions_record_correct(&verdict->versions, unit->unit.file) < 0)
                 return -ENOMEM;
 

@@ -74,7 +74,7 @@ static int check_text(UnitWrite *change, Diag *diag) {
                                 outline.file.ignored_line);
 
         r = check_options(change, &outline.file, diag);
-        unit_outline_done(&outline); /* before the next step takes as much memory */
+        unit_outline_done(&outline); /* free it now: normalizing needs as much memory again */
         return unit_text_normalize(&change->text) ?: r;
 }
 
@@ -87,7 +87,7 @@ int unit_write_prepare(UnitWrite *change) {
                 return 0;
 
         r = unit_file_print(change->asked.options, &change->text);
-        /* The decision needs some text, or it would take the request for one without options. */
+        /* The text must not stay empty, or the request would look like one without options. */
         if (r == -ENOBUFS)
                 r = buf_append_string(&change->text, "\n") ?: refuse_size(&diag);
         else if (r == 0)
@@ -155,7 +155,7 @@ static int check_restart(const Unit *asked, const UnitRecord *record, Diag *diag
         return 0;
 }
 
-/* Number the restart. Returns 0 or -ENOMEM. */
+/* Give the restart a generation. Returns 0 or -ENOMEM. */
 static int decide_restart(UnitWrite *change, const UnitRecord *stored) {
         UnitRecord *record = &change->record;
         uint64_t generation = unit_record_last_generation(stored) + 1;
@@ -170,7 +170,7 @@ static int decide_restart(UnitWrite *change, const UnitRecord *stored) {
         return 0;
 }
 
-/* Are the members about content well-formed? Returns 0 or an HTTP status. */
+/* Are `set`, `by`, `home` and `replaces` well-formed? Returns 0 or an HTTP status. */
 static int check_origin(const Unit *asked, Diag *diag) {
         if (asked->set && *asked->set && !unit_set_is_valid(asked->set))
                 return diag_set(
@@ -187,8 +187,8 @@ static int check_origin(const Unit *asked, Diag *diag) {
         return 0;
 }
 
-/* Does the unit still have the content that the request replaces? What it asks for may also be
- * there already: then somebody has sent the same. Returns 0 or an HTTP status. */
+/* Does the unit still have the content that the request replaces? It may also have the requested
+ * content already, if somebody else has sent the same. Returns 0 or an HTTP status. */
 static int check_replaced(const UnitWrite *change, const UnitRecord *stored, Diag *diag) {
         const char *replaces = change->asked.replaces;
 
@@ -225,14 +225,14 @@ static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         record->update = asked->update;
         record->is_judged = false;
         record->keeps = 0;
-        /* A unit that is launched only now has nothing to keep. */
+        /* If the request raises the desired state, there is no earlier run to keep. */
         if (asked->keeps_running && stored && record->desired <= stored->desired &&
             !asked->restart && !record->starts_once)
                 record->keeps = stored->keeps > 0 ? stored->keeps : stored->generation;
 }
 
-/* Has somebody else made this very change in the meantime? Another generation would run a job twice.
- * Only for a request that sends the stored content. */
+/* Has somebody else made this very change in the meantime? A new generation would then run a job twice.
+ * Call it only if the request's content equals the stored one. */
 static bool is_made_already(const UnitWrite *change, const UnitRecord *stored) {
         const Unit *asked = &change->asked;
 
@@ -244,8 +244,8 @@ static bool is_made_already(const UnitWrite *change, const UnitRecord *stored) {
                (stored->starts_once || !asked->starts_once);
 }
 
-/* A request that the client has not seen may have begun a run, which this one would end or repeat.
- * Returns 0 or an HTTP status. */
+/* Refuse if the generation differs from the one that the client saw: another request may have begun a
+ * run, which this one would end or repeat. Returns 0 or an HTTP status. */
 static int check_generation(const UnitWrite *change, const UnitRecord *stored, Diag *diag) {
         const uint64_t seen = change->asked.replaces_generation;
 
@@ -255,8 +255,9 @@ static int check_generation(const UnitWrite *change, const UnitRecord *stored, D
         return diag_set(diag, 409, "somebody else has started or stopped it meanwhile");
 }
 
-/* The latest request wins: an update must not undo what somebody has changed or stopped since it began.
- * An earlier update may have written the unit just before it ended. Returns 0 or an HTTP status. */
+/* The latest request wins: an update must not undo a change or a stop that was made after it began.
+ * Writes by the same or an earlier update, which may come late, are exempt. Returns 0 or an HTTP
+ * status. */
 static int check_later(const Unit *asked, const UnitRecord *stored, Diag *diag) {
         if (asked->seen_generation == 0 || !stored ||
             asked->seen_generation == stored->generation || stored->edit == UNIT_EDIT_NONE ||
@@ -299,7 +300,7 @@ static int decide_update(UnitWrite *change, const UnitRecord *stored, Diag *diag
 /* Create a unit that has no record, or a damaged one. Returns 0 or an HTTP status. */
 static int decide_creation(UnitWrite *change, const Record *record, int64_t revision, Diag *diag) {
         change->record.generation = (uint64_t)revision + 1;
-        change->record.has_domains = record != NULL; /* the damaged one may have had some */
+        change->record.has_domains = record != NULL; /* a damaged record may have had domains */
         if (change->text.n_bytes > 0)
                 return decide_content(change, JOB_STATE_INACTIVE, diag);
 

@@ -5,10 +5,9 @@
  * One transaction writes all records, and compares that nobody else has changed any of them since they
  * were read. It can hold only so many comparisons, so a large request compares whole ranges of names.
  *
- * Contents, those that are replaced among them, go into the same transaction if there is room,
- * otherwise into earlier transactions of their own. In that case the transaction that refers to a
- * content compares that it still exists.
- */
+ * Contents, both new and replaced ones, go into the same transaction if there is room, otherwise into
+ * earlier transactions of their own. In that case the transaction that refers to a content compares
+ * that it still exists. */
 
 #include "api/units/write.h"
 #include "lib/base/collections/foreach.h"
@@ -17,7 +16,7 @@
  * The number is large enough to cover a unit's record and its versions, too. */
 enum { PUT_OVERHEAD_BYTES = 512 };
 
-enum { RANGES_MAX = STORE_TXN_OPS_MAX / 2 /* comparisons of units in a transaction */ };
+enum { RANGES_MAX = STORE_TXN_OPS_MAX / 2 /* most comparisons of units in one transaction */ };
 
 int write_refuse(WriteCall *write, int status, const char *name, const char *message) {
         if (write->is_batch)
@@ -76,8 +75,8 @@ static void compare_removals(RegistryWrite *txn, const UnitWrite *changes, size_
         }
 }
 
-/* Write the changes of sets into their index (engine/set-index.h) or, without `has_index`, compare that
- * there is none. */
+/* Write each change of a unit's set into the index of sets (engine/set-index.h). Without `has_index`,
+ * compare instead that the index still does not exist. */
 static void versions_write_index(RegistryWrite *txn, const UnitWrite *changes, size_t n_changes,
                                  bool has_index) {
         FOREACH_IN_ARRAY (const UnitWrite, change, changes, n_changes) {
@@ -206,7 +205,7 @@ static int write_units(WriteCall *write) {
         versions_write_index(txn, write->changes, write->n_changes, write->call.api->has_set_index);
         compare_versions(&write->versions, txn, write->call.revision);
         write_put_domains(write, txn);
-        /* As far as there is room: the pinned secrets are still there. */
+        /* As far as the transaction has room, compare that the pinned secrets still exist. */
         for (size_t i = 0; i < write->versions.n_secrets && txn->n_compares < STORE_TXN_OPS_MAX;
              i++)
                 registry_write_if_present(txn, needed_secret_key(&write->versions.secrets[i]));
@@ -252,7 +251,7 @@ static int write_texts(ApiCall *call) {
         return api_call_save(call, write_texts);
 }
 
-/* Decide which change writes a content that several have. Returns 0 or -ENOMEM. */
+/* If several changes have the same content, choose the one that writes it. Returns 0 or -ENOMEM. */
 static int write_share_files(WriteCall *write) {
         HashMap files = { 0 };
         int r = 0;
@@ -302,7 +301,7 @@ static int on_index(ApiCall *call, const Record *record) {
         return write_begin(write_of(call));
 }
 
-/* The last attempt may have failed because the sets have got an index. */
+/* On a retry, look for the index of sets: its creation may be why the last attempt failed. */
 int write_commit(WriteCall *write) {
         bool changes_sets = false;
 

@@ -83,7 +83,7 @@ static int plan_needed(VersionsRead *read, const UnitWrite *changes, size_t n_ch
 static int versions_read_plan(VersionsRead *read, UnitWrite *changes, size_t n_changes) {
         versions_read_done(read);
         for (size_t i = 0; i < n_changes; i++)
-                versions_record_done(&changes[i].versions); /* of an earlier attempt */
+                versions_record_done(&changes[i].versions); /* left by an earlier attempt */
         if (plan_needed(read, changes, n_changes) < 0)
                 return -ENOMEM;
         if (n_changes > VERSIONS_BATCH_MAX)
@@ -108,7 +108,7 @@ static size_t versions_read_size(const VersionsRead *read) {
         return read->n_changes + read->n_formers + read->n_needed + read->n_secrets;
 }
 
-/* The secret that the i-th read is for, or NULL. They come last. */
+/* The secret that the i-th read is for, or NULL. Secrets are the last reads of the fetch. */
 static const NeededSecret *secret_at(const VersionsRead *read, size_t i) {
         const size_t n_others = versions_read_size(read) - read->n_secrets;
 
@@ -167,7 +167,7 @@ static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
 
         change = read->changes[i];
         if (record->mod_revision < change->create_revision)
-                return 0; /* of a destroyed unit of that name */
+                return 0; /* the record was left by a destroyed unit of that name */
         versions_record_done(&change->versions);
         return versions_record_copy(&record->versions, &change->versions);
 }
@@ -208,7 +208,7 @@ static int decide_versions(UnitWrite *change, uint64_t now_s) {
         }
         if (r == 0 && *change->former)
                 r = versions_record_correct(versions, change->former);
-        /* Content that has failed is tried again, and not gone back to. */
+        /* Returning to the previous content is a revert, unless it had failed: that is a retry. */
         if (change->record.edit == UNIT_EDIT_UPDATED && versions->n_versions > 1 &&
             streq(versions->versions[1].file, change->record.file) &&
             !versions->versions[1].has_failed)
@@ -255,7 +255,7 @@ int write_read_versions(ApiCall *call) {
 
         if (versions_read_plan(read, write->changes, write->n_changes) < 0)
                 return -ENOMEM;
-        /* No record of versions would name the File=, so the leader would remove its content. */
+        /* Too large a request records no versions, so the leader would remove a File= as unused. */
         for (size_t i = 0; write->n_changes > VERSIONS_BATCH_MAX && i < read->n_needed; i++)
                 if (read->needed[i].change->status == 201)
                         return api_call_error(

@@ -46,7 +46,7 @@ static void write_done(ApiCall *call) {
 
 /* Reading and deciding */
 
-/* Was the last transaction carried out? A unit of which only the set changed gives no evidence. */
+/* Counts evidence of whether the last transaction was applied. A mere change of set gives none. */
 static void write_compare_with_sent(WriteCall *write, const UnitWrite *change,
                                     const Record *record) {
         if (change->is_no_request)
@@ -78,8 +78,8 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
                 return -ENOMEM;
         if (!write->is_admin && unit_write_find_template(change) < 0)
                 return -ENOMEM;
-        /* An earlier copy may still be carried out: send an identical record, so that it does not
-         * matter which of the two is. */
+        /* The earlier transaction may still be applied: send an identical record, so that it does not
+         * matter which of the two wins. */
         if (write->maybe_made && change->mod_revision == change->sent_mod_revision)
                 change->record.generation = change->sent.generation;
         if (refusal != 0 && (write->refusal == 0 || i < write->i_refused)) {
@@ -113,15 +113,15 @@ static Feature feature_of_change(const UnitWrite *change) {
                        : FEATURE_NONE;
 }
 
-/* A leader below a unit's level does not see the unit: it does not place it, and removes its content as
- * unused. So none is created while such a machine could become the leader, and none is changed while
- * one does. */
+/* A leader whose feature level is too low for a unit does not see it: it does not place the unit, and
+ * removes its content as unused. So such a unit is not created while an older machine could become the
+ * leader, and not changed while one leads. */
 static LevelNeed write_level_need(const WriteCall *write) {
         LevelNeed need = { FEATURE_NONE };
 
         FOREACH_IN_ARRAY (const UnitWrite, change, write->changes, write->n_changes) {
                 const char *subject = write->is_batch ? change->asked.name : NULL;
-                /* An older agent would refuse to load its content, or run the job. */
+                /* An older agent would refuse the content, or run a job that is marked as run. */
                 LevelNeed own = { feature_of_change(change), LEVEL_OF_ALL, subject };
 
                 if (own.feature == FEATURE_NONE)
@@ -234,7 +234,7 @@ static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->key = (RecordKey){ RECORD_UNIT, .unit = write_of(call)->changes[i].asked.name };
 }
 
-/* The page has only fixed the revision. */
+/* The first read only fixed the revision. Now read all units at that revision. */
 static int write_fetch_all(ApiCall *call, const RegistryPage *page) {
         (void)page;
         return api_call_fetch(call, write_of(call)->n_changes, unit_range, unit_take, on_decided);
@@ -253,7 +253,7 @@ static int write_read(ApiCall *call) {
         return api_call_read(&write->call, &range, write_fetch_all);
 }
 
-/* The leader's fleetctl acts for whoever has begun the update. */
+/* When the leader runs an update, record the user who began the update as the author. */
 static int on_owner(ApiCall *call) {
         WriteCall *write = write_of(call);
         const char *by = call->owner.by;
@@ -300,7 +300,7 @@ static int check_batch(Unit *units, size_t n_units, Diag *diag) {
         return 0;
 }
 
-/* Takes over the units of the request, of which there is at least one. */
+/* Takes ownership of the request's units, of which there is at least one, and starts the call. */
 static int write_accept(ApiCall *call, Unit *units, size_t n_units) {
         WriteCall *write = write_of(call);
         Diag diag = { 0 };

@@ -23,32 +23,33 @@ typedef struct UnitWrite {
         const char *fault;          /* owned: the option rule that is broken, or NULL */
         UnitScope scope;            /* as the options say */
         UnitRecord record;          /* owned: the record to write */
-        int64_t mod_revision;       /* of the record on which this was decided; 0 = there is none */
-        int64_t create_revision;    /* of that record */
+        int64_t mod_revision;       /* of the stored record that was read; 0 = there is none */
+        int64_t create_revision;    /* of the stored record that was read */
         int status;                 /* the answer on success: 201 or 204 */
         bool puts_file;             /* the text must be written */
-        bool carries_file;          /* the first change in the request with this text: the one that
-                                 writes it */
-        bool changes_content;       /* the unit is new, or its record gets another `file` */
-        bool is_no_request;         /* at most the set changes: the record stays as it is */
-        char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty = none is */
-        VersionsRecord versions;      /* owned: the unit's versions   */
-        DomainClaims domains;         /* owned: of its new content */
+        /* Of the changes in the request that have this text, this is the first, which writes it. */
+        bool carries_file;
+        bool changes_content; /* the unit is new, or its record gets another `file` */
+        bool is_no_request;   /* at most its set changes; the unit's record is not written */
+        char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty if none is */
+        VersionsRecord versions;      /* owned: the unit's versions */
+        DomainClaims domains;         /* owned: the Domain= values of its new content */
         bool puts_versions;
         bool changes_set;          /* the request puts it into another set, or into none */
-        const char *former_set;    /* owned: the set that it then leaves, or NULL */
-        bool was_launched;         /* the stored record wanted that */
+        const char *former_set;    /* owned: with `changes_set`, the set it leaves, or NULL */
+        bool was_launched;         /* the stored desired state was launched */
         char *template;            /* owned: see unit_write_find_template() */
-        UnitRecord sent;           /* owned: the record in the last transaction... */
-        int64_t sent_mod_revision; /* ...the mod_revision that it replaced... */
-        const char *sent_action;   /* ...its unit_write_action()... */
-        int sent_status;           /* ...and its `status` */
-        HashNode node;             /* key: hash; used while files are counted */
+        UnitRecord sent;           /* owned: the record that the last transaction sent */
+        int64_t sent_mod_revision; /* mod_revision that this record was to replace */
+        const char *sent_action;   /* unit_write_action() of the last transaction */
+        int sent_status;           /* `status` of the last transaction */
+        HashNode node;             /* key: hash; used to find changes with the same text */
 } UnitWrite;
 
 enum {
-        /* Units in a request whose versions are recorded: more do not fit into one transaction. Larger
-         * requests name no set, send no new content with File=, and leave the versions as they are. */
+        /* Most units in a request whose versions are recorded: more do not fit into one transaction. A
+         * larger request records no versions, so it may neither name a set nor send new content that
+         * has File=. */
         VERSIONS_BATCH_MAX = 1024,
 };
 
@@ -67,12 +68,12 @@ typedef struct NeededFile {
 
 /* A version of a secret that new content pins. */
 typedef struct NeededSecret {
-        const UnitWrite *change; /* the first with it */
+        const UnitWrite *change; /* the first change that pins this version */
         SecretPin pin;
         char version[SECRET_VERSION_BYTES];
 } NeededSecret;
 
-/* What one request reads so that the cluster keeps former contents, and knows the sets of its units. */
+/* What a request reads in order to record the units' former contents and their sets. */
 typedef struct VersionsRead {
         UnitWrite **changes; /* owned array of borrowed changes: those whose unit exists, and whose
                                  content or set may change */
@@ -81,13 +82,13 @@ typedef struct VersionsRead {
         size_t n_formers;
         NeededFile *needed; /* owned array */
         size_t n_needed;
-        const NeededFile *missing; /* the first one that is not in the store, or NULL */
+        const NeededFile *missing; /* the first of `needed` that is not in the store, or NULL */
         NeededSecret *secrets;     /* owned array: each version once */
         size_t n_secrets;
-        const NeededSecret *missing_secret; /* as `missing` */
+        const NeededSecret *missing_secret; /* the first of `secrets` that is not stored, or NULL */
 } VersionsRead;
 
-enum { NAME_CONFLICTS_COMPARED_MAX = 8 /* units of a small request */ };
+enum { NAME_CONFLICTS_COMPARED_MAX = 8 /* most units of a small request; see NameConflict */ };
 
 /* A name that must be free for a change.
  * web.container and web.service make the same service, so only one of them may be created.
@@ -100,14 +101,14 @@ typedef struct NameConflict {
         size_t number; /* for quadlet_other_name() */
 } NameConflict;
 
-/* Those names for a whole request; zeroed is empty. */
+/* The NameConflicts of a whole request. A zeroed struct is empty. */
 typedef struct NameConflicts {
         NameConflict *items; /* owned */
         size_t n_items;
-        QuadletName name; /* that name_conflicts_key() returned last */
+        QuadletName name; /* buffer for the name that write_conflict_key() returns */
 } NameConflicts;
 
-/* A unit of the cluster whose content is to be read. */
+/* A stored unit whose content must be read for the search for circles. */
 typedef struct CircleUnit {
         char *name; /* owned */
         char file[UNIT_HASH_BYTES];
@@ -116,15 +117,15 @@ typedef struct CircleUnit {
 /* One request's search for circles of WaitFor=. A zeroed one is empty. */
 typedef struct Circles {
         StartOrder order;
-        size_t n_named;    /* of order.named that have been looked up */
-        StrList keys;      /* names of units that are read; "web@" stands for all that begin so */
-        size_t i_key;      /* the first of this round */
+        size_t n_named;    /* how many names of order.named have been looked up */
+        StrList keys;      /* unit names to read; "web@" stands for all names with that prefix */
+        size_t i_key;      /* index of the first key of this round of reads */
         CircleUnit *units; /* owned array: found in this round */
         size_t n_units;
-        size_t n_read; /* in all rounds */
+        size_t n_read; /* units found in all rounds together */
 } Circles;
 
-/* The call. */
+/* The state of one PUT units/NAME or POST units. */
 typedef struct WriteCall {
         ApiCall call;
         UnitWrite *changes; /* owned, in byte order of the names */
@@ -133,30 +134,29 @@ typedef struct WriteCall {
         NameConflicts conflicts;
         Circles circles;
         DomainClaims contested; /* owned: claims of other services to the domains of the changes */
-        const DomainClaim *taken; /* one of these that is in the way, or NULL */
-        size_t n_claims_read;     /* changes whose `domains` are known */
+        const DomainClaim *taken; /* an entry of `contested` that refuses the request, or NULL */
+        size_t n_claims_read;     /* how many changes have their `domains` filled in */
         bool has_claims;          /* a change has domains */
-        bool reads_names;         /* comparing them is not enough (see NameConflict) */
+        bool reads_names;         /* read the conflicting names first (see NameConflict) */
         bool is_batch;
         bool is_admin;
         char author[ACCESS_USER_BYTES];
         uint32_t at_s;   /* when the request came, since the epoch */
         bool is_signed;  /* the author is known, and not just claimed */
         bool maybe_made; /* the outcome of an earlier transaction is unknown */
-        /* The records at the last read that were as that transaction would have written them, and
-         * those that were not. */
+        /* How many records of the last read match what that transaction sent, and how many do not. */
         size_t n_as_sent, n_otherwise;
         int refusal; /* HTTP status of the first refused unit at the last read, or 0 */
         size_t i_refused;
         Diag refusal_diag;
-        int64_t unknown_revision; /* of the read before the first transaction whose outcome is
-                                     unknown */
-        size_t n_texts_done;      /* contents that have been written */
-        bool splits_texts;        /* contents get transactions of their own */
-        uint64_t deadline_us;     /* loop_now_us() until which a batch is retried after conflicts */
+        /* Revision of the read before the first transaction whose outcome is unknown. */
+        int64_t unknown_revision;
+        size_t n_texts_done;  /* contents that have been written */
+        bool splits_texts;    /* contents get transactions of their own */
+        uint64_t deadline_us; /* loop_now_us() until which a batch is retried after conflicts */
 } WriteCall;
 
-/* The object of such a call. */
+/* The WriteCall that contains `call`. */
 static inline WriteCall *write_of(ApiCall *call) {
         return container_of(call, WriteCall, call);
 }
@@ -180,8 +180,8 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
 int unit_write_find_template(UnitWrite *change);
 
 /* Does the change need more than the role operate? `model` is the record of `template`, if that is set,
- * or else of the unit; NULL = there is none. Returns NULL, or a static phrase to which the unit's name
- * is appended. */
+ * or else of the unit; NULL = there is none. Returns NULL if operate is enough, or else a static phrase
+ * such as "submitting", to which the caller appends the unit's name. */
 const char *unit_write_beyond_operate(const UnitWrite *change, const Record *model);
 
 /* What a decided change does, as the name of the matching fleetctl command; static. */
@@ -195,12 +195,12 @@ void write_log(ApiCall *call);
 /* Does the request say which machines have which content? */
 bool unit_rollout_is_asked(const Unit *asked);
 
-/* May it say so? `stored` is the unit's record, or NULL. Returns 0, or an HTTP status with a message
- * in `diag`. */
+/* Check the request's `former` and `upto`. `stored` is the unit's record, or NULL. Returns 0, or an
+ * HTTP status with a message in `diag`. */
 int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *diag);
 
-/* After everything else has been decided: which machines have which content from now on? Changes
- * `change->record`. Returns 0 or -ENOMEM. */
+/* Record in `change->record` which machines have which content from now on. Call it after everything
+ * else has been decided. Returns 0 or -ENOMEM. */
 int unit_rollout_decide(UnitWrite *change, const UnitRecord *stored);
 
 /* circles.c */
@@ -211,8 +211,8 @@ int write_check_circles(ApiCall *call);
 /* Free everything; it is empty afterwards. */
 void circles_done(Circles *circles);
 
-/* Compare that none of the units that were read has changed since `revision`, as far as the transaction
- * has room: another request may bring the other half of a circle. */
+/* Add comparisons, as many as fit, that the units that were read are unchanged since `revision`: a
+ * concurrent request may add the other half of a circle. */
 void circles_compare(const Circles *circles, RegistryWrite *txn, int64_t revision);
 
 /* write-versions.c */
@@ -223,7 +223,7 @@ int write_read_versions(ApiCall *call);
 /* Free everything; it is empty afterwards. */
 void versions_read_done(VersionsRead *read);
 
-/* The key of that version. Borrows from it. */
+/* The key of the secret's version. It borrows from `needed`. */
 static inline RecordKey needed_secret_key(const NeededSecret *needed) {
         return (RecordKey){ RECORD_SECRET, .machine = needed->pin.name, .unit = needed->version };
 }
