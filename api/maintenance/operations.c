@@ -13,21 +13,20 @@
 
 typedef struct OperationCall OperationCall;
 
-/* The step that decides. `operation` is borrowed; NULL if there is none. */
+/* Decides what to do about the stored operation, which is borrowed, or NULL if there is none. */
 typedef int (*OperationStep)(OperationCall *call, const Record *operation);
 
-/* The call. */
 struct OperationCall {
         ApiCall call;
-        RecordKey key; /* of the operation */
+        RecordKey key; /* key of the operation's record */
         OperationStep decide;
         const char *action;        /* for the log, static; NULL = not logged */
-        OperationRecord operation; /* owned: the body of the request... */
-        RebootRecord reboot;       /* ...or this */
+        OperationRecord operation; /* owned: request body of a drain or rebalancing */
+        RebootRecord reboot;       /* owned: request body of a reboot */
         MachineRecord machine;     /* owned; zeroed unless is_present */
         bool is_present;
-        int64_t revision; /* at which both were read */
-        /* For steps after the deciding one; 0 = there is no operation. */
+        int64_t revision; /* revision at which machine and operation were read */
+        /* The operation's mod_revision, kept for the steps after `decide`; 0 = no operation. */
         int64_t operation_revision;
 };
 
@@ -87,13 +86,13 @@ static int read_machine(ApiCall *base) {
         return api_call_read(base, &range, on_machine);
 }
 
-/* A step: read, then decide. */
+/* A step: read the machine and the operation, then call `decide`. */
 static int operation_call_run(OperationCall *call, OperationStep decide) {
         call->decide = decide;
         return api_call_attempt(&call->call);
 }
 
-/* Begin the transaction for a decision about this operation; api_call_commit() ends it. Borrowed. */
+/* Begin a transaction that fails if `operation` has changed. Returns the call's own `write`. */
 static RegistryWrite *operation_call_begin(OperationCall *call, const Record *operation) {
         RegistryWrite *write = &call->call.write;
 
@@ -102,18 +101,18 @@ static RegistryWrite *operation_call_begin(OperationCall *call, const Record *op
         return write;
 }
 
-/* Who asks, for a new operation. Borrowed; NULL without access.conf. */
+/* The user to record in a new operation. Borrowed; NULL if the client's name is not verified. */
 static const char *operation_call_user(const OperationCall *call) {
         return api_names_author(call->call.api, call->call.exchange) ? call->call.user : NULL;
 }
 
-/* GET, PUT and DELETE of drains/MACHINE and rebalance/WHAT: operations for the leader, and its progress
- * with them. */
+/* GET, PUT and DELETE of drains/MACHINE and rebalance/WHAT: requests that the leader carries out, and
+ * the progress that it reports for them. */
 
 static const struct {
-        char name[sizeof("preview")]; /* below rebalance/ */
+        char name[sizeof("preview")]; /* last part of the path rebalance/NAME */
         char given[sizeof("rebalance-auto-on")],
-                withdrawn[sizeof("rebalance-auto-off")]; /* in the log */
+                withdrawn[sizeof("rebalance-auto-off")]; /* actions logged for PUT and DELETE */
 } verbs[_OPERATION_VERB_MAX] = {
         [OPERATION_DRAIN] = { "", "drain", "undrain" },
         [OPERATION_REBALANCE] = { "run", "rebalance", "rebalance-cancel" },
@@ -125,7 +124,7 @@ static RecordKey progress_key(const OperationCall *call) {
         return (RecordKey){ RECORD_PROGRESS, call->key.machine, call->key.unit };
 }
 
-/* Progress without an operation is the outcome of one that the leader has finished. */
+/* If the operation's record is gone, its progress record is the outcome that the leader left. */
 static int on_progress(ApiCall *base, const RegistryPage *page) {
         OperationCall *call = call_of(base);
         const Record *record = page->n_records > 0 && !page->records->is_bad ? page->records : NULL;
@@ -298,7 +297,7 @@ static int on_record_to_end(ApiCall *base, const Record *record) {
         return reboot_notify(call, record, &next);
 }
 
-/* The record that was read before has been freed meanwhile. */
+/* make_due()'s record was freed while the store's members were read, so read the reboot again. */
 static int on_members(ApiCall *base) {
         OperationCall *call = call_of(base);
 
@@ -356,8 +355,8 @@ static int reboot_start(ApiCall *base) {
 const ApiHandler api_reboot = { reboot_start, sizeof(OperationCall), .attempt = read_machine,
                                 .done = operation_call_done, .audit = operation_call_audit };
 
-/* GET drains and GET reboots (docs/api.md): the machines that have such an operation, present or
- * not. */
+/* GET drains and GET reboots (docs/api.md): list the machines that have a drain or a reboot request,
+ * whether or not they are in the cluster now. */
 
 static int add_machine(Page *list, const char *id, const char *hostname) {
         Machine *machine = &list->machines[list->n_machines++];

@@ -14,8 +14,8 @@ enum { PAGE_RECORDS = 1000 };
 typedef struct RemovalCall {
         ApiCall call;
         Removal removal;
-        MachineName name; /* if it is a member */
-        bool is_too_old;  /* its record would not say that it has the store */
+        MachineName name; /* set only if the machine is in the cluster */
+        bool is_too_old;  /* the machine's fleetd is too old to report `has_store` */
 } RemovalCall;
 
 static void removal_call_done(ApiCall *call) {

@@ -20,28 +20,28 @@
 #include "lib/model/quorum.h"
 #include "lib/model/record/record.h"
 
-/* A body. Without any member, there is none. */
+/* The body of a request or reply. A zeroed struct means that there is no body. */
 typedef struct OpenApiBody {
         const Schema *schema;
-        const char *literal; /* in place of that: a Schema Object, as JSON */
-        const char *type;    /* of the medium; NULL = JSON */
+        const char *literal; /* instead of `schema`: a Schema Object, as JSON text */
+        const char *type;    /* media type; NULL = JSON */
         bool is_optional;
 } OpenApiBody;
 
-/* A method of a path. */
+/* One HTTP method on one path. */
 typedef struct OpenApiOperation {
         const char *method; /* "HTTP_GET" */
         const char *path;
         Role role;
         unsigned flags;
         const char *id, *summary;
-        const char *statuses; /* those of success, separated by blanks; 200 has `reply` */
-        /* Names in openapi_parameters, likewise; a "!" follows those that are required. */
+        const char *statuses; /* success codes, separated by blanks; 200 returns `reply` */
+        /* Names from openapi_parameters, separated by blanks; a trailing "!" means required. */
         const char *parameters;
         OpenApiBody reply, request;
 } OpenApiOperation;
 
-/* A parameter of queries. */
+/* A query parameter. */
 typedef struct OpenApiParameter {
         const char *name, *type, *description;
 } OpenApiParameter;
@@ -176,7 +176,7 @@ static void put(json_t *object, const char *key, json_t *value) {
         check(json_object_set_new(object, key, value) == 0);
 }
 
-/* The word at `*list`, of `*ret_n` bytes; NULL at the end. */
+/* Returns the next word of `*list`, `*ret_n` bytes long, and advances `*list`; NULL at the end. */
 static const char *next_word(const char **list, size_t *ret_n) {
         const char *word = *list ? *list + strspn(*list, " ") : "";
 

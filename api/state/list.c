@@ -25,7 +25,7 @@ enum { STATES_ROUND = 64 /* states read before checking whether the page is full
 /* A unit of the current chunk. Strings owned. */
 typedef struct StatesUnit {
         char *name;
-        const char *machine; /* where it is placed, or NULL */
+        const char *machine; /* the machine that it is placed on, or NULL */
         bool is_placed;      /* it has a placement, with or without a machine */
         bool is_wanted;      /* its desired state is not inactive */
 } StatesUnit;
@@ -38,21 +38,21 @@ typedef struct StatesPair {
 
 typedef struct StatesCall {
         ListCall list;
-        char *machine;            /* owned: machineID=, or NULL */
-        char *unit;               /* owned: unitName=, or NULL */
-        const char *from_unit;    /* in the token: the last entry of the previous page, or NULL */
-        const char *from_machine; /* likewise */
+        char *machine;         /* owned: machineID=, or NULL */
+        char *unit;            /* owned: unitName=, or NULL */
+        const char *from_unit; /* in the token: unit of the previous page's last entry, or NULL */
+        const char *from_machine; /* in the token: machine of that entry */
         size_t n_skip;            /* entries to skip, for a token in the form of fleet 1.0 */
-        StatesUnit *units;        /* owned: the chunk */
+        StatesUnit *units;        /* owned: the current chunk of units */
         size_t n_units;
         bool more_units;
         bool is_resuming;  /* the chunk is the unit at which the previous page ended */
-        int64_t chunk;     /* size of the next chunk */
+        int64_t chunk;     /* how many units to read for the next chunk */
         char *chunk_after; /* owned: the name after which the chunk begins, or NULL */
         char *chunk_last;  /* owned: the last name in the chunk */
-        bool has_machines; /* ApiCall.machines is read when first needed */
-        size_t i_unit;     /* where the walk is: the unit... */
-        size_t i_machine;  /* ...and, for a global unit, the machine */
+        bool has_machines; /* ApiCall.machines has been read, which happens on demand */
+        size_t i_unit;     /* position of the walk: index into `units` */
+        size_t i_machine;  /* for a global unit: index into ApiCall.machines */
         StatesPair pairs[STATES_ROUND];
         UnitState round[STATES_ROUND];
         size_t n_pairs;
@@ -206,8 +206,8 @@ static int states_next(ApiCall *call) {
 
 /* Chunks of units */
 
-/* Adds what the placement says to the unit of this name, the next one in `units`. If there is none,
- * the unit was destroyed, and counts only while it is still on a machine. */
+/* Merges a placement into units[i]. If that is not the placement's unit, the unit was destroyed; it is
+ * then inserted at `i`, but only while it is still on a machine. */
 static int states_take_placement(StatesCall *states, const Record *record, size_t i) {
         const char *machine = record->is_bad ? NULL : list_machine_of(&record->placement);
         StatesUnit *unit;
@@ -274,7 +274,6 @@ static int on_chunk(ApiCall *call, const RegistryPage *page) {
         return api_call_read(call, &range, on_placements);
 }
 
-/* Read the next chunk. */
 static int states_read_chunk(StatesCall *states) {
         RegistryRange range = { .key = { .kind = RECORD_UNIT } };
 

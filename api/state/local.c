@@ -32,7 +32,7 @@ int api_local_find_foreign(const Api *api, const StrList *names, bool must_be_lo
                 const DumpUnit *unit = bsearch(names->items[i], local.units, local.n_units,
                                                sizeof(*unit), compare_to_name);
 
-                /* Without a hash, it may be one of the machine's own units. */
+                /* A state without a hash may belong to a unit that fleet did not install. */
                 if (!unit ||
                     !((unit->target && !must_be_loaded) || (unit->has_state && *unit->state.hash)))
                         *ret_name = names->items[i];
@@ -47,7 +47,7 @@ int api_local_fail(ApiCall *call, int error) {
         return error;
 }
 
-/* The entries borrow their strings. */
+/* Adds the unit and its state to the page. Both entries borrow their strings. */
 static void add_unit(Page *page, const DumpUnit *unit) {
         const char *machine = page->machines->id;
         const Record record = { { RECORD_STATE, machine, unit->name }, .state = unit->state };

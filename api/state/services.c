@@ -28,24 +28,24 @@ enum {
 typedef struct Sum {
         HashNode node; /* by entry.name */
         ServiceEntry entry;
-        char *sample; /* owned: its template, or else its first unit; NULL = it has none... */
-        int64_t create_revision;    /* ...when that was created... */
-        char file[UNIT_HASH_BYTES]; /* ...and its content */
+        char *sample;            /* owned: name of its template, else of its first unit, or NULL */
+        int64_t create_revision; /* revision at which `sample` was created */
+        char file[UNIT_HASH_BYTES]; /* hash of the content of `sample` */
         uint64_t n_states;
-        uint64_t n_steady;  /* those that are launched, and up for good */
-        uint64_t n_ended;   /* those that have succeeded, if it is a job */
-        bool is_counted;    /* its instances are not read */
-        bool is_unfinished; /* an update has no verdict yet */
+        uint64_t n_steady;  /* copies that are launched, up, and not provisional */
+        uint64_t n_ended;   /* copies that ended cleanly; healthy if the service is a job */
+        bool is_counted;    /* its instances were only counted, and need not be read */
+        bool is_unfinished; /* an update of one of its units has no verdict yet */
 } Sum;
 
 typedef struct ServicesCall {
         ApiCall call;
         HashMap sums;
-        HashNode **chosen; /* owned array: those that the present step is about, sorted */
+        HashNode **chosen; /* owned array: the services that this step reads for, sorted */
         size_t n_chosen;
-        size_t i_counted;   /* the first of them that the list of units has yet to pass */
-        ServiceName prefix; /* of the read that is being made */
-        char until[3];      /* the same, for states */
+        size_t i_counted;   /* index in `chosen` of the next service that read_units() skips */
+        ServiceName prefix; /* buffer for prefix_of() */
+        char until[3];      /* end of the range of states that is being read */
 } ServicesCall;
 
 static ServicesCall *services_of(ApiCall *call) {
@@ -82,7 +82,7 @@ static int choose(ApiCall *call, bool (*is_wanted)(const Sum *sum)) {
         return r;
 }
 
-/* A step: read a record for each of these services. */
+/* A step: read a record for each service that `is_wanted` selects. */
 static int fetch(ApiCall *call, bool (*is_wanted)(const Sum *sum), ApiFetchRange range,
                  ApiFetchTake take, ApiStep then) {
         if (choose(call, is_wanted) < 0)
@@ -90,7 +90,7 @@ static int fetch(ApiCall *call, bool (*is_wanted)(const Sum *sum), ApiFetchRange
         return api_call_fetch(call, services_of(call)->n_chosen, range, take, then);
 }
 
-/* A unit that was destroyed may still have a state. */
+/* Does the service have a unit record? A destroyed unit may have left only a state. */
 static bool exists(const Sum *sum) {
         return sum->sample;
 }
@@ -224,7 +224,7 @@ static int take_sample(Sum *sum, const Record *record) {
         return sum->sample ? 0 : -ENOMEM;
 }
 
-/* A global unit is wanted wherever it is reported. */
+/* Adds a unit to its service. A global unit is wanted on as many machines as report a state. */
 static int take_unit(ApiCall *call, const Record *record) {
         const UnitRecord *unit = &record->unit;
         Sum *sum = record->is_bad ? NULL : sum_get(call, record->key.unit);
@@ -239,7 +239,7 @@ static int take_unit(ApiCall *call, const Record *record) {
                                                                         : 0;
 }
 
-/* "web@", followed by `end`. Borrowed until the next call. */
+/* The name of chosen service `i` up to "@", as in "web@", plus `end`. Valid until the next call. */
 static const char *prefix_of(ApiCall *call, size_t i, const char *end) {
         const char *name = sum_at(call, i)->entry.name;
         ServiceName *prefix = &services_of(call)->prefix;
@@ -251,7 +251,7 @@ static const char *prefix_of(ApiCall *call, size_t i, const char *end) {
 
 static int on_units(ApiCall *call);
 
-/* Up to the next service that was counted. */
+/* Reads the units after `after`, up to the next service whose instances were only counted. */
 static int read_units(ApiCall *call, const char *after) {
         const ServicesCall *services = services_of(call);
         const bool is_last = services->i_counted == services->n_chosen;
@@ -289,7 +289,7 @@ static void count_range(ApiCall *call, size_t i, RegistryRange *range) {
         *range = (RegistryRange){ { RECORD_UNIT }, .prefix = prefix_of(call, i, ""), .limit = 1 };
 }
 
-/* The template, if there is one, is the first. */
+/* Sets `is_counted` if there are as many instances as states. A template would be the first record. */
 static int count_take(ApiCall *call, size_t i, const RegistryPage *page) {
         const Record *first = page->records;
         Sum *sum = sum_at(call, i);

@@ -100,9 +100,9 @@ static bool is_overruled(const WaitUnit *unit, const char **ret_why) {
         return true;
 }
 
-/* The generation that a state must have reached. If somebody has asked for the same in the
- * meantime, it is the generation of that request: a state between the two may answer a third one,
- * which asked for something else. */
+/* The generation that a state must have reached. If a later request asks for the same target, it is
+ * that request's generation: a state in between may answer a third request, which asked for something
+ * else. */
 static uint64_t awaited_generation(const WaitUnit *unit) {
         if (is_global(unit))
                 return unit->hint_generation;
@@ -121,7 +121,7 @@ static Expectation expectation_of(const WaitUnit *unit) {
 }
 
 /* Evaluates a unit that its last request has started. The state's `waits` concerns a later request, so
- * it is left out. */
+ * it is ignored. */
 static WaitOutcome judge_started(const WaitUnit *unit, const StateRecord *state,
                                  const char **ret_why) {
         const StateRecord record = { .active = state->active,
@@ -168,7 +168,7 @@ static WaitOutcome judge_state(const WaitUnit *unit, const StateRecord *state,
                                                   : WAIT_PENDING;
 }
 
-/* A placement for an earlier request may still name the machine that the unit is about to leave. */
+/* Ignores a placement for an earlier request: it may name the machine that the unit is leaving. */
 bool wait_misses_machine(const WaitUnit *unit) {
         return wait_is_for_arrival(unit->wait) && unit->exists && unit->record.healthy_ms > 0 &&
                wait_unit_machine(unit) && !wait_unit_state(unit) &&
@@ -190,7 +190,7 @@ static WaitOutcome judge_absence(const WaitUnit *unit, const char **ret_why) {
         }
         if (!unit->placement.machine && unit->kind != WAIT_KIND_PLAIN)
                 return WAIT_PENDING;
-        /* It has no machine, or is retained for a lost one. */
+        /* The unit has no machine, or stays assigned to a lost one; the placement says why. */
         if (unit->placement.why && unit->placement.generation >= unit->generation) {
                 *ret_why = unit->placement.why;
                 return WAIT_UNPLACED;
@@ -198,7 +198,7 @@ static WaitOutcome judge_absence(const WaitUnit *unit, const char **ret_why) {
         return WAIT_PENDING;
 }
 
-/* "loaded" and "launched" */
+/* Evaluates a unit whose target is "loaded" or "launched". */
 static WaitOutcome judge_arrival(const WaitUnit *unit, const char **ret_why) {
         const StateRecord *state = wait_unit_state(unit);
         WaitOutcome outcome = WAIT_PENDING;
@@ -237,7 +237,7 @@ static const StateRecord *find_stuck(const WaitUnit *unit) {
         return NULL;
 }
 
-/* "inactive" and "gone" */
+/* Evaluates a unit whose target is "inactive" or "gone". */
 static WaitOutcome judge_departure(const WaitUnit *unit, const char **ret_why) {
         const StateRecord *state = wait_unit_state(unit), *stuck = find_stuck(unit);
 
@@ -268,13 +268,13 @@ static WaitOutcome judge_departure(const WaitUnit *unit, const char **ret_why) {
  * A silent machine does not prove that a unit is healthy. If the unit's machine also times the
  * period, it marks the state as provisional, and the wait lasts until the machine reports again. */
 
-/* How long the unit's machine keeps the state provisional; 0 if that is not known. The move of an
- * operation has a period of its own, which the leader times. */
+/* How long the unit's machine keeps the state provisional; 0 if that is not known. A move by a drain or
+ * rebalancing has a period of its own, which the leader times. */
 static uint32_t machine_period_ms(const WaitUnit *unit) {
         return unit->placement.from && !unit->placement.former ? 0 : unit->record.healthy_ms;
 }
 
-/* Has the unit been up this long? If not, it is evaluated again when it has. */
+/* Has the unit been up for `ms`? If not, a timer evaluates it again when that time has passed. */
 static bool has_lasted(WaitUnit *unit, uint64_t ms) {
         const uint64_t now_us = loop_now_us(wait_loop(unit->wait));
 
@@ -336,7 +336,7 @@ WaitOutcome wait_judge(WaitUnit *unit, const char **ret_why) {
         outcome = wait_is_for_arrival(unit->wait) ? judge_arrival(unit, ret_why)
                                                   : judge_departure(unit, ret_why);
         outcome = time_health(unit, outcome, ret_why);
-        /* The next instance may need the machine that the old copy leaves. */
+        /* Wait until the old copy has stopped: the next instance may need its machine. */
         if (outcome == WAIT_REACHED && target == JOB_STATE_LAUNCHED && unit->placement.former) {
                 *ret_why = "runs, and waits for its old copy to stop";
                 return WAIT_HELD_UP;

@@ -36,8 +36,8 @@ void wait_reread_machine(WaitCall *wait, const char *id) {
         loop_defer(wait_loop(wait), &wait->evaluate);
 }
 
-/* A machine's states vanish with it, which the watches report. So this is needed only while it has
- * none, and is cheaper than a watch for each machine. */
+/* When a machine is lost, the watches report that its states vanish. So polling is needed only while
+ * the machine has no state, and is cheaper than a watch for each machine. */
 void wait_poll_machine(WaitCall *wait, const char *id) {
         const WaitMachine *machine = wait_machine(wait, id);
 

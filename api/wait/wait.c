@@ -55,7 +55,7 @@ static const char *unit_state_word(const WaitUnit *unit) {
         return job_state_to_string(state ? state->state : JOB_STATE_INACTIVE);
 }
 
-/* Returns NULL if no host name is known. `room` holds the text. */
+/* The machine's name for messages, stored in `room`. Returns NULL if no host name is known. */
 static const char *name_of(const WaitUnit *unit, const char *id, MachineName *room) {
         const WaitMachine *machine = wait_machine(unit->wait, id);
         const bool is_placed = id && streq_optional(unit->placement.machine, id);
@@ -72,7 +72,7 @@ static const char *name_of(const WaitUnit *unit, const char *id, MachineName *ro
         return room->text;
 }
 
-/* Sends a line about the unit on machine `id`; that and `why` may be NULL. */
+/* Sends a line about the unit on machine `id`. Both `id` and `why` may be NULL. */
 static void wait_report(WaitUnit *unit, const char *id, const char *outcome, const char *why) {
         WaitCall *wait = unit->wait;
         const WaitMachine *machine = wait_machine(wait, id);
@@ -129,7 +129,7 @@ static const char *why_full(const WaitCall *wait) {
 }
 
 /* The last known reason why the unit has not reached its target; borrowed, or NULL. The `why` of a
- * state that answers an earlier request is not one, unless the unit cannot be stopped. */
+ * state that answers an earlier request is ignored, unless the unit cannot be stopped. */
 static const char *unit_last_reason(const WaitUnit *unit) {
         const StateRecord *state = wait_unit_state(unit);
 
@@ -377,8 +377,8 @@ static bool may_be_narrow(const WaitCall *wait) {
                wait->call.api->n_spare + wait->n_units <= API_WAIT_SPARE_MAX;
 }
 
-/* If there are more machines than awaited units, a wide wait would mostly receive irrelevant
- * records. */
+/* If there are more machines than awaited units, watch each unit separately: a wide wait would mostly
+ * receive irrelevant records. */
 static int on_machines(ApiCall *call, const RegistryPage *page) {
         WaitCall *wait = container_of(call, WaitCall, call);
 
@@ -451,7 +451,7 @@ static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
 static int wait_on_request(ApiCall *call) {
         _cleanup_(wait_request_done) WaitRequest request = { 0 };
         WaitCall *wait = container_of(call, WaitCall, call);
-        const unsigned n_others = call->api->n_waits++; /* until wait_done() */
+        const unsigned n_others = call->api->n_waits++; /* wait_done() decrements it */
         Diag diag = { 0 };
         int r;
 

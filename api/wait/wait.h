@@ -24,7 +24,7 @@ enum { WAIT_HEARTBEAT_US = 15 * US_PER_S }; /* docs/api.md */
 typedef enum WaitOutcome {
         WAIT_PENDING,  /* nothing yet */
         WAIT_UNPLACED, /* not final: it is on no machine */
-        WAIT_HELD_UP,  /* not final: its machine waits for another one */
+        WAIT_HELD_UP,  /* not final: it waits for something, which the reason names */
         WAIT_UP,       /* not reported: it runs, and its healthy period decides */
         WAIT_REACHED,
         WAIT_FAILED,
@@ -37,7 +37,7 @@ typedef struct WaitState {
         StateRecord record; /* owned */
 } WaitState;
 
-/* A machine whose schedule has the unit. */
+/* The unit's assignment to one machine. */
 typedef struct WaitAssignment {
         char *machine; /* owned */
         uint64_t generation;
@@ -46,10 +46,10 @@ typedef struct WaitAssignment {
         bool shares_hostname;
 } WaitAssignment;
 
-/* The watches of one unit of a narrow wait. */
+/* The watches of one unit in a narrow wait, which watches each unit separately (watch.c). */
 typedef struct WaitNarrow {
-        RegistryFollow unit;    /* unit/ and placement/ */
-        RegistryFollow state;   /* on `machines` */
+        RegistryFollow unit;    /* follows the unit's records in unit/ and placement/ */
+        RegistryFollow state;   /* follows the unit's state on each of `machines` */
         StrList machines;       /* the machines that it is or was on */
         struct WaitUnit *owner; /* back pointer */
 } WaitNarrow;
@@ -67,7 +67,7 @@ typedef struct WaitUnit {
         UnitRecord record; /* owned; while it exists */
         bool has_generation;
         uint64_t generation;      /* of the awaited request */
-        uint64_t hint_generation; /* the same, on the machine in `hint` */
+        uint64_t hint_generation; /* generation of that request on the machine in `hint` */
         enum {
                 WAIT_KIND_UNKNOWN,
                 WAIT_KIND_READING,
@@ -79,13 +79,13 @@ typedef struct WaitUnit {
         size_t n_states;
         WaitAssignment *assignments; /* owned array; see narrow_start() */
         size_t n_assignments;
-        bool is_hint_present;   /* is the machine in `hint` there? */
+        bool is_hint_present;   /* the machine in `hint` is in the cluster */
         char *reported;         /* the reason last reported */
-        bool must_run;          /* it has failed if it ends */
+        bool must_run;          /* if the unit ends, even cleanly, it has failed */
         uint32_t healthy_ms;    /* how long it must stay up */
-        uint64_t up_since_us;   /* 0 = it is not up, or that is not timed */
-        uint64_t up_generation; /* of the state that is up */
-        /* That state was provisional, for a period of this length; or 0. */
+        uint64_t up_since_us;   /* since when it is up; 0 = not up, or not being timed */
+        uint64_t up_generation; /* generation of the state that reported it as up */
+        /* If that state was provisional: the healthy period that its machine times. Otherwise 0. */
         uint32_t machine_timed_ms;
         bool is_done;
         WaitNarrow *narrow; /* owned; NULL in a wide wait */
@@ -96,8 +96,8 @@ typedef struct WaitMachine {
         HashNode node;    /* key: its ID */
         ListNode unread;  /* linked until its record was read */
         char *address;    /* owned, or NULL */
-        char *hostname;   /* the same */
-        uint64_t read_us; /* when that was */
+        char *hostname;   /* owned, or NULL */
+        uint64_t read_us; /* when its record was last read */
         bool is_known;
         bool is_present;
 } WaitMachine;
@@ -116,10 +116,10 @@ struct WaitCall {
         List unread;      /* WaitMachine.unread */
         WaitUnit **kinds; /* owned: units whose file is being read; room for n_units */
         size_t n_kinds;
-        size_t n_spare; /* its share of Api.n_spare */
+        size_t n_spare; /* how much of API_WAIT_SPARE_MAX this wait uses */
         RegistryFollow wide;
         bool is_wide;
-        int error; /* negative errno that ends it: out of memory, or a client that does not read */
+        int error; /* negative errno that ends the wait: no memory, or the client does not read */
         bool has_started; /* the watches have started */
         /* Report where global units are scheduled, instead of waiting for them. */
         bool wants_machines;
@@ -137,7 +137,7 @@ static inline Loop *wait_loop(const WaitCall *wait) {
         return api_call_loop(&wait->call);
 }
 
-/* Does it wait for "loaded" or "launched"? Otherwise the units are to leave their machines. */
+/* Is the target "loaded" or "launched"? Otherwise the wait is for units to leave their machines. */
 static inline bool wait_is_for_arrival(const WaitCall *wait) {
         return wait->target != JOB_STATE_INACTIVE;
 }
@@ -159,10 +159,10 @@ void wait_abort(WaitCall *wait, int error);
 /* Read the machine's record, if it is not known yet. */
 void wait_want_machine(WaitCall *wait, const char *id);
 
-/* Read it again, if it was read: the machine may have joined or left. */
+/* Read the machine's record again, if it was read before: the machine may have joined or left. */
 void wait_reread_machine(WaitCall *wait, const char *id);
 
-/* Read it if the last read is old; otherwise evaluate the units again once it is. */
+/* Read the machine's record if the last read is old; else evaluate the units again once it is old. */
 void wait_poll_machine(WaitCall *wait, const char *id);
 
 /* What is known about a machine, or NULL. `id` may be NULL. */
@@ -188,7 +188,7 @@ bool wait_why_is_silence(const char *why);
  * the client asks about; or NULL. Borrowed. */
 const char *wait_unit_machine(const WaitUnit *unit);
 
-/* The unit's state on that machine, or NULL. */
+/* The unit's state on wait_unit_machine(), or NULL. */
 const StateRecord *wait_unit_state(const WaitUnit *unit);
 
 /* watch.c */

@@ -74,7 +74,7 @@ static int take_state(WaitUnit *unit, const Record *record) {
         StateRecord borrowed = record->state; /* zeroed if it is bad */
         WaitState *state;
 
-        /* Differing content does not hold up a request: the next one replaces it. */
+        /* Content that differs from a restored store does not delay a request, which replaces it. */
         if (borrowed.is_differing)
                 borrowed.waits = NULL;
 
@@ -220,7 +220,7 @@ static void on_unit_synced(RegistryFollow *follow) {
         unit_synced(container_of(follow, WaitNarrow, unit)->owner);
 }
 
-/* It may follow the assignments of all units; see narrow_start(). */
+/* Filters by name, because this watch may cover the assignments of all units (narrow_start()). */
 static bool unit_wants(RegistryFollow *follow, const char *name) {
         const WaitUnit *unit = container_of(follow, WaitNarrow, unit)->owner;
 
