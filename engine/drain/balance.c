@@ -12,17 +12,17 @@
 #include <assert.h>
 #include <sys/param.h>
 
-enum { HEIGHT_FULL = 1 << 16 /* of a machine's whole memory */ };
+enum { HEIGHT_FULL = 1 << 16 /* height of a stack that fills a machine's whole memory */ };
 
 /* A group that may gain by a move. */
 typedef struct Mover {
-        ClusterAssignment *assignment; /* of its first unit */
+        ClusterAssignment *assignment; /* the assignment of the group's first unit */
         const char *family;            /* name of its template if the aim is spread; else empty */
-        uint64_t size;                 /* what it adds to its stack */
+        uint64_t size; /* what the group adds to the height of its machine's stack */
         uint64_t height;
 } Mover;
 
-/* An assignment that is on trial elsewhere. */
+/* An assignment that the plan has moved in the view, and that is moved back to `from` at the end. */
 typedef struct Trial {
         ClusterAssignment *assignment;
         ClusterMachine *from;
@@ -59,7 +59,7 @@ static int compare_families(const Mover *a, const Mover *b) {
         return a->family == b->family ? 0 : strcmp(a->family, b->family);
 }
 
-/* Bottom first. The largest come to lie on top: they even out the most with one move. */
+/* Bottom of the stack first. The largest groups are on top: one move of them evens out the most. */
 static int compare_in_stack(const void *a, const void *b) {
         const Mover *x = a, *y = b;
         int c = compare_families(x, y);
@@ -90,7 +90,8 @@ static uint64_t size_for(Aim aim, const ClusterMachine *machine, size_t n_units,
         return aim == AIM_MEMORY ? asked_mib * HEIGHT_FULL / (machine->memory_mib + 1) : n_units;
 }
 
-/* For spread, each template is a stack. Otherwise, what does not move lies at the bottom. */
+/* Sets the movers' heights. For spread, each template has its own stack. Otherwise the machine has one
+ * stack, with the units that cannot move at the bottom. */
 static void stack_up(Mover *movers, size_t n, Aim aim, const ClusterMachine *machine) {
         uint64_t top = size_for(aim, machine, machine->n_wanted, machine->asked_mib);
 
@@ -110,7 +111,7 @@ static void add_movers(Planner *planner, const ClusterMachine *machine, Aim aim)
         Group group;
 
         FOREACH_IN_LIST (ClusterAssignment, assignment, &machine->assignments, machine_node) {
-                /* A unit on trial is not where its placement says. */
+                /* Skip a unit that this plan has already moved: its placement names another machine. */
                 if (!group_can_contain(assignment) ||
                     !streq_optional(assignment->unit->wanted->machine, machine->id))
                         continue;
@@ -127,7 +128,7 @@ static void add_movers(Planner *planner, const ClusterMachine *machine, Aim aim)
         planner->n_movers += n;
 }
 
-/* Trials */
+/* Trying moves on the view */
 
 static bool is_at_limit(const Planner *planner) {
         return planner->n_trials >= BALANCE_UNITS_MAX ||

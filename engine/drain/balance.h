@@ -7,17 +7,17 @@
 
 /* Limits of one call. */
 enum {
-        BALANCE_UNITS_MAX = 128,    /* no further move is planned at this number */
-        BALANCE_WORK_MAX = 1 << 20, /* assignments and machines examined */
+        BALANCE_UNITS_MAX = 128,    /* planning stops once this many units are to move */
+        BALANCE_WORK_MAX = 1 << 20, /* most assignments and machines to examine */
 };
 
 /* A plan. Zeroed, it is empty. */
 typedef struct Balance {
-        ProgressList planned; /* in the order in which they are to move */
-        ProgressList resting; /* those that would follow, were they not in their cooldown */
-        uint64_t rest_s;      /* until the last of those may move */
-        size_t n_examined;    /* groups found in the right place by calls that hit their limit */
-        bool is_complete;     /* no other move would help afterwards */
+        ProgressList planned; /* the units to move, in order */
+        ProgressList resting; /* units that would move too, but are in their cooldown */
+        uint64_t rest_s;      /* seconds until the last unit in `resting` may move */
+        size_t n_examined; /* groups to skip: an earlier call examined them, then hit its limit */
+        bool is_complete;  /* no other move would help afterwards */
 } Balance;
 
 /* Free the members and zero them. */
@@ -26,7 +26,7 @@ void balance_done(Balance *balance);
 /* May rebalancing move the group, now or after its cooldown? */
 bool balance_may_move(const Group *group);
 
-/* Plan moves, except of the units in `stuck`. The view must be planned and committed, and is as before
- * afterwards. `balance->planned` must be empty. If it stays so and the plan is not complete, call
+/* Plan moves, except of the units in `stuck`. The view must be planned and committed, and is left
+ * unchanged. `balance->planned` must be empty. If it is still empty and `is_complete` is false, call
  * again. Returns 0 or -ENOMEM. */
 int balance_plan(Balance *balance, Cluster *cluster, const ProgressList *stuck);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A group's moves end together: until then, each of its units may return to a drained machine. A
- * return is not taken back. If the group no longer fits where it came from, it stays as it is
- * until somebody repairs the successor. */
+/* A group's moves end together: until then, each of its units may return to a drained machine. Such a
+ * move back is never undone. If the group no longer fits where it came from, it stays as it is until
+ * somebody repairs the new copy. */
 
 #include "engine/drain/moves.h"
 
@@ -48,7 +48,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (!record->is_deleted && !record->is_bad) {
                 StateRecord state = record->state;
 
-                /* The old copy counts as long as it runs, whatever became of its last request. */
+                /* Judge the old copy by whether it runs, not by the outcome of its last request. */
                 copy->is_stuck = state.is_stuck;
                 if (is_old && !state.is_stuck)
                         state.why = state.waits = NULL;
@@ -174,7 +174,7 @@ static void update_timers(Move *move, const ClusterUnit *unit) {
                 timer_set_in(loop, &move->deadline, MOVE_TIMEOUT_US);
         move->is_alone = is_alone;
 
-        /* A state that is missing does not end the period: its machine may be lost. */
+        /* A missing state does not end the healthy period: the new machine may be lost. */
         if (!move->to.has_state || !assignment)
                 return;
         /* A machine that says what it waits for is not silent. */
@@ -195,24 +195,25 @@ static bool is_past_deadline(const Move *move) {
         return move->is_alone && !timer_is_set(&move->deadline);
 }
 
-/* Is the move to be taken back if it fails? */
+/* Should the unit return to its old machine if the move fails? */
 static bool may_return(const Move *move) {
         return !move->is_return && !move->is_update;
 }
 
-/* Does the successor take the place of a copy that ran, and was meant to keep running? */
+/* Does the new copy replace a copy that ran, and was meant to keep running? */
 static bool must_run(const Move *move, const ClusterUnit *unit) {
         return move->from.was_up && may_return(move) && fit_is_placeable(unit) &&
                unit->record.desired == JOB_STATE_LAUNCHED && !unit->file->runs_once;
 }
 
-/* Why the successor is no replacement, or NULL. */
+/* Why the new copy cannot replace the old one, or NULL. */
 static const char *why_failed(const Move *move, const ClusterUnit *unit) {
         const MoveCopy *to = &move->to;
 
         if (is_answered(move, unit) && to->health == HEALTH_FAILED)
                 return to->why;
-        /* The old agent may have missed that the period has passed, and would wait for ever. */
+        /* Fail even after the healthy period if the old copy is still up: its agent may have missed the
+         * end of the period, and would wait for ever. */
         if (is_answered(move, unit) && to->running == HEALTH_FAILED && must_run(move, unit) &&
             (move->period != PERIOD_PASSED || health_is_up(move->from.health)))
                 return to->why_down;
@@ -221,7 +222,7 @@ static const char *why_failed(const Move *move, const ClusterUnit *unit) {
         return !to->machine->has_record && is_past_deadline(move) ? "that machine is lost" : NULL;
 }
 
-/* Is the successor's outcome still open? */
+/* Is it still unknown whether the new copy will work? */
 static bool is_unsettled(const Move *move, const ClusterUnit *unit) {
         const Health health = move->to.health;
 

@@ -3,31 +3,30 @@
 
 /* Supervises the moves of drains and rebalancing (PlacementRecord.from). The agents do the work: the
  * new one starts the unit and confirms that it stays up, then the old one stops it. The leader watches
- * the unit's two states, and ends the move, or takes the unit back if its successor fails. A new leader
- * finds the moves in the placements.
- */
+ * the unit's two states, and ends the move, or moves the unit back if the new copy (the successor)
+ * fails. A new leader finds the moves in the placements. */
 
 #include "engine/view/cluster.h"
 #include "lib/model/health.h"
 #include "lib/registry/follow.h"
 
 enum {
-        MOVES_MAX = 256, /* no further move begins at this number */
+        MOVES_MAX = 256, /* most moves in progress at once */
         MOVE_WHY_BYTES = 512,
-        /* How long a move waits for a successor to come up once the old copy is gone, or for
-         * its machine to come back: longer than systemd's default TimeoutStartSec=. The healthy period
-         * is not part of it. */
+        /* How long a move waits for the new copy to come up once the old copy is gone, or for the new
+         * machine to come back: longer than systemd's default TimeoutStartSec=. The healthy period is
+         * not part of it. */
         MOVE_TIMEOUT_US = 120 * US_PER_S,
 };
 
 typedef struct Moves Moves;
 
-/* How far a move is. That of a group is the last, in this order, that one of its units has. */
+/* How far a move has come. The stage of a group is the highest value among its units. */
 typedef enum MoveStage {
         MOVE_OVER,
         MOVE_OPEN,
         MOVE_UNSTOPPABLE, /* the old copy cannot be stopped */
-        MOVE_FAILED,      /* the successor has failed, where the old copy did not */
+        MOVE_FAILED,      /* the new copy has failed, while the old copy had not */
 } MoveStage;
 
 /* The unit on one of the two machines. */
@@ -35,19 +34,19 @@ typedef struct MoveCopy {
         const ClusterMachine *machine; /* borrowed */
         bool has_state;
         bool is_stuck;   /* it cannot be stopped */
-        Health health;   /* with EXPECT_START */
-        Health running;  /* with EXPECT_RUNNING */
+        Health health;   /* as health_judge() finds it with EXPECT_START */
+        Health running;  /* as health_judge() finds it with EXPECT_RUNNING */
         bool is_held_up; /* its machine waits for something, such as its check */
-        bool was_up;     /* at any time since it is watched */
+        bool was_up;     /* it has been up at some time since the watch began */
         uint64_t generation;
         char why[MOVE_WHY_BYTES];      /* why it fails or waits; may be empty */
         char why_down[MOVE_WHY_BYTES]; /* why `running` is HEALTH_FAILED */
 } MoveCopy;
 
-/* How far the successor's healthy period is. */
+/* How far the healthy period of the new copy has come. */
 typedef enum MovePeriod {
         PERIOD_AHEAD,
-        PERIOD_RUNNING, /* until Move.confirmation expires; then its machine is silent */
+        PERIOD_RUNNING, /* if Move.confirmation expires first, the new machine is silent */
         PERIOD_PASSED,
 } MovePeriod;
 
@@ -58,11 +57,11 @@ typedef struct Move {
         RegistryFollow follow;
         LoopTimer deadline;
         bool is_alone; /* the old copy or the new machine is gone, and `deadline` was set */
-        LoopTimer confirmation; /* by when the successor must no longer be provisional */
+        LoopTimer confirmation; /* by when the new copy must no longer be provisional */
         MovePeriod period;
         MoveCopy from, to;
-        MoveStage stage;          /* of its group, as of moves_turn() */
-        char why[MOVE_WHY_BYTES]; /* for that stage; may be empty */
+        MoveStage stage;          /* the stage of the unit's group, as of moves_turn() */
+        char why[MOVE_WHY_BYTES]; /* the reason for `stage`; may be empty */
         bool is_return;
         bool is_update; /* see engine/schedule/start-first.h */
         bool is_exclusive;
@@ -73,8 +72,8 @@ typedef struct Move {
 struct Moves {
         Registry *registry; /* borrowed */
         Cluster *cluster;   /* borrowed */
-        /* A move that was no return is over (MOVE_OVER), or is being taken back (MOVE_FAILED). Returns
-         * 0 or -ENOMEM. */
+        /* Called when a move has ended (MOVE_OVER) or is being undone (MOVE_FAILED), but not for the
+         * move back itself. Returns 0 or -ENOMEM. */
         int (*ended)(Moves *moves, const Move *move);
         List all;
         size_t n_moves;
@@ -84,8 +83,8 @@ struct Moves {
 /* Watch the moves that the view has, and no others. Returns 0 or a negative errno. */
 int moves_watch(Moves *moves);
 
-/* The same; also ends moves, or takes them back, in the view. */
+/* Like moves_watch(), but also ends or undoes moves in the view. */
 int moves_turn(Moves *moves);
 
-/* Watch none. Call it before the view is dropped. */
+/* Stop watching all moves. Call it before the view is dropped. */
 void moves_stop(Moves *moves);

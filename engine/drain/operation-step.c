@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A drain keeps no plan: each time it goes through what is still on its machine. Rebalancing makes a
- * plan, checks each move again when its turn has come, and makes the next plan when all are over. It is
- * finished when a plan is empty. */
+/* A drain keeps no plan: each time it goes through the units that are still on its machine. Rebalancing
+ * makes a plan, checks each move again just before it begins, and makes the next plan when all moves
+ * have ended. It is finished when a plan is empty. */
 
 #include "engine/drain/operation-step.h"
 
@@ -10,8 +10,8 @@
 
 enum {
         MOVED_LISTED = 2 * OPERATION_PARALLEL_MAX,
-        /* Machines that one drain tries for a unit. Each try may interrupt it, and a unit that is
-         * itself at fault fails everywhere. */
+        /* Most machines that a drain tries for one unit. Each try may interrupt the unit, and a unit
+         * that is itself at fault fails everywhere. */
         DRAIN_TRIES_MAX = 3,
 };
 
@@ -57,7 +57,7 @@ static ProgressUnit entry_of(const Move *move, ProgressState state) {
 }
 
 int operation_note(Operation *operation, const Move *move) {
-        /* It was on its way here when the drain was requested. */
+        /* Ignore a move to the drained machine: it began before the drain was requested. */
         if (streq(move->to.machine->id, operation->machine))
                 return 0;
         if (move->stage != MOVE_OVER)
@@ -73,7 +73,7 @@ static int list_moves(Advance *advance, const Moves *moves) {
         int r = 0;
 
         FOREACH_IN_LIST (const Move, move, &moves->all, node) {
-                /* In the whole cluster: two of them may be members of one quorum. */
+                /* One Exclusive unit moves at a time in the cluster: two may form one quorum. */
                 advance->moves_exclusive |= move->is_exclusive && move->stage == MOVE_OPEN;
                 if (r < 0 || !operation_owns(advance->operation, move))
                         continue;
@@ -141,7 +141,7 @@ static int list_stuck(Advance *advance, const Group *group) {
         return r;
 }
 
-/* Lists the machines from which this operation has taken the group back. */
+/* Lists the machines to which this operation has tried, and failed, to move the group. */
 static int list_tried(const Operation *operation, const Group *group, StrList *tried) {
         int r = 0;
 
@@ -196,7 +196,7 @@ static uint64_t asked_mib(const ClusterUnit *unit) {
         return unit->requirements ? unit->requirements->memory_hint_mib : 0;
 }
 
-/* The largest first, while there is the most room. */
+/* Sorts the largest units first, so that they move while other machines have the most room. */
 static int compare_by_size(const void *a, const void *b) {
         const ClusterUnit *x = *(ClusterUnit *const *)a, *y = *(ClusterUnit *const *)b;
 
@@ -269,7 +269,7 @@ static int rebalance(Advance *advance) {
         return r;
 }
 
-/* Adds the other lists to that of the units that could not be moved. */
+/* Completes the progress: so far, it lists only the units that could not be moved. */
 static int complete_progress(Advance *advance) {
         static const ProgressList none;
         Operation *operation = advance->operation;

@@ -9,8 +9,8 @@
 
 /* Whether an operation is being worked on. */
 typedef enum OperationPhase {
-        OPERATION_RUNNING,     /* a drain always is */
-        OPERATION_AWAITS_CALM, /* only OPERATION_AUTO */
+        OPERATION_RUNNING,     /* a drain is always in this phase */
+        OPERATION_AWAITS_CALM, /* only OPERATION_AUTO: waits until the cluster stops changing */
         OPERATION_FINISHED,
 } OperationPhase;
 
@@ -21,18 +21,18 @@ typedef struct Operation {
         const char *machine; /* borrowed: ID, or OPERATION_CLUSTER */
         uint64_t n_parallel;
         Balance balance;
-        ProgressList moved; /* the latest */
+        ProgressList moved; /* the latest moves that have succeeded */
         ProgressList stuck; /* moves that were taken back, and are not tried again */
         ProgressRecord progress;
 } Operation;
 
-/* Forget what was done, and free it. */
+/* Free the operation's plan and lists, and reset its progress. */
 void operation_forget(Operation *operation);
 
 /* Does the move belong to this operation? */
 bool operation_owns(const Operation *operation, const Move *move);
 
-/* Note how such a move has ended. Returns 0 or -ENOMEM. */
+/* Note how a move that belongs to the operation has ended. Returns 0 or -ENOMEM. */
 int operation_note(Operation *operation, const Move *move);
 
 /* Begin the moves that are due, and update `progress`. Rebalancing needs a view that is planned and

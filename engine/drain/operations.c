@@ -8,8 +8,7 @@
  *   AWAITS_CALM --OPERATIONS_CALM_US without a change--> RUNNING --the plan is empty--> FINISHED
  *        ^--------a machine joins or is undrained; the cooldown of units ends-----------'
  *
- * A new leader does not know what the last one had left to do, so it begins by awaiting calm.
- */
+ * A new leader does not know what the last one had left to do, so it begins in AWAITS_CALM. */
 
 #include "engine/drain/operations.h"
 
@@ -20,13 +19,13 @@
 enum {
         TURN_WORK_MAX = 1 << 19,
         PAUSE_US = 50 * US_PER_MS,
-        WORK_PER_US = 2, /* of pause: some five times as long as they take */
+        WORK_PER_US = 2, /* makes a pause about five times as long as the work took */
 };
 
 typedef struct OperationsEntry {
         ListNode node; /* Operations.all or Operations.unlisted */
         Operation operation;
-        char digest[UNIT_HASH_BYTES]; /* of the progress that is written, or is to be */
+        char digest[UNIT_HASH_BYTES]; /* hash of the progress last written, or waiting to be */
         bool is_due;
         bool is_unwritten;
         char machine[];
@@ -55,7 +54,7 @@ static void await_calm(Operations *operations) {
         timer_set_in(operations_loop(operations), &operations->calm, OPERATIONS_CALM_US);
 }
 
-/* Records that are only listed again have revisions that were seen before. */
+/* Restarts the wait for calm, unless the record is only listed again and so has an old revision. */
 static void note_change(Operations *operations, const Record *record) {
         if (record->key.kind == RECORD_MACHINE && !record->is_deleted &&
             record->create_revision > operations->newest_join) {
@@ -80,7 +79,7 @@ static void on_calm(LoopTimer *timer) {
         }
 }
 
-/* Does an operator wait for something? */
+/* Is a drain or a rebalancing that an operator requested still running? */
 static bool others_are_running(const Operations *operations) {
         FOREACH_IN_LIST (Entry, entry, &operations->all, node)
                 if ((entry->operation.verb == OPERATION_DRAIN ||
@@ -218,7 +217,7 @@ static int advance(Operations *operations, Entry *entry, Candidates *candidates)
         return r < 0 ? r : note_progress(entry);
 }
 
-/* Ends when the view has changed: the next operation needs it planned and committed. */
+/* Stops once an operation has changed the view: the next one needs it planned and committed. */
 static int advance_due(Operations *operations) {
         Cluster *cluster = operations->moves.cluster;
         const uint64_t n_work_before = cluster->n_work;
@@ -314,7 +313,7 @@ void operations_init(Operations *operations, Registry *registry, Cluster *cluste
 
 void operations_reset(Operations *operations) {
         moves_stop(&operations->moves);
-        /* Such progress may report moves that were not committed. */
+        /* Drop unwritten progress: it may report moves that were not committed. */
         for (Entry *entry; (entry = first_unwritten(operations));) {
                 entry->is_unwritten = false;
                 entry->digest[0] = '\0';

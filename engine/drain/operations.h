@@ -14,21 +14,21 @@ enum { OPERATIONS_CALM_US = 30 * US_PER_S };
 /* Embed it. The members are private. */
 typedef struct Operations {
         Moves moves;   /* its `has_changes` is set for any change since the last turn */
-        List all;      /* the one whose turn is next comes first */
-        List unlisted; /* while the view is read again: those that have not been seen yet */
+        List all;      /* all operations; the next one to advance comes first */
+        List unlisted; /* while the view is read again: operations not yet listed again */
         struct OperationsEntry *automatic; /* OPERATION_AUTO, or NULL */
-        struct OperationsEntry *written;   /* whose progress is being committed, or NULL */
-        LoopTimer pause;                   /* between two turns */
+        struct OperationsEntry *written;   /* the one whose progress is being committed, or NULL */
+        LoopTimer pause;                   /* delay between two calls that advance operations */
         LoopTimer calm;                    /* until automatic rebalancing may begin */
-        int64_t newest_change;             /* revision */
-        int64_t newest_join;               /* creation revision of a machine's record */
+        int64_t newest_change; /* revision of the last change to a machine, unit or operation */
+        int64_t newest_join;   /* highest creation revision of any machine's record */
 } Operations;
 
 /* Both arguments are borrowed. */
 void operations_init(Operations *operations, Registry *registry, Cluster *cluster);
 
-/* The view is about to be dropped and read again; it is complete again; this machine no longer
- * leads. */
+/* Call these, respectively, before the view is dropped and read again, when it is complete again, and
+ * when this machine no longer leads. */
 void operations_reset(Operations *operations);
 void operations_synced(Operations *operations);
 void operations_end(Operations *operations);

@@ -23,8 +23,8 @@ enum {
         PAUSE_NAMES_MAX = 8,              /* machines that one log line names */
         PAUSE_RETRY_US = US_PER_S,        /* delay before deciding again when out of memory */
         PAUSE_EVICTS_PER_WRITE_MAX = 100, /* evict/ records removed by one transaction */
-        /* engine/brake is written again a second later at the earliest for each so many machines in it:
-         * else thousands that return one by one would fill the store's history with it. */
+        /* For every this many machines in engine/brake, its next write waits one second. Otherwise
+         * thousands of machines that return one by one would fill the store's history with copies. */
         PAUSE_MACHINES_PER_S = 500,
 };
 
@@ -43,7 +43,7 @@ static uint64_t slack_us(const EvictionPause *pause) {
         return PAUSE_SLACK_US + registry_polling_us(pause->term->registry);
 }
 
-/* How long machines may take to return that have lost their leases together. */
+/* How long machines may take to return after they have lost their leases together. */
 static uint64_t rejoin_us(const EvictionPause *pause) {
         return MISSING_RETURN_US + store_rest_max_us(registry_store(pause->term->registry));
 }
@@ -108,8 +108,8 @@ static void on_probe(LeaseProbe *probe) {
         pause->is_dirty = true;
 }
 
-/* Probes the leases of machines that vanished, to recognise a record that was deleted by hand,
- * and those of others. */
+/* Probes the leases of vanished machines, to recognise a record that was deleted by hand, and the
+ * leases of present machines, to see whether more are about to vanish. */
 static void pause_probe(EvictionPause *pause) {
         MissingSet *missing_set = &pause->missing_set;
         bool is_due = false;
@@ -167,7 +167,7 @@ static int on_machine(EvictionPause *pause, const Record *record) {
 
         if (!record->is_deleted && record->is_bad && record->lease == 0)
                 return 0;
-        /* It leaves on purpose, and its units have been handed over. */
+        /* The machine leaves on purpose, and its units have been handed over. */
         if (!record->is_deleted && !record->is_bad && record->machine.is_leaving) {
                 missing_left(&pause->missing_set, id);
                 return 0;
@@ -238,7 +238,7 @@ static bool has_evictable(const ClusterMachine *machine) {
         FOREACH_IN_LIST (ClusterAssignment, assignment, &machine->assignments, machine_node) {
                 const ClusterUnit *unit = assignment->unit;
 
-                /* A unit with a reason has been planned since the machine was lost, and fits
+                /* A unit whose placement has a `why` was planned after the machine was lost, and fits
                  * nowhere else. */
                 if (unit->is_known && !unit->is_bad && unit->requirements &&
                     !unit->requirements->global && unit->record.desired != JOB_STATE_INACTIVE &&
@@ -430,7 +430,7 @@ static void pause_put(const EvictionPause *pause, RegistryWrite *write) {
                         };
                 qsort(machines, record.n_machines, sizeof(Machine), compare_machines);
         }
-        (void)pause_record_shorten(&record); /* if memory is out, so it is for the write */
+        (void)pause_record_shorten(&record); /* without memory, the write fails as well */
         registry_write_put(write, &(Record){ { RECORD_PAUSE }, .pause = record });
 }
 

@@ -26,7 +26,7 @@ enum {
         /* How long a new leader waits for machines that it finds missing: enough for those to
          * return whose leases ended only because nobody could renew them. */
         PAUSE_ELECTION_US = 2 * US_PER_S,
-        /* How much longer than the store says a lease may live, rounding included. */
+        /* How much longer a lease may live than the store says, rounding included. */
         PAUSE_SLACK_US = 2 * US_PER_S,
 };
 
@@ -40,13 +40,13 @@ typedef struct EvictionPause {
         StrList given_up;  /* machines with an evict/ record */
         LoopTimer timer;   /* when to decide again */
         StoreListener connection;
-        uint64_t fresh_until_us;  /* until then, others may be returning from an outage */
+        uint64_t fresh_until_us;  /* until then, machines may be reconnecting after an outage */
         uint64_t awaited_us;      /* after a restore, missing machines have until then; else 0 */
         char *predecessor;        /* owned: the previous leader, or NULL */
         uint64_t written_version; /* MissingSet.version at which engine/brake was last written */
-        LoopTimer write_delay;    /* set while it may not be written again */
+        LoopTimer write_delay;    /* set while engine/brake may not be written again */
         int64_t lease;            /* this machine's; 0 = none */
-        bool had_lease;           /* ever */
+        bool had_lease;           /* this machine has had a lease at some time */
         bool was_away;            /* the store is unreachable */
         bool is_synced;           /* the list of machines has been complete since leading began */
         bool is_recorded;         /* engine/brake exists */

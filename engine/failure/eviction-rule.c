@@ -21,7 +21,6 @@ static int compare_times(const void *a, const void *b) {
         return (*x > *y) - (*x < *y);
 }
 
-/* The most machines that vanished within one window. */
 static size_t most_at_once(const EvictCase *c) {
         size_t most = 0, first = 0;
 

@@ -1,22 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Decides, as pure functions, whether lost machines have failed themselves, or something that they
- * share has (docs/design-notes.md). Times are env_now_us().
- */
+/* Pure functions that decide whether lost machines have failed individually, or because something that
+ * they share has failed (docs/design-notes.md). Times are env_now_us(). */
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 enum {
-        EVICT_PERCENT_LEAST = 2, /* the least that a percentage yields, in machines */
+        EVICT_PERCENT_LEAST = 2, /* a percentage yields at least this many machines */
 };
 
 /* How many machines may vanish at once (eviction_limit). */
 typedef struct EvictRule {
-        unsigned percent; /* of the machines, 1 to 100; 0 = a count */
-        unsigned count;   /* while `percent` is 0 */
+        unsigned percent; /* of all machines, 1 to 100; 0 = use `count` */
+        unsigned count;   /* number of machines; used if `percent` is 0 */
 } EvictRule;
 
 /* What the decision depends on. */
@@ -26,7 +25,7 @@ typedef struct EvictCase {
         uint64_t *vanished; /* when each missing machine vanished, one entry each;
                                evict_retains() sorts them */
         size_t n_vanished;  /* missing machines */
-        size_t n_waiting;   /* of these, those that no operator has given up */
+        size_t n_waiting;   /* missing machines that no operator has given up */
         size_t n_present;   /* present machines */
         bool is_retaining;  /* the previous decision */
 } EvictCase;
@@ -41,6 +40,6 @@ size_t evict_limit(EvictRule rule, size_t n_machines);
  * limit is computed from all machines, present and missing. */
 bool evict_retains(EvictCase *c);
 
-/* Has a machine that vanished at `vanished_us`, and is not retained, been missing for too long to
- * count? */
+/* Has a machine that vanished at `vanished_us`, and is not retained, been missing for so long that it
+ * no longer counts towards the limit? */
 bool evict_forgets(uint64_t vanished_us, uint64_t now_us, uint64_t window_us);

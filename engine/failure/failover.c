@@ -62,7 +62,7 @@ void gone_machines_scan(MissingSet *missing_set, Cluster *cluster, uint64_t now_
                     now_us - missing_absent_since_us(missing_set, machine->id, now_us) >=
                             GONE_AFTER_US)
                         unwant_globals(cluster, machine);
-        /* By then no lock waits for them either. */
+        /* Forget a gone machine only after the wait for its locks must have ended, too. */
         missing_drop_gone(missing_set, GONE_AFTER_US + (uint64_t)EXCLUSIVE_STOP_MAX_S * US_PER_S,
                           now_us);
 }

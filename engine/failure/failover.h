@@ -22,12 +22,12 @@
 
 /* Embed it, and zero it. Clear the timer before it is freed. */
 typedef struct Failover {
-        LoopTimer timer; /* the next delay is over */
+        LoopTimer timer; /* expires when the next lost machine's delay ends */
         bool is_due;     /* set it when a machine is lost, or the view is new */
 } Failover;
 
-/* The delay while a stored update is active. Its owner may have been lost with the machine, so this
- * leaves time for a takeover. */
+/* How long a lost machine's units that are being updated wait, if a stored update is active. Its owner
+ * may have been lost with the machine, so this leaves the leader time to take it over. */
 enum { FAILOVER_TAKEOVER_WAIT_US = 30 * US_PER_S };
 
 /* Bring ClusterMachine.is_just_lost up to date, if that is due. `has_updates` says whether a stored

@@ -98,7 +98,7 @@ bool probe_is_pending(const LeaseProbe *probe) {
 
 /* Scans */
 
-/* 0 if the machine has been forgotten meanwhile. */
+/* The lease of the scan's machine `i`; 0 if the machine has been forgotten meanwhile. */
 static int64_t lease_of(const LeaseScan *scan, size_t i) {
         const KnownMachine *machine = missing_find(scan->missing_set, scan->machines.items[i]);
 
@@ -142,8 +142,8 @@ static void on_expiry(LoopTimer *timer) {
 
 void scan_on_loss(LeaseScan *scan) {
         const Cluster *cluster = scan->cluster;
-        /* An overdue lease has less than half of its time left; the window is twice that time. One
-         * machine with a very long TTL must not keep units off the others for hours. */
+        /* An overdue lease has less than half of its TTL left; `window_us` is twice the longest TTL.
+         * One machine with a very long TTL must not keep units off the others for hours. */
         const uint64_t most_us = scan->missing_set->own_ttl_us +
                                  (uint64_t)CLUSTER_TTL_MAX_S * US_PER_S;
         const uint64_t marked_us = MIN(scan->missing_set->window_us / 2, most_us) / 2;

@@ -36,15 +36,15 @@ struct LeaseProbe {
         size_t n_pending;
         size_t n_others;       /* leases of machines that have not vanished */
         size_t n_silent;       /* of these, those that are overdue or could not be read */
-        int64_t silent_left_s; /* the longest time that one of these has left */
+        int64_t silent_left_s; /* the longest time that one of the silent leases has left */
         bool is_dropped;       /* the result is no longer wanted */
 };
 
 /* Begin a probe, with no leases yet. Returns 0, -EBUSY while another is in flight, or -ENOMEM. */
 int probe_begin(LeaseProbe *probe, const Term *term, ProbeFn fn);
 
-/* Add a lease, if there is room and the lease is known (not 0). Those of missing machines come
- * first, and get half of the room at most: only the others show whether more are about to vanish. */
+/* Add a lease, if there is room and the lease is known (not 0). Add those of missing machines first;
+ * they get at most half of the room, since only the others show whether more are about to vanish. */
 void probe_add(LeaseProbe *probe, int64_t lease, bool is_missing);
 
 /* Send the requests. `fn` runs once, in a later turn. Returns 0, or a negative errno, in which case the
@@ -77,9 +77,9 @@ typedef struct LeaseScan {
 
         LeaseProbe probe;        /* the probe in flight */
         LoopDeferred next_probe; /* a probe cannot begin in its own callback */
-        LoopTimer expiry;        /* of the marks; no other scan begins before */
-        StrList machines;        /* IDs */
-        size_t n_done;           /* of these; the probe in flight is about the next ones */
+        LoopTimer expiry;        /* ends the `is_overdue` marks; no other scan begins before */
+        StrList machines;        /* IDs of the machines to probe */
+        size_t n_done; /* how many of them were probed; the probe in flight has the next */
 } LeaseScan;
 
 /* A machine has vanished, and the missing set knows it. Begins a scan if one is worthwhile. If that

@@ -27,11 +27,10 @@
 
 enum { LOCKS_RETRY_US = US_PER_S };
 
-/* One lock. */
 struct Lock {
         HashNode node;          /* Locks.by_unit */
         ListNode due_node;      /* Locks.due */
-        LockRecord record;      /* of `revision` */
+        LockRecord record;      /* the lock's record as of `revision` */
         int64_t revision;       /* revision of its last change */
         uint64_t seen_us;       /* when this leader first saw that revision */
         uint64_t not_before_us; /* earliest time of the next attempt */
@@ -112,7 +111,7 @@ static int apply_lock(Locks *locks, const Record *record) {
         }
         lock_record_done(&lock->record);
         lock->record = (LockRecord){ .machine = machine, .stop_s = record->lock.stop_s };
-        /* Out of memory, the log has the ID instead. */
+        /* If this copy fails, the log shows the machine's ID instead of its name. */
         lock->record.name = record->lock.name ? strdup(record->lock.name) : NULL;
         lock->revision = record->mod_revision;
         lock->is_listed = true;

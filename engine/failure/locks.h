@@ -17,7 +17,7 @@ typedef struct Locks {
         MissingSet *missing_set; /* borrowed: knows since when the others are absent */
         HashMap by_unit;         /* Lock.node */
         List due;                /* Lock.due_node: locks to remove */
-        LoopTimer timer;         /* when the next is due */
+        LoopTimer timer;         /* expires when the next lock may be removed */
         RegistryWrite write;     /* the removal in flight */
         Lock *removing;          /* the lock being removed; NULL once it is gone from the store */
         uint64_t n_removed;      /* removed so far */

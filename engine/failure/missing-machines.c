@@ -237,7 +237,7 @@ void missing_set_given_up(MissingSet *missing_set, const StrList *ids) {
         }
 }
 
-/* Does the machine keep its units for now, whatever happens to others? */
+/* Does this missing machine keep its units for now, whatever happens to other machines? */
 static bool machine_has_time(const KnownMachine *machine, uint64_t now_us) {
         return machine->awaits_probe || machine->retain_until_us > now_us;
 }

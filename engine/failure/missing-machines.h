@@ -34,16 +34,16 @@ typedef struct KnownMachine {
         ListNode missing_node; /* MissingSet.missing, while it is missing */
         char *address;         /* owned: as last known, or NULL */
         MetadataEntry name;    /* its host name as a fact; the value is owned, or NULL */
-        Metadata metadata;     /* the configured one, as last known */
+        Metadata metadata;     /* the machine's configured metadata, as last known */
         int64_t lease;         /* the lease of its record; 0 = unknown */
         uint32_t ttl_s;        /* of that lease; 0 = unknown */
         uint64_t vanished_us;
-        uint64_t probe_us;        /* a lease probe that began earlier does not count for it */
+        uint64_t probe_us;        /* only a lease probe that begins from then on applies to it */
         uint64_t missing_since_s; /* seconds since the epoch, for people */
         uint64_t retain_until_us; /* it has until then to come back; 0 = no extra time */
-        bool has_auto_ttl;        /* it follows the cluster's TTL */
+        bool has_auto_ttl;        /* its TTL follows the cluster's TTL */
         bool awaits_probe;        /* a lease probe is still due because it vanished */
-        bool is_given_up;         /* by an operator */
+        bool is_given_up;         /* an operator has given it up (fleetctl evict) */
         bool is_retained;         /* it keeps its units, as missing_evaluate() decided */
         bool is_listed;           /* scratch: the current list contains it */
         char id[];
@@ -52,7 +52,7 @@ typedef struct KnownMachine {
 /* The set. */
 typedef struct MissingSet {
         HashMap machines; /* present and missing ones */
-        HashMap gone;     /* of these only `id` and `vanished_us` are set */
+        HashMap gone;     /* machines that no longer count; only `id` and `vanished_us` are set */
         List missing;     /* KnownMachine.missing_node */
         size_t n_missing;
         size_t n_present;
@@ -66,7 +66,7 @@ typedef struct MissingSet {
         uint64_t version;      /* grows whenever the content of engine/brake may have changed */
         uint64_t since_s;      /* when is_retaining was set, in seconds since the epoch */
         bool is_retaining;     /* the eviction pause retains all missing machines */
-        bool has_lost_longest; /* a machine with one of the longest TTLs has gone, or changed it */
+        bool has_lost_longest; /* a machine with one of the longest TTLs left or changed its TTL */
 } MissingSet;
 
 /* An empty set. `seed` is for its hash map. */
@@ -117,7 +117,7 @@ void missing_probe_again(MissingSet *missing_set, uint64_t now_us);
 /* Stop waiting for lease probes: none can be made. */
 void missing_skip_probes(MissingSet *missing_set);
 
-/* Say which machines an operator has given up; all others are not. */
+/* Mark the machines in `ids` as given up by an operator, and unmark all others. */
 void missing_set_given_up(MissingSet *missing_set, const StrList *ids);
 
 /* Decide: sets is_retaining, and is_retained of every missing machine. When retaining ends, they get
@@ -131,8 +131,8 @@ void missing_forget(MissingSet *missing_set, uint64_t now_us);
 /* When to decide again even if nothing happens; 0 = never. */
 uint64_t missing_next_us(const MissingSet *missing_set, uint64_t now_us);
 
-/* Since when this leader has seen no record of a machine that has none now. Of a machine that it never
- * saw, or that left on purpose, it counts from the first call on; from a later one if out of memory. */
+/* Since when a machine that has no record has been absent. For a machine that this leader never saw, or
+ * that left on purpose, this is the time of the first call (of a later one, if memory ran out). */
 uint64_t missing_absent_since_us(MissingSet *missing_set, const char *id, uint64_t now_us);
 
 /* Drop the machines that have been gone for `for_us` or longer. */
@@ -145,14 +145,14 @@ void missing_drop_gone(MissingSet *missing_set, uint64_t for_us, uint64_t now_us
 
 enum { TTL_SHRINK_US = 600 * US_PER_S /* how long the cluster must have been small */ };
 
-/* Embed it, and set it again when leading begins. */
+/* State of that choice. Embed it, and reset it whenever leading begins. */
 typedef struct TtlChoice {
         size_t n_small;     /* for cluster_ttl_decide() */
         uint64_t shrink_us; /* when the TTL may shrink; 0 = the cluster is too large for that */
         uint32_t logged_s;  /* the last choice that was logged */
 } TtlChoice;
 
-/* What the leader's record is to say, given that it says `ttl_s`. 0 stands for CLUSTER_TTL_MIN_S in a
- * cluster that has never been larger. The missing set must be complete. */
+/* The TTL that the leader's record should have, given its current `ttl_s`. 0 stands for
+ * CLUSTER_TTL_MIN_S in a cluster that has never been larger. The missing set must be complete. */
 uint32_t ttl_choose(TtlChoice *choice, const MissingSet *missing_set, uint32_t ttl_s,
                     uint64_t now_us);
