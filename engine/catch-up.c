@@ -44,7 +44,7 @@ void catch_up_begin(CatchUp *catch_up, int64_t revision, uint64_t age_us) {
         catch_up->seen = revision;
         catch_up->awaited = INT64_MAX;
         timer_set_in(term_loop(catch_up->term), &catch_up->timer, MIN(age_us, CATCH_UP_MAX_US));
-        /* Without an answer, the timer decides. */
+        /* If this read fails, the timer ends the wait. */
         if (!registry_read_is_pending(&catch_up->read))
                 (void)registry_read(catch_up->term->registry, &catch_up->read, &machines,
                                     on_machines);

@@ -4,8 +4,8 @@
 /* Decides when a leader may start planning after a slow list.
  *
  * A list shows the store as of its first page; later changes arrive by the watch a moment later. A
- * leader that planned at once would take units from machines that have come back meanwhile. So it asks
- * when a machine's record was last written, and waits until the watch has come that far. If that takes
+ * leader that planned at once would take units from machines that have come back meanwhile. So it reads
+ * the newest revision of any machine's record, and waits until the watch has reached it. If that takes
  * as long as the list did, or CATCH_UP_MAX_US, it plans anyway. */
 
 #include "engine/term.h"
@@ -20,11 +20,11 @@ typedef struct CatchUp CatchUp;
 /* Embed it; call catch_up_init() once. */
 struct CatchUp {
         const Term *term;                /* borrowed */
-        void (*done)(CatchUp *catch_up); /* the leader may plan */
+        void (*done)(CatchUp *catch_up); /* called when the leader may plan */
         RegistryRead read;
-        LoopTimer timer; /* set while it waits */
+        LoopTimer timer; /* set while the leader waits for the watch */
         int64_t seen;    /* revision up to which the view knows the machines */
-        int64_t awaited; /* revision up to which it must; INT64_MAX while unknown */
+        int64_t awaited; /* revision that `seen` must reach; INT64_MAX while unknown */
 };
 
 /* Set up. It borrows `term`. */

@@ -8,18 +8,17 @@
  *       +-------------------------+--------------------+  resigned: our record is removed first
  *
  * The state is derived, not stored: `fence` is set while we lead; a `write` in flight creates or
- * removes our record. Every event ends in election_reconsider(), which compares the situation with
- * what it should be and starts at most one write.
+ * removes our record. Every event ends in election_reconsider(), which compares the situation with what
+ * it should be and starts at most one write.
  *
  * A record with our ID that is not our fence comes from an earlier run of this daemon, or from a
- * creation whose answer never arrived. It is removed and created again: a transaction of that
- * earlier run may still be on its way, and must be refused.
+ * creation whose answer never arrived. It is removed and created again: a transaction of that earlier
+ * run may still be on its way, and must be refused.
  *
  * Every daemon watches the record, so it also carries the cluster's TTL. A new leader repeats the last
- * one that it has seen. A record without one, as older leaders write it, changes nothing.
+ * TTL that it has seen. A record without a TTL, as older leaders write it, changes nothing.
  *
- * The record may also name a standby (engine/standby.h). That stands at once, and the others later.
- */
+ * The record may also name a standby (engine/standby.h), which stands at once; the others wait. */
 
 #include "engine/election.h"
 
@@ -34,7 +33,7 @@ enum {
         /* Candidates wait up to this long, and longer if they are many, so that most of them hear of
          * the winner before they write. */
         ELECTION_SPREAD_US = 30 * US_PER_MS,
-        ELECTION_STANDBY_US = US_PER_S,      /* how much longer they wait if there is a standby */
+        ELECTION_STANDBY_US = US_PER_S, /* other candidates wait this much longer for a standby */
         ELECTION_RETRY_US = 600 * US_PER_MS, /* delay after the first failed attempt */
 };
 
@@ -77,7 +76,7 @@ static void election_stand_soon(Election *election) {
         Loop *loop = election_loop(election);
         uint64_t spread_us = ELECTION_SPREAD_US +
                              store_spread_us(registry_store(election->registry));
-        /* If all have lost their leases, the standby may be the last to return. */
+        /* If all machines have lost their leases, the standby may be the last to get a new one. */
         const uint64_t standby_us = ELECTION_STANDBY_US +
                                     store_until_returned_us(registry_store(election->registry));
 
@@ -98,7 +97,7 @@ static void election_retry_later(Election *election) {
                 backoff_next_us(&election->n_failures, loop_env(loop), ELECTION_RETRY_US, max_us));
 }
 
-/* The situation has changed, so a long delay that failures have caused is over. */
+/* The situation has changed, so cancel a long back-off that earlier failures have caused. */
 static void election_forget_failures(Election *election) {
         if (election->n_failures > 1)
                 timer_clear(&election->timer);
@@ -107,7 +106,7 @@ static void election_forget_failures(Election *election) {
 
 static void on_created(RegistryWrite *write, int status, int64_t revision) {
         Election *election = container_of(write, Election, write);
-        /* The watch may already have reported that the record went again. */
+        /* The watch may already have reported that the new record was deleted again. */
         bool is_there = status == 0 && revision >= election->seen;
 
         if (is_there) {
@@ -124,8 +123,8 @@ static void on_created(RegistryWrite *write, int status, int64_t revision) {
                 return;
         }
 
-        /* This is also right after a conflict: the watch is about to report the winner's record; if
-         * no machine may lead, there is none. */
+        /* Retry later after a conflict, too. Usually the watch is about to report the winner's record,
+         * but there is none if no machine may lead. */
         if (status != 0 && status != -ECANCELED && !election->is_closing)
                 election_retry_later(election);
         else
@@ -189,7 +188,7 @@ static bool election_has_stale_record(const Election *election) {
         if (election->leader_created == 0 || election->leader_created == election->fence)
                 return false;
 
-        /* With a record that does not parse nobody leads, and nobody could be elected. */
+        /* A record that does not parse is stale, too: nobody leads, and it blocks any election. */
         return election->is_bad || election->names_us;
 }
 
@@ -282,7 +281,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Election *election = container_of(follow, Election, follow);
         const bool has_leader = !record->is_deleted && !record->is_bad;
 
-        /* This may be older than what the answer to our own write has reported. */
+        /* Ignore an event that is older than what the answer to our own write has reported. */
         if (record->mod_revision < election->seen)
                 return;
 

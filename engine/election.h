@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The election: the machine that creates engine/leader leads until the record goes. */
+/* The election: the machine that creates engine/leader leads until that record is deleted. */
 
 #include "lib/registry/follow.h"
 #include "lib/registry/write.h"
@@ -18,42 +18,42 @@ struct Election {
         const char *machine; /* borrowed */
         ElectionFn fn;
         RegistryFollow follow;  /* engine/leader */
-        RegistryWrite write;    /* creating, rewriting or removing it */
-        LoopTimer timer;        /* spreads the candidates, and delays retries */
+        RegistryWrite write;    /* creates, rewrites or removes engine/leader */
+        LoopTimer timer;        /* random delay before standing, and delay before a retry */
         char *predecessor;      /* owned: ID of the last leader other than this machine, or NULL */
-        char *standby;          /* owned: whom the last record has named, or NULL */
-        char *wanted_standby;   /* owned: whom our record is to name, or NULL */
+        char *standby;          /* owned: the standby in the last leader's record, or NULL */
+        char *wanted_standby;   /* owned: the standby that our record should name, or NULL */
         int64_t leader_created; /* create revision of the leader's record; 0 = there is none */
-        int64_t seen;   /* revision of the last change known of that record, its absence included */
-        int64_t listed; /* revision of the last complete list */
-        int64_t lease;  /* lease to stand on; 0 = do not stand */
-        int64_t fence;  /* create revision of our record while leading, else 0 */
-        int64_t fence_lease;   /* lease of that record */
-        uint64_t epoch;        /* in that record */
-        uint32_t ttl_s;        /* the cluster's TTL, from the last record that named one; or 0 */
-        uint32_t wanted_ttl_s; /* that our record is to name */
-        unsigned n_failures;   /* attempts that have failed since the record last changed */
-        bool is_bad;           /* the leader's record does not parse */
-        bool names_us;         /* it has this machine's ID */
-        bool is_disabled;      /* never stand */
-        bool is_standby;       /* another leader has named this machine, which has not led since */
-        bool is_synced;        /* leader_created matches the store */
-        bool was_listed;       /* the current list contained the record */
+        int64_t seen;           /* last revision at which that record, or its absence, was seen */
+        int64_t listed;         /* revision of the last complete list */
+        int64_t lease;          /* lease for our record; 0 = do not stand for election */
+        int64_t fence;          /* create revision of our record while leading, else 0 */
+        int64_t fence_lease;    /* lease that our record is attached to */
+        uint64_t epoch;         /* LeaderRecord.epoch of our record */
+        uint32_t ttl_s;         /* the cluster's TTL, from the last record that named one; or 0 */
+        uint32_t wanted_ttl_s;  /* the TTL that our record should publish */
+        unsigned n_failures;    /* attempts that have failed since the record last changed */
+        bool is_bad;            /* the leader's record does not parse */
+        bool names_us;          /* the leader's record has this machine's ID */
+        bool is_disabled;       /* never stand for election */
+        bool is_standby; /* another leader named this machine as standby; it has not led since */
+        bool is_synced;  /* leader_created matches the store */
+        bool was_listed; /* the current list contained the record */
         bool is_closing;
         void (*closed)(Election *election);
         LoopTimer grace; /* limits how long closing waits for a write that began earlier */
         LoopDeferred closing;
 };
 
-/* Follow the leader's record; stand when there is none and a lease is set. Returns 0 or -ENOMEM. */
+/* Follow engine/leader; run for leader when it is absent and a lease is set. Returns 0 or -ENOMEM. */
 int election_start(Election *election, Registry *registry, const char *machine, bool is_disabled,
                    ElectionFn fn);
 
-/* Allow or forbid standing. A leader that is forbidden resigns. */
+/* Allow or forbid standing for election. A leader that is forbidden resigns. */
 void election_set_disabled(Election *election, bool is_disabled);
 
-/* Set the lease to stand on; 0 ends leading. A leader whose lease is replaced moves its record to the
- * new one, and keeps its fence. */
+/* Set the lease for our leader record; 0 ends leading. A leader whose lease is replaced moves its
+ * record to the new one, and keeps its fence. */
 void election_set_lease(Election *election, int64_t lease);
 
 /* While leading, publish this as the cluster's TTL. election->ttl_s has it once it is written. */
@@ -62,11 +62,11 @@ void election_set_ttl(Election *election, uint32_t ttl_s);
 /* While leading, name this machine as the standby; NULL = none. Without memory, none is named. */
 void election_set_standby(Election *election, const char *machine);
 
-/* Stop leading now, remove our record, and stand again. For a write whose outcome is unknown: a
- * copy of it that arrives late is then refused. */
+/* Stop leading now, remove our record, and stand again. Call it after a write whose outcome is unknown:
+ * the store then refuses a copy of that write that arrives late. */
 void election_resign(Election *election);
 
-/* Stop leading, and read who leads. For a write that was refused: our record is then gone or
+/* Stop leading, and read who leads. Call it after a write was refused: our record is then gone or
  * replaced, even if the watch has not said so yet. */
 void election_doubt(Election *election);
 

@@ -22,7 +22,8 @@ static int engine_follow(Engine *engine) {
         return r;
 }
 
-/* It claims to have the units, so that they are read beside the leader's commits, as after a gap. */
+/* The standby pretends to have the units already, so that a reread fetches them while it follows the
+ * leader's commits, as after a gap in a watch. */
 static void engine_stand_by(Engine *engine) {
         if (engine_follow(engine) < 0)
                 return;

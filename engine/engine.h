@@ -25,39 +25,39 @@ typedef struct EngineOptions {
         EvictRule eviction_limit; /* how many machines may vanish at once */
         uint64_t ttl_us; /* agent_ttl, 0 for auto; "at once" means within twice this time, or twice
                                      the longest TTL that a machine has */
-        size_t n_small;  /* for tests: in place of CLUSTER_TTL_SMALL_MACHINES, unless 0 */
-        size_t n_standby_units; /* likewise, of STANDBY_UNITS */
+        size_t n_small;  /* for tests: overrides CLUSTER_TTL_SMALL_MACHINES, unless 0 */
+        size_t n_standby_units; /* for tests: overrides STANDBY_UNITS, unless 0 */
         /* A TakeoverHandler (engine/failure/takeover.h). NULL = this machine takes over no updates. */
         void (*on_takeover)(uint32_t number, uint64_t term, void *userdata);
-        void *userdata; /* for that */
+        void *userdata; /* passed to `on_takeover` */
 } EngineOptions;
 
 /* Numbers for /metrics. */
 typedef struct EngineStats {
         bool is_leader;
-        bool is_standby;               /* and its view is complete */
-        uint64_t leader_since_us;      /* env_wall_us() of the election, 0 when not leading */
-        uint64_t n_elections;          /* won so far */
-        uint64_t n_rereads;            /* how often all units were read again beside placement */
-        uint64_t n_plans;              /* rounds of planning */
-        uint64_t n_plans_failed;       /* of them */
-        MetricsHistogram plans;        /* time to plan and to fill the transaction */
-        uint64_t n_commits;            /* transactions */
-        uint64_t n_commits_failed;     /* of them */
-        uint64_t n_scheduled;          /* assignments written */
-        uint64_t n_unscheduled;        /* assignments removed */
-        uint64_t n_scheduled_failed;   /* of them, those whose transaction failed */
-        uint64_t n_unscheduled_failed; /* of them, those whose transaction failed */
+        bool is_standby;             /* this machine is the standby, and its view is complete */
+        uint64_t leader_since_us;    /* env_wall_us() of the election, 0 when not leading */
+        uint64_t n_elections;        /* won so far */
+        uint64_t n_rereads;          /* times all units were read again while planning continued */
+        uint64_t n_plans;            /* rounds of planning */
+        uint64_t n_plans_failed;     /* rounds of planning that failed */
+        MetricsHistogram plans;      /* time to plan and to fill the transaction */
+        uint64_t n_commits;          /* transactions */
+        uint64_t n_commits_failed;   /* transactions that failed */
+        uint64_t n_scheduled;        /* assignments written */
+        uint64_t n_unscheduled;      /* assignments removed */
+        uint64_t n_scheduled_failed; /* of n_scheduled, those whose transaction failed */
+        uint64_t n_unscheduled_failed; /* of n_unscheduled, those whose transaction failed */
         uint64_t n_explained;     /* placements written with the reason why a unit fits nowhere */
         uint64_t n_machines_lost; /* lost while this machine led */
-        uint64_t n_locks;         /* of Exclusive units, in view */
-        uint64_t n_locks_lost;    /* of them, those of absent machines */
+        uint64_t n_locks;         /* locks of Exclusive units in the view */
+        uint64_t n_locks_lost;    /* of n_locks, those of absent machines */
         uint64_t n_locks_removed; /* locks of absent machines removed so far */
-        uint64_t n_machines;      /* in view */
-        uint64_t n_units;         /* in view */
-        uint64_t n_unplaced;      /* in view, and fitting on no machine */
+        uint64_t n_machines;      /* present machines in the leader's view */
+        uint64_t n_units;         /* units in the leader's view */
+        uint64_t n_unplaced;      /* units in the view that fit on no machine */
         uint64_t n_missing;       /* vanished machines that still count towards the limit */
-        uint64_t n_retained;      /* of them, those that keep their units */
+        uint64_t n_retained;      /* of n_missing, those that keep their units */
         bool is_retaining;        /* the eviction pause retains all missing machines */
 } EngineStats;
 
@@ -72,8 +72,8 @@ void engine_set_disabled(Engine *engine, bool is_disabled);
 /* Change the eviction limit and the TTL: see EngineOptions. */
 void engine_set_evictions(Engine *engine, EvictRule limit, uint64_t ttl_us);
 
-/* While leading, compact history that is older than `after_us`; 0, the initial value, = never. The
- * store must support store_compact(). */
+/* While leading, compact the store's history that is older than `after_us`; 0, the default, means
+ * never. The store must support store_compact(). */
 void engine_set_compaction(Engine *engine, uint64_t after_us);
 
 /* While leading, write the history (engine/history/recorder.h). Initially off. */
@@ -87,8 +87,8 @@ void engine_set_lease(Engine *engine, int64_t lease);
  * missing machines keep their units. The updates in that store are paused. */
 void engine_await_machines(Engine *engine, uint64_t ttl_us);
 
-/* Such a run has failed. If the update is still in that term, the leader soon tries again, and stores a
- * copy of `why`. */
+/* Report that a run begun by `on_takeover` has failed. If update `number` is still in `term`, the
+ * leader soon tries again, and stores a copy of `why`. */
 void engine_takeover_failed(Engine *engine, uint32_t number, uint64_t term, const char *why);
 
 /* The cluster's TTL (lib/model/cluster-ttl.h) as a leader last published it; 0 if none has. */
@@ -101,7 +101,7 @@ bool engine_is_leading(const Engine *engine);
 size_t engine_n_machines(const Engine *engine);
 
 /* Fill in the leader's part of a report, if this machine leads and has its view. The caller frees
- * `report->unplaced`, which is shorter if memory is out. */
+ * `report->unplaced`, which may lack entries if memory runs out. */
 void engine_report(const Engine *engine, ReportRecord *report);
 
 /* Read the numbers. */

@@ -19,8 +19,8 @@
 
 enum {
         ENGINE_RELIST_US = 600 * US_PER_S, /* read everything again */
-        ENGINE_REPAIR_US = US_PER_S,       /* delay after others changed our records */
-        ENGINE_RETRY_US = 2 * US_PER_S,    /* longest delay after the first failed commit */
+        ENGINE_REPAIR_US = US_PER_S,    /* delay before a list after others changed our records */
+        ENGINE_RETRY_US = 2 * US_PER_S, /* longest delay after the first failed commit */
 };
 
 /* Stops planning until the next list is complete. */
@@ -212,7 +212,7 @@ static void on_synced(RegistryFollow *follow) {
                 return;
         }
 
-        /* The view was given up meanwhile, or the store has gone back. */
+        /* Start from scratch if the view was given up meanwhile, or the store's revision went back. */
         if (scope != FOLLOW_LISTS_ALL &&
             (engine->view != VIEW_REFRESHING || revision < engine->begun_revision)) {
                 engine_give_up_view(engine);
@@ -239,7 +239,7 @@ static void on_noticed(RegistryFollow *follow, int64_t revision) {
                 engine_repair_later(engine);
 }
 
-/* A list that is under way is completed first, so that it ends even if the reasons keep coming. */
+/* Let a reread in progress finish first, so that it ends even if others keep changing our records. */
 static void on_repair(LoopTimer *timer) {
         Engine *engine = container_of(timer, Engine, repair);
 
@@ -258,8 +258,8 @@ static void on_relist(LoopTimer *timer) {
 
 /* Beginning and end */
 
-/* What the leader follows. Units come before their assignments, which then need counting only
- * once. */
+/* What the leader follows. Units are listed before their assignments, so that each assignment needs to
+ * be counted only once. */
 static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_PAUSE }, .is_list_only = true },
         { .key = { .kind = RECORD_EVICT } },

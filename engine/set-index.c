@@ -17,26 +17,26 @@
 #include "lib/registry/write.h"
 
 enum {
-        /* A new leader has more urgent things to ask of the store. */
+        /* Delay the index, per unit in the cluster: a new leader has more urgent requests. */
         DELAY_US_PER_UNIT = 50,
         RETRY_US = 30 * US_PER_S,
-        REPAIRS_MAX = 100, /* in one transaction */
+        REPAIRS_MAX = 100, /* most entries written or removed in one transaction */
 };
 
 typedef enum IndexState {
         INDEX_STOPPED, /* not begun in this term */
         INDEX_DUE,
         INDEX_ANNOUNCING,
-        INDEX_WAITING, /* for the end of another list */
+        INDEX_WAITING, /* another user of the shared LongList has to finish first */
         INDEX_LISTING,
         INDEX_REPAIRING,
-        INDEX_SETTLED, /* complete or withdrawn, unless the last write fails */
+        INDEX_SETTLED, /* marked complete, or engine/sets deleted, unless that write fails */
 } IndexState;
 
 /* An entry that only one of in-set/ and versions/ has. */
 typedef struct Difference {
         HashNode node;
-        int64_t mod_revision; /* of the entry; 0 = it is missing */
+        int64_t mod_revision; /* of the in-set/ entry; 0 = that entry is missing */
         char key[];           /* "SET/UNIT" */
 } Difference;
 
@@ -46,7 +46,7 @@ struct SetIndex {
         IndexState state;
         int64_t announced; /* revision at which "building" was written */
         uint64_t delay_us;
-        bool has_older;     /* a daemon of the cluster does not write entries */
+        bool has_older;     /* some daemon is too old to write in-set/ entries */
         bool has_new_level; /* `has_older` may be out of date */
         HashMap differences;
         LoopTimer timer;
@@ -117,7 +117,7 @@ static void repair(SetIndex *index) {
 
 /* Listing */
 
-/* An entry that is noted twice is in both lists, and so no difference. */
+/* Notes an entry of in-set/ or versions/. An entry noted twice is in both, and so is dropped. */
 static int note(SetIndex *index, const char *set, const char *unit, int64_t mod_revision) {
         _cleanup_(freep) char *key = text_format("%s/%s", set, unit);
         Difference *difference;
@@ -245,7 +245,7 @@ void set_index_turn(SetIndex **io_index, const Term *term, LongList *list) {
         set_has_older(index, cluster_has_older(cluster));
 }
 
-/* An older daemon counts at once, since the view may be incomplete for a while. */
+/* React to an older daemon at once: set_index_turn() does not run while the view is incomplete. */
 void set_index_on_record(SetIndex *index, const Record *record) {
         if (!index || index->state == INDEX_STOPPED || record->key.kind != RECORD_MACHINE)
                 return;

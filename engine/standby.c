@@ -7,7 +7,7 @@ static bool can_stand_by(const ClusterMachine *machine, const char *leader) {
                machine->level >= LEVEL_2_2 && !streq(machine->id, leader);
 }
 
-/* A drained machine is likely to reboot next. The view needs memory. */
+/* Prefer a machine that is not drained (it may reboot next), then one with more memory for the view. */
 static bool is_better(const ClusterMachine *a, const ClusterMachine *b) {
         if (a->is_drained != b->is_drained)
                 return b->is_drained;

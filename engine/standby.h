@@ -7,7 +7,7 @@
 #include "engine/view/cluster.h"
 
 enum {
-        STANDBY_UNITS = 10000,             /* from this many on, until half of them are left */
+        STANDBY_UNITS = 10000, /* units needed for a standby; it stays down to half as many */
         STANDBY_CHOICE_US = 10 * US_PER_S, /* how often the leader chooses */
 };
 

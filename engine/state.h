@@ -7,9 +7,9 @@
  *   turn.c     what each role does in a turn of the loop: plan, commit, or get ready to lead
  *   follow.c   keeps the view in step with the store
  *
- * A standby follows the same records as the leader, and also all that the leader writes, but has
- * none of the leader's duties. Once elected, it must have seen its predecessor's last commit before
- * it plans. So it writes marks, and waits until its watches report them:
+ * A standby follows the same records as the leader, and also all that the leader writes, but has none
+ * of the leader's duties. Once elected, it must have seen the previous leader's last commit before it
+ * plans. So it writes marks (dummy records), and waits until its watches report them:
  *
  *   NONE --named--> STANDBY --elected--> SUCCESSOR --sees its marks--> LEADER
  *     +--------------------------elected---------------------------------^
@@ -37,7 +37,7 @@
 typedef enum EngineRole {
         ENGINE_NONE,      /* it has no view */
         ENGINE_STANDBY,   /* its view mirrors the leader's writes */
-        ENGINE_SUCCESSOR, /* elected, and still mirrors */
+        ENGINE_SUCCESSOR, /* an elected standby that is still catching up */
         ENGINE_LEADER,    /* it plans once its view is complete */
 } EngineRole;
 
@@ -45,17 +45,17 @@ typedef enum EngineRole {
 typedef enum ViewState {
         VIEW_INCOMPLETE, /* a list is due or builds a new view, or the watch has to catch up */
         VIEW_REFRESHING, /* the list that is under way updates the view in place */
-        VIEW_TAINTED, /* the list of a new view began during a commit, and may or may not contain it */
-        VIEW_COMPLETE, /* the leader may plan */
+        VIEW_TAINTED,    /* a new view's list began during a commit, and may lack that commit */
+        VIEW_COMPLETE,   /* the leader may plan */
 } ViewState;
 
 /* What a transaction writes. */
 typedef enum CommitKind {
         COMMIT_SCHEDULE,
         COMMIT_PAUSE,    /* the eviction pause's records */
-        COMMIT_PROGRESS, /* of an operation */
-        COMMIT_FILES,    /* the removal of unused ones */
-        COMMIT_MARKS,    /* of a successor */
+        COMMIT_PROGRESS, /* the progress of a drain or rebalancing */
+        COMMIT_FILES,    /* the removal of unused unit files */
+        COMMIT_MARKS,    /* the dummy records that an elected standby waits to see */
 } CommitKind;
 
 /* The engine (engine.h), with all its parts. */
@@ -76,14 +76,14 @@ struct Engine {
         Compactor compactor;
         Operations operations;
         Recorder *recorder;    /* owned; NULL until it is first needed */
-        SetIndex *sets;        /* likewise */
-        RegistryFollow follow; /* the whole view, unless the role is ENGINE_NONE */
-        LongList list;         /* for `reread`, `sets` and `blobs` */
+        SetIndex *sets;        /* owned; NULL until it is first needed */
+        RegistryFollow follow; /* follows all records of the view, unless ENGINE_NONE */
+        LongList list;         /* shared by `reread`, `sets` and `blobs` */
         Reread reread;
-        int64_t units_revision;    /* up to which the watch of units has reported */
+        int64_t units_revision;    /* revision up to which the watch of units has reported */
         int64_t begun_revision;    /* units_revision when the last list began */
-        int64_t marked_revision;   /* of a successor's marks; 0 until they are written */
-        uint64_t n_rereads_needed; /* a mirror lacks changes until Reread.n_done is this */
+        int64_t marked_revision;   /* revision of a successor's marks; 0 until written */
+        uint64_t n_rereads_needed; /* a standby's view lacks changes until Reread.n_done is this */
         uint64_t choice_us;        /* when the leader next chooses its standby */
         size_t n_standby_units;
         RegistryWrite commit;
@@ -103,10 +103,10 @@ struct Engine {
         bool keeps_history;
         void (*closed)(void *userdata);
         void *closed_userdata;
-        char machine[]; /* this one's ID */
+        char machine[]; /* this machine's ID */
 };
 
-/* Has a standby or successor read all that its watches have missed? */
+/* Has a standby or successor reread all the changes that its watches have missed? */
 static inline bool engine_mirror_is_complete(const Engine *engine) {
         return engine->reread.n_done >= engine->n_rereads_needed;
 }
@@ -121,13 +121,13 @@ void engine_scan_later(Engine *engine);
 
 /* follow.c */
 
-/* Set up the timers and callbacks of the view, likewise. */
+/* Set up the timers and callbacks of the view, in an engine that is otherwise initialised. */
 void engine_follow_init(Engine *engine);
 
 /* Begin to follow the records. Returns 0 or -ENOMEM. */
 int engine_follow_start(Engine *engine);
 
-/* Stop that; the view is given up, but not freed. */
+/* Stop following the records; the view is given up, but not freed. */
 void engine_follow_stop(Engine *engine);
 
 /* List the records again, now or after a delay: without units, placements and assignments, unless the
@@ -135,7 +135,7 @@ void engine_follow_stop(Engine *engine);
 void engine_read_again(Engine *engine);
 void engine_read_again_later(Engine *engine);
 
-/* The view is incomplete: the next list builds a new one. */
+/* Mark the view as incomplete, so that the next list builds a new one. */
 void engine_give_up_view(Engine *engine);
 
 /* Give the view up, and read again after a delay. */
@@ -145,5 +145,5 @@ void engine_rebuild_later(Engine *engine);
  * keeps writing causes one list a second at most. */
 void engine_repair_later(Engine *engine);
 
-/* A successor becomes the leader, and takes its own commits as stored from now on. */
+/* Turn a successor into the leader, which from now on assumes that its own commits are stored. */
 void engine_end_mirror(Engine *engine);

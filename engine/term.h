@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The term: the time for which this machine leads, as the leader's duties share it. */
+/* A term is one period in which this machine leads. All parts of the leader share one Term. */
 
 #include "lib/registry/write.h"
 #include "lib/store/scope.h"
 
-/* The engine owns it and sets `fence`; the duties borrow it. */
+/* The engine owns the Term and sets `fence`; the other parts borrow it. */
 typedef struct Term {
         Registry *registry; /* borrowed */
-        StoreScope *scope;  /* borrowed: of all requests except the election's */
+        StoreScope *scope;  /* borrowed: scope of all requests except the election's */
         int64_t fence;      /* creation revision of the leader's record; 0 = not leading */
 } Term;
 
-/* The loop that the duties run in. Borrowed. */
+/* The engine's event loop. Borrowed. */
 static inline Loop *term_loop(const Term *term) {
         return registry_loop(term->registry);
 }

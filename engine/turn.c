@@ -26,11 +26,11 @@
 #include "lib/base/log.h"
 #include "lib/store/load.h"
 
-enum { ENGINE_GC_US = 60 * US_PER_S /* scan for unused files and lost machines */ };
+enum { ENGINE_GC_US = 60 * US_PER_S /* interval of scans for unused files and lost machines */ };
 
 /* Commits */
 
-/* Undoes a failed commit in the view. A reread that is under way has assumed it, so it begins again. */
+/* Undoes a failed commit in the view. A reread in progress has assumed the commit, so it restarts. */
 static void engine_take_back_commit(Engine *engine) {
         reread_stop(&engine->reread, reread_is_pending(&engine->reread));
         if (commit_end(&engine->cluster, true) < 0)
@@ -48,7 +48,8 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
                 engine_repair_later(engine);
         if (status != 0 && engine->commit_kind == COMMIT_PAUSE)
                 pause_unwritten(&engine->pause);
-        /* The operation has changed, or a file was written again and stays. The watch reports that. */
+        /* This conflict does not mean that we are deposed: the operation has changed, or an unused file
+         * was written again and must stay. The watch will report that change. */
         if (status == REGISTRY_E_CONFLICT &&
             (engine->commit_kind == COMMIT_PROGRESS || engine->commit_kind == COMMIT_FILES))
                 status = -ECANCELED;
@@ -128,7 +129,7 @@ static void engine_commit_rest(Engine *engine) {
         } else
                 return;
 
-        /* The next scan finds the files again. */
+        /* A failed removal of unused files needs no rebuild: the next scan finds them again. */
         if (engine_send_commit(engine) < 0 && engine->commit_kind != COMMIT_FILES) {
                 operations_committed(&engine->operations, false);
                 engine_rebuild_later(engine);
@@ -150,7 +151,7 @@ static void engine_plan(Engine *engine) {
                 loop_wake(engine->loop);
 }
 
-/* Operations wait until all else is planned and committed. Returns whether the view is still valid. */
+/* Runs drains and rebalancing once all else is committed. Returns whether the view is still valid. */
 static bool engine_run_operations(Engine *engine) {
         int r = 0;
 
@@ -165,7 +166,7 @@ static bool engine_run_operations(Engine *engine) {
 
 /* The standby */
 
-/* A new standby reads everything, which a slow store could not bear. */
+/* Chooses no new standby while the store is slow, because a new standby reads everything. */
 static void engine_choose_standby(Engine *engine) {
         const char *named = engine->election.wanted_standby, *chosen;
 
@@ -202,14 +203,14 @@ static void engine_mirror_turn(Engine *engine) {
                         engine_read_again_later(engine);
         } else if (registry_follow_has_reached(&engine->follow, engine->marked_revision)) {
                 engine_end_mirror(engine);
-                /* The duties learn of the machines, locks and operations from that list. */
+                /* List again: the leader's parts need the machines, locks and operations. */
                 engine_read_again(engine);
         }
 }
 
 /* The turn */
 
-/* Runs before every wait. */
+/* Runs each time before the event loop waits. */
 static void on_turn(LoopHook *hook) {
         Engine *engine = container_of(hook, Engine, hook);
         Env *env = loop_env(engine->loop);
@@ -263,7 +264,7 @@ static void on_gc(LoopTimer *timer) {
         uint64_t now_us = loop_now_us(engine->loop);
 
         if (engine->view == VIEW_COMPLETE && engine->role == ENGINE_LEADER) {
-                /* The unit that names a file may be one that is yet to be read. */
+                /* During a reread, a file may look unused only because its unit is not read yet. */
                 if (!reread_is_pending(&engine->reread))
                         unused_files_scan(&engine->cluster, now_us);
                 gone_machines_scan(&engine->pause.missing_set, &engine->cluster, now_us);
@@ -271,7 +272,7 @@ static void on_gc(LoopTimer *timer) {
                         unused_secrets_scan(&engine->secrets, &engine->cluster);
                 engine->blobs.has_secret_notice = false;
         }
-        /* A list has shown a change that the watch has still not reported. */
+        /* Restart the watches if a reread has found a change that they have still not reported. */
         if (engine->view == VIEW_COMPLETE &&
             engine->cluster.corrected_revision > engine->units_revision)
                 registry_follow_restart(&engine->follow);
