@@ -138,7 +138,7 @@ MUTATIONS = [
      "        (void)pause;\n        return PAUSE_SLACK_US;",
      "tests/sim/test-brake", "a mass failure moves nothing, without watches too"),
     ("leaving-machine-counts-as-missing", "engine/failure/eviction-pause.c",
-     "        /* It leaves on purpose, and its units have been handed over. */\n"
+     "        /* The machine leaves on purpose, and its units have been handed over. */\n"
      "        if (!record->is_deleted && !record->is_bad && record->machine.is_leaving) {\n"
      "                missing_left(&pause->missing_set, id);\n"
      "                return 0;\n"
