@@ -15,7 +15,7 @@ typedef struct Watched {
         Takeovers *takeovers;
         UpdateRecord record;
         int64_t mod_revision;
-        LoopTimer silence; /* its owner is gone */
+        LoopTimer silence; /* fires when the update's owner is considered gone */
         bool is_listed;
 } Watched;
 
@@ -37,7 +37,7 @@ static uint64_t wall_s(const Takeovers *takeovers) {
         return env_wall_us(loop_env(term_loop(takeovers->term))) / US_PER_S;
 }
 
-/* After any other outcome, the record either changes or falls silent again. */
+/* A failed write needs no handling: either the record changes, or the `silence` timer fires again. */
 static void on_written(RegistryWrite *write, int status, int64_t revision) {
         Takeovers *takeovers = container_of(write, Takeovers, write);
 
@@ -47,7 +47,8 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                                        takeovers->userdata);
 }
 
-/* Changes the record to what the leader writes in place of its owner. Returns 0 or -ENOMEM. */
+/* Edits the record of an update whose owner is gone: pauses it after a restore, abandons it after too
+ * many tries, or else makes the leader its owner. Returns 0 or -ENOMEM. */
 static int decide(const Takeovers *takeovers, UpdateRecord *record) {
         char owner[sizeof("the leader ") + sizeof(MachineName)];
 
@@ -103,7 +104,7 @@ int takeovers_apply(Takeovers *takeovers, const Record *record) {
         const UpdateRecord *update = &record->update;
         Watched *watched = watched_find(takeovers, number);
 
-        /* A list must not restart the time of a record that has not changed. */
+        /* Listing an unchanged record again must not restart its `silence` timer. */
         if (watched && watched->mod_revision == record->mod_revision) {
                 watched->is_listed = true;
                 return 0;

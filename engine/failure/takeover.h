@@ -15,26 +15,26 @@
  * earlier run for this update. */
 typedef void (*TakeoverHandler)(uint32_t number, uint64_t term, void *userdata);
 
-/* Embed it. The members are private. */
+/* The leader's state for taking updates over. Embed it; the members are private. */
 typedef struct Takeovers {
         const Term *term;       /* borrowed */
         const Cluster *cluster; /* borrowed */
-        const char *machine;    /* borrowed: this one's ID */
+        const char *machine;    /* borrowed: this machine's ID */
         TakeoverHandler on_takeover;
         void *userdata;
-        List updates;        /* the active ones */
-        RegistryWrite write; /* of one takeover at a time */
-        uint32_t number;     /* of the update that this gives an owner; or 0 */
-        uint64_t next_term;  /* likewise */
+        List updates;        /* Watched.node: the active updates */
+        RegistryWrite write; /* only one takeover is written at a time */
+        uint32_t number;     /* the update that `write` takes over; 0 = `write` pauses or ends it */
+        uint64_t next_term;  /* the update's term once `write` has succeeded */
         uint64_t restored_s; /* the store was restored before this time; 0 = it was not */
 } Takeovers;
 
-/* Set it up. With NULL for `on_takeover`, it takes nothing over. */
+/* Initialize. If `on_takeover` is NULL, no update is ever taken over. */
 void takeovers_init(Takeovers *takeovers, const Term *term, const Cluster *cluster,
                     const char *machine, TakeoverHandler on_takeover, void *userdata);
 
-/* Pass on what a watcher of update/ reports: a list begins, a record, the list is complete.
- * takeovers_apply() returns 0 or -ENOMEM. */
+/* Call these from the watcher of update/: when a list begins, for each record, and when the list is
+ * complete. takeovers_apply() returns 0 or -ENOMEM. */
 void takeovers_reset(Takeovers *takeovers);
 int takeovers_apply(Takeovers *takeovers, const Record *record);
 void takeovers_synced(Takeovers *takeovers);
@@ -44,10 +44,10 @@ static inline bool takeovers_are_possible(const Takeovers *takeovers) {
         return !list_is_empty(&takeovers->updates);
 }
 
-/* The store was restored: updates that nobody has written since are paused, and not taken over. */
+/* Note that the store was restored. Updates last written before now are paused, not taken over. */
 void takeovers_note_restore(Takeovers *takeovers);
 
-/* See engine_takeover_failed(). */
+/* The `fleetctl resume-update` for this term has failed: retry soon. See engine_takeover_failed(). */
 void takeovers_note_failure(Takeovers *takeovers, uint32_t number, uint64_t term, const char *why);
 
 /* The watcher has stopped: forget the updates, and cancel the write. */

@@ -7,8 +7,8 @@
 #include "lib/model/cluster-ttl.h"
 
 /* A daemon that started while there was no leader has not seen the cluster's TTL, so it takes the
- * longest TTL in the machines' records. That one may be left from a former agent_ttl, so it is
- * limited to what suits the cluster's size. */
+ * longest TTL in the machines' records. That value may be left from an earlier agent_ttl setting, so it
+ * is limited to what suits the cluster's size. */
 static uint32_t found_ttl_s(const TtlChoice *choice, const MissingSet *missing_set,
                             size_t n_known) {
         const uint32_t longest_s = missing_set->longest_auto_ttl_s;

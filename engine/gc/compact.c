@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A compaction cannot be made conditional on leadership, and need not be: whoever asks for it, the
- * revision is a period old. A failure is retried in the next period. */
+/* A compaction cannot be made conditional on leadership. That is harmless: even a deposed leader
+ * compacts only to a revision that is one period old. A failure is retried in the next period. */
 
 #include "engine/gc/gc.h"
 #include "lib/base/log.h"
@@ -16,7 +16,7 @@ static void on_compacted(StoreRequest *request, int status, const StoreReply *re
         Compactor *compactor = container_of(request, Compactor, request);
 
         (void)reply;
-        /* STORE_E_COMPACTED: somebody else has done it. */
+        /* STORE_E_COMPACTED is no failure: another client has compacted that far already. */
         if (status != 0 && status != STORE_E_COMPACTED) {
                 compactor->compacted = 0;
                 if (status != -ECANCELED)

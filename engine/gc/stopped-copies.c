@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A machine may have just started a unit, and not reported it yet, when the unit is taken away
- * again. So a missing state counts only from the second poll on, a second after the first. A unit
- * that takes long to end is read at polls 2, 4, 8, ..., then at every POLL_GAP_MAX-th.
- */
+/* A machine may have just started a unit, and not reported it yet, when the unit is taken away again.
+ * So a unit's state is first read at the second poll, a second after the first. A unit that takes long
+ * to stop is read at polls 2, 4, 8, ..., then at every POLL_GAP_MAX-th. */
 
 #include "engine/gc/gc.h"
 
@@ -30,7 +29,7 @@ static void on_state(RegistryRead *read, int status, const RegistryPage *page) {
         StoppedCopies *copies = container_of(read, StoppedCopies, read);
         ClusterUnit *unit = cluster_find_unit(copies->cluster, copies->unit);
 
-        /* The unit must still be the one that was read, and still wait for that machine. */
+        /* Ignore the result if the unit was recreated since, or no longer waits for that machine. */
         if (unit && unit->extra->is_being_polled &&
             strlist_has(&unit->extra->left, copies->machine))
                 unit->extra->is_being_polled = false;
@@ -74,7 +73,7 @@ static void read_next(StoppedCopies *copies) {
         }
 }
 
-/* A lost machine's states went with its lease, so there is nothing to wait for. */
+/* A lost machine's states were deleted with its lease, so there is nothing to wait for. */
 static void forget_lost_machines(StoppedCopies *copies, ClusterUnit *unit) {
         for (size_t i = unit->extra->left.n_items; i > 0; i--) {
                 if (cluster_has_machine(copies->cluster, unit->extra->left.items[i - 1]))

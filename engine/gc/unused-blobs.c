@@ -19,7 +19,7 @@
 
 enum {
         BLOBS_SCAN_S = 3600,
-        BLOBS_PAGE = 1000,       /* records of a page */
+        BLOBS_PAGE = 1000,       /* records read per request */
         BLOBS_REMOVALS_MAX = 64, /* contents that one transaction removes */
 };
 
@@ -30,7 +30,7 @@ typedef struct Blob {
         char hash[];
 } Blob;
 
-/* The scan is over, complete or not: the next one follows in an hour. */
+/* Ends the scan, logging `why` if it has failed, and schedules the next one in an hour. */
 static void scan_ended(UnusedBlobs *blobs, const char *why) {
         if (why)
                 log_line(
@@ -45,7 +45,7 @@ static void scan_ended(UnusedBlobs *blobs, const char *why) {
                              BLOBS_SCAN_S * (uint64_t)US_PER_S);
 }
 
-/* What to log of a failed request; NULL if unused_blobs_end() cancelled it. */
+/* The text to log for a failed request; NULL if unused_blobs_end() cancelled it. */
 static const char *failure(int status) {
         return status == -ECANCELED ? NULL : registry_outcome_to_string(status);
 }
@@ -56,7 +56,7 @@ static void on_removed(RegistryWrite *write, int status, int64_t revision) {
         UnusedBlobs *blobs = container_of(write, UnusedBlobs, write);
 
         (void)revision;
-        /* After a conflict somebody refers to one of them again: the next scan sorts it out. */
+        /* A conflict means that a content is in use again. The next scan retries the others. */
         if (status == 0 || status == REGISTRY_E_CONFLICT)
                 remove_unused(blobs);
         else
@@ -197,7 +197,7 @@ void unused_blobs_init(UnusedBlobs *blobs, const Term *term, LongList *list) {
 void unused_blobs_begin(UnusedBlobs *blobs) {
         assert(term_is_leading(blobs->term));
 
-        /* A scan of an earlier term may still be ending; it sets the timer. */
+        /* A request of an earlier term's scan may still be pending; its callback sets the timer. */
         if (!registry_read_is_pending(&blobs->read) && !registry_write_is_pending(&blobs->write))
                 timer_set_in(term_loop(blobs->term), &blobs->timer,
                              BLOBS_SCAN_S * (uint64_t)US_PER_S);

@@ -2,8 +2,8 @@
 
 #include "engine/gc/gc.h"
 
-/* A machine may still have a content that the unit's record no longer names; assignments and rollouts
- * hold a reference to its hash. If a unit's record does not parse, any file may be its own. */
+/* Keeps a file that an assignment or rollout still refers to (their hashes are in Cluster.texts). Keeps
+ * all files while a unit record does not parse, since that record may name any of them. */
 static bool is_spared(const Cluster *cluster, const ClusterFile *file) {
         return cluster->n_bad > 0 || hash_map_get(&cluster->texts, file->hash);
 }

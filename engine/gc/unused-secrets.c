@@ -17,7 +17,7 @@
 #include "lib/unit/options/secret.h"
 
 enum {
-        SECRETS_REMOVALS_MAX = 100, /* in one scan */
+        SECRETS_REMOVALS_MAX = 100, /* most versions that one scan removes */
         PIN_BYTES = SECRET_NAME_MAX_BYTES + 1 + SECRET_VERSION_BYTES,
 };
 
