@@ -12,7 +12,7 @@
 
 enum {
         SMALL_BYTES = 4096,
-        SMALL_SPAN_MS = 24 * 3600 * 1000, /* a batch is deleted only once its last entry is old */
+        SMALL_SPAN_MS = 24 * 3600 * 1000, /* limits a batch, which expires with its last entry */
         OVERHEAD_BYTES = 200,             /* two keys, and the other members of the index */
         FILL_BYTES = 900 * 1024,
         DELETIONS_MAX = 1024,
@@ -126,7 +126,7 @@ int batches_add(Batches *batches, const Event *entry) {
         n_before = batch->lines.n_bytes;
         r = batch_add(batch, entry);
         batches->n_unwritten_bytes += batch->lines.n_bytes - n_before;
-        /* No daemon writes a record that is too long for a batch, or has such a number. */
+        /* Skip an entry that is too long or cannot be encoded: no daemon writes such a record. */
         return r == -ENOMEM ? r : 0;
 }
 
@@ -151,7 +151,7 @@ static void trim(Batches *batches, RegistryWrite *write, size_t n_new, uint64_t 
                         batches->n_stored * sizeof(StoredBatch));
 }
 
-/* Drops the first `n` batches of the queue, which are written. */
+/* Drops the first `n` batches, which are written, but keeps a small last one for more entries. */
 static void dequeue(Batches *batches, size_t n) {
         const bool is_all = n == batches->n_queued;
 

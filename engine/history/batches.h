@@ -6,12 +6,12 @@
 #include "lib/model/entity/event.h"
 #include "lib/registry/write.h"
 
-enum { BATCH_OPEN_MAX_BYTES = 256 * 1024 /* of HISTORY_OPEN_BATCH */ };
+enum { BATCH_OPEN_MAX_BYTES = 256 * 1024 /* size limit of the batch HISTORY_OPEN_BATCH */ };
 
 /* A batch in memory. Set `lines` and `number` and zero the rest; only `lines` owns memory. */
 typedef struct Batch {
         Buf lines;
-        HistoryIndexRecord index; /* without `names` and `n_bytes` */
+        HistoryIndexRecord index; /* batch_put() fills in `names` and `n_bytes` */
         HistoryFilter filter;
         uint32_t number;
 } Batch;
@@ -19,7 +19,7 @@ typedef struct Batch {
 /* Append an entry. Returns as schema_append(); on error the batch is unchanged. */
 int batch_add(Batch *batch, const Event *entry);
 
-/* Put the batch and its index; delete both if it is empty. Returns the bytes that they take. */
+/* Add the batch and its index to `write`, or their deletion if it is empty. Returns their size. */
 size_t batch_put(const Batch *batch, RegistryWrite *write);
 
 /* What is remembered of a batch in the store. */
@@ -29,11 +29,12 @@ typedef struct StoredBatch {
         uint32_t last_s;
 } StoredBatch;
 
-/* All batches but the open one. Zeroed, there are none. */
+/* All batches except HISTORY_OPEN_BATCH. A zeroed struct is empty. */
 typedef struct Batches {
         StoredBatch *stored; /* owned array, oldest first */
         size_t n_stored;
-        Batch *queue; /* owned array: to be written. The first may be a small one that is stored */
+        /* Owned array, to be written; the first may be stored already, but still small. */
+        Batch *queue;
         size_t n_queued;
         size_t n_unwritten_bytes;
         uint64_t deleted_ms; /* entries up to this time may have been deleted */
@@ -43,12 +44,12 @@ typedef struct Batches {
 /* Free everything; zeroed afterwards. */
 void batches_done(Batches *batches);
 
-/* Take note of an index in the store. Call it in the order of the keys. Returns 0 or -ENOMEM. */
+/* Note a batch's index record from the store. Call it in key order. Returns 0 or -ENOMEM. */
 int batches_note(Batches *batches, const Record *index);
 
 /* Queue an entry. Returns 0 or -ENOMEM. */
 int batches_add(Batches *batches, const Event *entry);
 
-/* Put as many queued batches as one transaction holds, and delete those that are too old or for which
- * there is no room. Assumes that the write will succeed. Returns 0 or -ENOMEM. */
+/* Add as many queued batches to `write` as fit, and delete stored batches that are too old or exceed
+ * the history's size limits. Assumes that the write will succeed. Returns 0 or -ENOMEM. */
 int batches_fill(Batches *batches, RegistryWrite *write, uint64_t now_ms);

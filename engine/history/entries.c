@@ -14,11 +14,11 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        GONE_MACHINES_MAX = 1024,   /* beyond the number of registered ones */
-        CLOCK_SLACK_MS = 60 * 1000, /* a clock that is behind by less does not reorder entries */
-        ELECTION_REVISIONS = 16,    /* so close to an election, a change may have caused it */
+        GONE_MACHINES_MAX = 1024,   /* machines to remember, beyond twice the registered ones */
+        CLOCK_SLACK_MS = 60 * 1000, /* entries keep their order if the clock is behind by less */
+        ELECTION_REVISIONS = 16,    /* a change this close to an election may have caused it */
         KEY_BYTES = 2 * (UNIT_NAME_MAX_BYTES + 1),
-        CAUSES_MAX = 3, /* so many changes of the cause each begin a new entry */
+        CAUSES_MAX = 3, /* how often a new cause of failure may begin a new entry */
         FIRST_REPORT_S = 10,
 };
 
@@ -27,7 +27,7 @@ enum {
 typedef struct KnownMachine {
         HashNode node;
         char *hostname;  /* owned, or NULL */
-        uint64_t digest; /* of its last entry; 0 = none */
+        uint64_t digest; /* digest_of() its last record, to skip repetitions; 0 = none */
         uint64_t boot;   /* digest of its boot ID; 0 = not known */
         enum { MACHINE_GONE, MACHINE_PRESENT, MACHINE_LEAVING } state;
         bool is_unhealthy;
@@ -37,10 +37,10 @@ typedef struct KnownMachine {
 typedef struct Repeat {
         HashNode node;
         Event failure;
-        Event after;         /* the state since then; EVENT_UNKNOWN if there is none */
+        Event after;         /* the unit's state after the last failure, or EVENT_UNKNOWN */
         int64_t n_uncounted; /* restarts before the entry began */
-        uint32_t n_seen;     /* failures */
-        uint32_t n_causes;   /* changes of the cause so far */
+        uint32_t n_seen;     /* failures that were reported */
+        uint32_t n_causes;   /* how often the cause of failure has changed */
         bool is_open;        /* it is in the open batch */
         char key[];
 } Repeat;
@@ -59,8 +59,8 @@ static bool is_between_runs(const Event *state) {
         return is_down(state) || (streq(state->active, "inactive") && state->facts.ended_s > 0);
 }
 
-/* Is it down, or up again after a failure that may not have been reported? The facts also describe a
- * run that failed long ago. An older daemon has only `fell`. */
+/* Is the unit down, or up again after a failure that may not have been reported? The facts may describe
+ * a run that failed long ago, so their times are checked. Older daemons report only `fell`. */
 static bool shows_failure(const Event *state) {
         const UnitFacts *facts = &state->facts;
 
@@ -138,7 +138,7 @@ static Repeat *repeat_new(Repeats *repeats, const char *key, const Event *failur
         return repeat;
 }
 
-/* Are its states written as they come? */
+/* Does each state get an entry of its own? Only until a repeat that is not open has a count. */
 static bool is_passed_on(const Repeat *repeat) {
         return !repeat->is_open && repeat->failure.count == 0;
 }
@@ -199,7 +199,7 @@ static int add_first(Repeats *repeats, Batches *batches, const char *key, const 
         if (!repeat)
                 return -ENOMEM;
         repeat->n_causes = n_causes;
-        /* The first report of a fast loop may come only after some restarts. */
+        /* A fast crash loop may restart several times before its first report: count those too. */
         if (n_causes == 0 && event->facts.ended_s > 0 &&
             event->facts.ended_s < (uint64_t)event->facts.restarts_since_s + FIRST_REPORT_S)
                 repeat->n_uncounted = 0;
@@ -207,7 +207,7 @@ static int add_first(Repeats *repeats, Batches *batches, const char *key, const 
         return is_passed_on(repeat) ? batches_add(batches, event) : 0;
 }
 
-/* Folds the event, or queues it in `batches`. Takes any kind. Returns 0 or -ENOMEM. */
+/* Merges an event of any kind into a repeat, or queues it in `batches`. Returns 0 or -ENOMEM. */
 static int repeats_add(Repeats *repeats, Batches *batches, const Event *event) {
         char key[KEY_BYTES];
         uint32_t n_causes = 0;
@@ -225,7 +225,7 @@ static int repeats_add(Repeats *repeats, Batches *batches, const Event *event) {
                 if (!has_other_cause(repeat, event)) {
                         const uint64_t began_ms = repeat->failure.at_ms;
 
-                        /* The longer it has been failing, the less often that is written. */
+                        /* The longer the unit has been failing, the less often its count is written. */
                         note_change(repeats, repeat,
                                     event->at_ms > began_ms ? (event->at_ms - began_ms) / 2 : 0);
                         r = repeat_continue(repeat, event);
@@ -237,7 +237,7 @@ static int repeats_add(Repeats *repeats, Batches *batches, const Event *event) {
         return r < 0 ? r : add_first(repeats, batches, key, event, n_causes);
 }
 
-/* Queues the entries that have been quiet at this time; UINT64_MAX = all. Returns 0 or -ENOMEM. */
+/* Ends the repeats without a recent failure; all if `now_ms` is UINT64_MAX. Returns 0 or -ENOMEM. */
 static int repeats_expire(Repeats *repeats, Batches *batches, uint64_t now_ms) {
         FOREACH_IN_MAP_SAFE (Repeat, repeat, &repeats->all, node)
                 if (is_quiet(repeat, now_ms) && repeat_end(repeats, batches, repeat) < 0)
@@ -289,7 +289,7 @@ static uint64_t boot_of(const MachineRecord *record) {
         return record->boot_id ? text_digest(1, record->boot_id, strlen(record->boot_id)) : 0;
 }
 
-/* A machine that is back before its lease ends keeps its record. */
+/* Names the change, or returns NULL. A machine that reboots within its lease time keeps its record. */
 static const char *member_change(const KnownMachine *machine, const Record *record) {
         const MachineRecord *now = &record->machine;
 
@@ -306,8 +306,8 @@ static const char *member_change(const KnownMachine *machine, const Record *reco
                        : "changed";
 }
 
-/* Applies the record, and completes its event. A machine writes its record for many reasons that are no
- * news. The caller frees `*ret_former`, the host name that this replaces. */
+/* Applies a machine record, and completes its event, or makes it EVENT_UNKNOWN if nothing of interest
+ * has changed. The caller frees `*ret_former`, the previous host name if the name has changed. */
 static int machine_apply(Entries *entries, const Record *record, Event *event, char **ret_former) {
         KnownMachine *machine = machine_get(entries, record->key.machine);
         const uint64_t digest = record->is_deleted ? 0 : digest_of(&record->machine);
@@ -381,8 +381,8 @@ static Event of_backup(Entries *entries, const Record *record) {
                         .why = backup->failure };
 }
 
-/* A placement is written again with each request. Only a leader that keeps the history says which write
- * is the decision, and a late one may be another's. */
+/* Is the event worth an entry? A placement is rewritten with each request, and only a leader that keeps
+ * the history marks real decisions with a reason. A placement read late may be from another leader. */
 static bool is_news(const Entries *entries, const Record *record, const Event *event) {
         switch (event->kind) {
         case EVENT_UNKNOWN:
@@ -447,7 +447,7 @@ int entries_add(Entries *entries, const Record *record, uint64_t now_ms) {
                 if (machine_apply(entries, record, &event, &former) < 0)
                         return -ENOMEM;
                 break;
-        case RECORD_REMOVED: /* comes before the deletion of the unit */
+        case RECORD_REMOVED: /* precedes the unit's deletion, and says who asked and when */
                 removed_record_done(&entries->removal);
                 entries->removal_at = record->mod_revision;
                 return removed_record_copy(&record->removed, &entries->removal);
@@ -556,7 +556,7 @@ static int fill_open(const Entries *entries, Batch *open) {
                 if (r == -ENOMEM)
                         return r;
         }
-        /* Readers choose batches by their times, and this gap reaches to the present. */
+        /* Readers choose batches by their time range, and an ongoing gap has no end yet. */
         if (entries_are_paused(entries))
                 open->index.last_ms = HISTORY_ENDLESS_MS;
         return 0;
@@ -570,7 +570,7 @@ int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms) {
             batches_fill(&entries->batches, write, now_ms) < 0)
                 return -ENOMEM;
         entries->head.since_ms = MAX(entries->head.since_ms, entries->batches.deleted_ms);
-        /* The open batch goes with the head, in the last transaction. */
+        /* The open batch is written only if it has changed, and only in the last transaction. */
         if (entries->batches.n_unwritten_bytes > 0 ||
             !(entries->repeats.has_changed || entries->has_pause_changed))
                 return 0;

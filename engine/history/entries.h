@@ -17,31 +17,31 @@
  * when the repeat ends. */
 enum {
         REPEAT_QUIET_MS = 15 * 60 * 1000,
-        REPEAT_DELAY_MAX_MS = 60 * 1000, /* until a higher count is written */
+        REPEAT_DELAY_MAX_MS = 60 * 1000, /* longest delay before a higher count is written */
         REPEATS_OPEN_MAX = 128,
-        REPEATS_MAX = 16384, /* the failures of further units are not folded */
+        REPEATS_MAX = 16384, /* beyond this, each failure gets an entry of its own */
 };
 
-/* Zeroed, there are none. */
+/* The repeats that have not ended. A zeroed struct is empty. */
 typedef struct Repeats {
-        HashMap all; /* by machine and unit */
+        HashMap all; /* Repeat.node, by "machine/unit" */
         size_t n_open;
-        bool has_changed;  /* the open batch must be written... */
-        uint64_t delay_ms; /* ...within this time */
+        bool has_changed;  /* the open batch must be written again */
+        uint64_t delay_ms; /* how long that write may be delayed */
 } Repeats;
 
 /* The history in memory. Zero it before the first use. */
 typedef struct Entries {
         HistoryHeadRecord head; /* for the next write; `revision` is set by the caller */
-        int64_t late_until;     /* changes up to this revision have happened some time ago */
+        int64_t late_until;     /* changes up to this revision are read late, not as they happen */
         int64_t fence;          /* the revision at which this leader was elected */
-        HashMap machines;       /* registered ones, and some that are gone */
+        HashMap machines;       /* KnownMachine.node: registered machines, and some that are gone */
         Batches batches;
         Repeats repeats;
-        Event pause;            /* the gap that has not ended, or EVENT_UNKNOWN */
-        bool has_pause_changed; /* since the last write */
-        RemovedRecord removal;  /* the last one seen... */
-        int64_t removal_at;     /* ...and its revision */
+        Event pause;            /* the ongoing gap while recording is paused; else EVENT_UNKNOWN */
+        bool has_pause_changed; /* `pause` has changed since the last write */
+        RemovedRecord removal;  /* the last record seen of a unit's removal */
+        int64_t removal_at;     /* the revision of `removal` */
 } Entries;
 
 /* The kinds of records that entries_add() needs, as bits. */
@@ -56,38 +56,38 @@ typedef struct Entries {
 /* Free everything; zeroed afterwards. */
 void entries_done(Entries *entries);
 
-/* Take an index or the open batch, as stored. Returns 0 or -ENOMEM. */
+/* Load a stored record of the history: a batch's index, or the open batch. Returns 0 or -ENOMEM. */
 int entries_load(Entries *entries, const Record *record);
 
-/* Before the machines are listed: none counts as registered. */
+/* Mark all machines as gone. Call it before the machines are listed again. */
 void entries_forget_machines(Entries *entries);
 
-/* Take a listed machine. With `is_ahead`, this record is yet to come as a change. Returns 0 or
- * -ENOMEM. */
+/* Note a machine record from a list. `is_ahead` means that the watch has yet to report the same record
+ * as a change. Returns 0 or -ENOMEM. */
 int entries_list_machine(Entries *entries, const Record *record, bool is_ahead);
 
-/* Take a change. Returns 0 or -ENOMEM. */
+/* Add an entry for a changed record, if the change is worth keeping. Returns 0 or -ENOMEM. */
 int entries_add(Entries *entries, const Record *record, uint64_t now_ms);
 
 /* Has the unit failed on this machine lately? */
 bool repeats_have(const Repeats *repeats, const char *machine, const char *unit);
 
-/* Mark that these revisions, and the time since the last entry, are missing. Returns 0 or -ENOMEM. */
+/* Record a gap for revisions `first` to `last`, from the last entry to now. Returns 0 or -ENOMEM. */
 int entries_add_gap(Entries *entries, int64_t first, int64_t last, const char *why,
                     uint64_t now_ms);
 
-/* Is there a gap that has not ended? Changes are then dropped. */
+/* Is recording paused? Changes are then dropped, and the history shows a gap. */
 static inline bool entries_are_paused(const Entries *entries) {
         return entries->pause.kind == EVENT_GAP;
 }
 
-/* Begin that gap after this revision, or end it with this one. Return 0 or -ENOMEM. */
+/* Pause recording after `revision`, or end the pause at `revision`. Both return 0 or -ENOMEM. */
 int entries_pause(Entries *entries, int64_t revision, const char *why, uint64_t now_ms);
 int entries_resume(Entries *entries, int64_t revision, uint64_t now_ms);
 
 /* How long the next write may wait; UINT64_MAX if there is nothing to write. */
 uint64_t entries_delay_ms(const Entries *entries);
 
-/* Put what is unwritten, except the head; more may remain than one transaction holds. Assumes that the
- * write will succeed. Returns 0 or -ENOMEM. */
+/* Add the unwritten batches to `write`, but not the head. If they do not all fit, the rest remains for
+ * another call. Assumes that the write will succeed. Returns 0 or -ENOMEM. */
 int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms);

@@ -41,16 +41,17 @@
 
 enum {
         GATHER_US = 200 * US_PER_MS, /* from an event to its write */
-        PACE_US = US_PER_S,          /* between writes... */
-        HURRY_BYTES = 256 * 1024,    /* ...unless this much is queued */
-        FILL_BYTES = 768 * 1024,     /* so much waits in a transaction of its own */
+        PACE_US = US_PER_S,          /* least time between two writes */
+        HURRY_BYTES = 256 * 1024,    /* with this much unwritten, write at once */
+        FILL_BYTES = 768 * 1024,     /* with this much unwritten, queue a complete transaction */
         FILLED_MAX = 10,
-        LATE_US = 2 * US_PER_S,  /* a change that is read after this time needs a time of its own */
-        SPACE_US = 5 * US_PER_S, /* greatest age of the store's size */
+        /* A change read later than this is not dated with the present time. */
+        LATE_US = 2 * US_PER_S,
+        SPACE_US = 5 * US_PER_S, /* longest time for which the store's size is cached */
         RETRY_MAX_US = 30 * US_PER_S,
         QUOTA_PERCENT = 80,
         PAGE_KEYS = 2000,
-        FAR_BEHIND = 2000, /* revisions */
+        FAR_BEHIND = 2000, /* in revisions; a slow watch further behind is given up */
         SLOW_REPORT_US = 3 * US_PER_S,
 };
 
@@ -69,24 +70,24 @@ struct Recorder {
         Loop *loop;       /* borrowed */
         RecorderState state;
         Entries entries;
-        HistoryHeadRecord head; /* as stored, or last filled in */
+        HistoryHeadRecord head; /* as stored, or as in the last queued transaction */
         int64_t head_at;        /* its modification revision; 0 = there is none */
-        int64_t revision;       /* the entries reach up to this one */
-        RecordKind kind;        /* being read... */
-        int64_t read_at;        /* ...at this revision */
-        uint64_t n_machines;    /* CHECKING: how many there were at `revision` */
-        uint64_t prompt_us;     /* until then, it is not late for what it has yet to read */
+        int64_t revision;       /* the entries cover all changes up to this revision */
+        RecordKind kind;        /* the kind of records being listed */
+        int64_t read_at;        /* the revision at which they are listed */
+        uint64_t n_machines;    /* CHECKING: the number of machines at `revision` */
+        uint64_t prompt_us;     /* until this time, unread changes still count as recent */
         uint64_t reported_us;   /* when the watch began, or last reported */
         uint64_t written_us;    /* when the last write began */
         uint64_t due_us;        /* of `timer`, while it waits for more entries */
         uint64_t n_connections; /* the store's count when the watch began */
         unsigned n_failures;    /* in a row */
-        bool is_writing;        /* `write` is filled, and has had no answer that decides */
+        bool is_writing;        /* `write` is in flight, or is to be sent again */
         bool has_missed;        /* CHECKING: a record has changed after `revision` */
         RegistryChanges changes;
         RegistryRead read;
         RegistryWrite write;
-        RegistryWrite *filled; /* owned array: those that follow `write`, in order */
+        RegistryWrite *filled; /* owned array: transactions queued behind `write`, in order */
         size_t n_filled;
         LoopTimer timer;
 };
@@ -128,7 +129,7 @@ static void start_over(Recorder *recorder) {
 
 /* Writing */
 
-/* Sets the timer for what is unwritten, or to see whether a pause is over. */
+/* Sets the timer for the next write or, while recording is paused, to check the store's size again. */
 static void schedule(Recorder *recorder) {
         const uint64_t delay_ms = recorder->n_filled > 0 ? 0 : entries_delay_ms(&recorder->entries);
         const uint64_t now_us = loop_now_us(recorder->loop);
@@ -294,7 +295,7 @@ static void skip_to_present(Recorder *recorder) {
 static void on_commit(RegistryChanges *changes, int64_t revision) {
         Recorder *recorder = container_of(changes, Recorder, changes);
         const Batches *batches = &recorder->entries.batches;
-        /* on_record() has left this state if it could not add an entry. */
+        /* on_record() sets RECORDER_WAITING if it could not add an entry. */
         int r = recorder->state == RECORDER_WAITING ? -ENOMEM : 0;
 
         recorder->revision = revision;
@@ -377,7 +378,7 @@ static int find_start(Recorder *recorder) {
                                wall_ms(recorder));
 }
 
-/* The oldest revision that remains can still be watched, unless that is what has just failed. */
+/* The revision to watch after: `read_at` - 1, unless a watch from there has just failed. */
 static int64_t resume_after(const Recorder *recorder) {
         return recorder->read_at - (recorder->read_at > recorder->revision + 1);
 }
@@ -404,7 +405,7 @@ static int take(Recorder *recorder, const Record *record) {
         if (recorder->state == RECORDER_LOADING)
                 return entries_load(&recorder->entries, record);
 
-        /* A crash loop is written late on purpose, and its latest state has the count. */
+        /* A crash loop is written late on purpose. That is no gap: its latest state has the count. */
         if (is_ahead && record->key.kind == RECORD_STATE &&
             repeats_have(&recorder->entries.repeats, record->key.machine, record->key.unit))
                 return record->mod_revision <= resume_after(recorder)
@@ -449,8 +450,8 @@ static int advance(Recorder *recorder) {
         return r;
 }
 
-/* A watch can begin at the revision that the store was compacted to, which is one more than a read of
- * the revision before it can. If that is gone, too, the watch fails and says what remains. */
+/* The list failed because its revision is compacted. The watch begins one revision later, which may
+ * still exist, so list there. If that fails too, start the watch: its error says what remains. */
 static void on_list_compacted(Recorder *recorder) {
         entries_forget_machines(&recorder->entries);
         if (recorder->read_at++ == recorder->revision) {
@@ -491,7 +492,7 @@ static void on_page(RegistryRead *read, int status, const RegistryPage *page) {
                 start_over(recorder);
 }
 
-/* Reads records of this kind: those after the key `after`, or with NULL the first. */
+/* Reads a page of records of this kind, after the key `after`, or from the start if that is NULL. */
 static void read_page(Recorder *recorder, RecordKind kind, const char *after) {
         const bool needs_values = kind == RECORD_MACHINE ||
                                   (kind == RECORD_STATE &&
@@ -536,8 +537,6 @@ static void on_timer(LoopTimer *timer) {
                 flush(recorder);
 }
 
-/* Public */
-
 void recorder_set_running(Recorder **io_recorder, const Term *term, bool runs,
                           bool is_elected_now) {
         Recorder *recorder = *io_recorder;
@@ -579,7 +578,7 @@ void recorder_on_synced(Recorder *recorder) {
                 timer_set_in(recorder->loop, &recorder->timer, 0);
         } else if (recorder->state == RECORDER_WATCHING &&
                    recorder->n_connections != store_stats(store_of(recorder)).n_connections) {
-                /* A watch that was resumed may stay silent (REGISTRY_REFRESH_US). */
+                /* Restart the watch: one resumed after a reconnection may never report anything. */
                 registry_changes_stop(&recorder->changes);
                 watch(recorder);
         }
