@@ -11,7 +11,7 @@
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
 
-/* The machine that a unit for one machine is wanted on, present or not; or NULL. */
+/* The machine on which a non-global unit is wanted, even if that machine is absent; or NULL. */
 static ClusterMachine *machine_of(const ClusterUnit *unit) {
         FOREACH_IN_LIST (ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->is_wanted)
@@ -19,7 +19,7 @@ static ClusterMachine *machine_of(const ClusterUnit *unit) {
         return NULL;
 }
 
-/* The activators of web.container are linked to web.service, which they name. */
+/* The activators of web.container name web.service, so they are listed under that name. */
 static const List *activators_of(const Cluster *cluster, const ClusterUnit *unit) {
         QuadletName room;
         const char *name = quadlet_service(unit->name, &room);
@@ -28,7 +28,7 @@ static const List *activators_of(const Cluster *cluster, const ClusterUnit *unit
         return &(named ? named : unit)->extra->activators;
 }
 
-/* The unit that this one would follow, or NULL. Following must not close a circle. */
+/* The service that this activator may follow, or NULL. Following must not create a cycle. */
 static ClusterUnit *service_of(Cluster *cluster, const ClusterUnit *unit) {
         ClusterUnit *service = unit->extra->activated;
         const char *other_name;
@@ -56,7 +56,7 @@ static const ClusterUnit *followed_service(const ClusterUnit *unit) {
         return container_of(first, ClusterLink, companion_node)->peer;
 }
 
-/* A unit that is still moving may have to go back, and must not take the other along. */
+/* Both must also be in the same move, or in none: a move that is undone must not drag the other. */
 static bool are_together(const ClusterUnit *a, const ClusterUnit *b) {
         return machine_of(a) && machine_of(a) == machine_of(b) &&
                streq_optional(cluster_placement(a)->from, cluster_placement(b)->from);
@@ -66,7 +66,7 @@ static int update_activator(Cluster *cluster, ClusterUnit *unit) {
         const ClusterUnit *followed;
         ClusterUnit *service;
 
-        /* While its file is on its way, is_paired remembers that the service has moved. */
+        /* Keep is_paired until the unit's file arrives: it may record that the service has moved. */
         if (!unit->requirements)
                 return 0;
 

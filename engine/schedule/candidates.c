@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Pools of machines.
+/* Pools of machines. During a round the machines' loads mostly grow. A pool's ranking would not notice
+ * a load that shrank, so all pools are dropped when one does. That is rare, because assignments are
+ * given up before units are placed.
  *
- * During a round loads mostly grow. A pool's ranking would not notice a load that shrank, so that
- * drops all pools. It is rare, because assignments are given up before units are placed.
- *
- * Membership and metadata do not change during a round. After the round everything is freed: an
- * idle leader keeps no pools.
- */
+ * Membership and metadata do not change during a round. After the round everything is freed: an idle
+ * leader keeps no pools. */
 
 #include "engine/schedule/candidates.h"
 
@@ -23,7 +21,7 @@
 
 enum {
         MACHINE_ID_SHORT = 8, /* length of a short MachineID (tests/compatibility.md 6) */
-        COUNTS_PER_STEP = 8,  /* counting so many assignments takes as long as examining one */
+        COUNTS_PER_STEP = 8,  /* counting this many assignments adds 1 to Cluster.n_work */
 };
 
 /* Conflicts and ports that keep any unit with them off every machine of a pool. */
@@ -32,7 +30,7 @@ typedef struct Excluded {
         char key[]; /* the globs, and a hash of the ports */
 } Excluded;
 
-/* The machines of a pool that may be opened to any unit with these Conflicts and ports. */
+/* A cached result of candidates_open(), for all units with the same Conflicts and ports. */
 typedef struct Opening {
         HashNode node;
         uint32_t *ranks; /* owned */
@@ -95,8 +93,8 @@ static int key_append_list(Buf *key, const StrList *strings) {
         return r ?: buf_append_string(key, "\n");
 }
 
-/* Each type of instance has pools of its own: in the order of names, web@N.service and web@N.timer
- * take turns, and a ranking counts one family at a time. */
+/* The key includes an instance's suffix. Units are placed in name order, so web@N.service and
+ * web@N.timer alternate, and a shared ranking would have to recount its instances each time. */
 static int pool_key(const ClusterUnit *unit, Buf *key) {
         const Requirements *requirements = unit->requirements;
         const char *suffix = unit->family ? strrchr(unit->name, '.') : "";
@@ -174,7 +172,7 @@ static bool machine_is_better(const ClusterMachine *a, const ClusterMachine *b) 
         return a->n_wanted != b->n_wanted ? a->n_wanted < b->n_wanted : strcmp(a->id, b->id) < 0;
 }
 
-/* Makes sure that the pool has the tier's ranking, and that it counts the unit's family. */
+/* Creates the pool's ranking for the tier if needed, and counts the unit's fellow instances in it. */
 static int pool_rank(Candidates *candidates, CandidatesPool *pool, CandidatesTier tier,
                      const ClusterUnit *unit) {
         if (!pool->rankings[tier]) {
@@ -195,7 +193,7 @@ int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking 
         CandidatesPool *pool;
         int r;
 
-        /* The ranking may have to be built, or to count another family. */
+        /* Account for the work of building the ranking, or of counting another template's instances. */
         if (!last || last->family != unit->family || candidates->n_released != cluster->n_released)
                 cluster->n_work += (cluster->n_present +
                                     (unit->family ? unit->family->n_units : 0)) /
@@ -208,7 +206,7 @@ int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking 
         return r;
 }
 
-/* The answer is the same for all units of a pool, and once it is no, it stays so. */
+/* The result is the same for all units of a pool, and a machine that has left a tier never returns. */
 static bool is_in_tier(const CandidatesPool *pool, CandidatesTier tier,
                        const Requirements *requirements, const ClusterMachine *machine) {
         const uint64_t hint_mib = requirements->memory_hint_mib;
@@ -282,8 +280,8 @@ static int excluded_key(const Cluster *cluster, const ClusterUnit *unit, Buf *ke
         if (r < 0 || !fit_needs_ports(cluster, unit) || requirements->replaces.n_items > 0)
                 return r;
         unit_text_hash(ports->ranges, ports->n_ranges * sizeof(PortRange), hash);
-        /* A socket and its service do not exclude each other, so what holds for them holds for no
-         * other unit. */
+        /* A socket and its service do not exclude each other, so their result is valid for no other
+         * unit: add the unit's name to the key. */
         return buf_printf(key, "%s %d %s", hash, cluster->avoids_idle_ports,
                           is_in_pair(cluster, unit) ? unit->name : "");
 }
@@ -312,7 +310,7 @@ static int choose_in_pool(Candidates *candidates, const ClusterUnit *unit,
         return key.data ? remember_excluded(candidates, pool, unit, key.data) : 0;
 }
 
-/* Chooses among the machines of the unit's first peer; a global peer has many. */
+/* Chooses among the machines of `peer`, which the unit follows. Only a global peer has several. */
 static ClusterMachine *choose_among_peers(Cluster *cluster, const ClusterUnit *unit,
                                           const ClusterUnit *peer) {
         ClusterMachine *best = NULL;
@@ -377,7 +375,7 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
         *ret_machine = NULL;
         if (cluster->n_present == 0)
                 return 0;
-        /* Instances are spread over the machines of a global peer, too. */
+        /* Instances that follow a global unit use the pool, so that they are spread. */
         if (peer && !(unit->family && cluster_unit_is_global(peer)))
                 *ret_machine = choose_among_peers(cluster, unit, peer);
         else if (only)
@@ -389,7 +387,7 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
 
 /* Machines on which room can be made */
 
-/* Does the assignment stay as long as the pools last? A layout never moves such a unit. */
+/* Will the assignment stay for as long as the pools exist? layout_find() never moves such a unit. */
 static bool is_fixed(const ClusterAssignment *assignment) {
         const ClusterUnit *unit = assignment->unit;
 

@@ -22,10 +22,10 @@ typedef struct CandidatesMissing {
         size_t n_machines;
 } CandidatesMissing;
 
-/* Which machines a unit that asks for memory tries, in this order. */
+/* The groups of machines that are tried, in this order, for a unit that asks for memory. */
 typedef enum CandidatesTier {
-        TIER_ROOMY, /* no other unit has asked for that memory */
-        TIER_LARGE, /* it has that much in all, or no machine of the pool has more */
+        TIER_ROOMY, /* enough memory that no other unit has asked for */
+        TIER_LARGE, /* enough memory in total, or as much as any machine of the pool */
         TIER_ANY,
         _TIER_MAX,
 } CandidatesTier;
@@ -33,16 +33,16 @@ typedef enum CandidatesTier {
 /* The present machines that satisfy one MachineMetadata. */
 typedef struct CandidatesPool {
         HashNode node;   /* Candidates.pools */
-        uint32_t *ranks; /* owned: of its machines, ascending */
+        uint32_t *ranks; /* owned: indexes of its machines in Cluster.by_id, ascending */
         size_t n_machines;
-        uint64_t largest_mib; /* the most memory that one of them has */
-        size_t n_drained;     /* of them */
-        size_t n_full; /* of the others, those without room for Memory when the pool was made */
-        Ranking *rankings[_TIER_MAX];               /* owned; NULL until a machine is chosen */
-        CandidatesMissing missing[CANDIDATES_KEYS]; /* why the other machines do not satisfy it,
-                                                       by their first missing key */
+        uint64_t largest_mib; /* the memory of its largest machine that is not drained */
+        size_t n_drained;     /* how many of its machines are drained */
+        size_t n_full;        /* how many others had no room for Memory= when the pool was made */
+        Ranking *rankings[_TIER_MAX]; /* owned; NULL until a machine is chosen */
+        /* Machines outside the pool, counted by their first missing key. */
+        CandidatesMissing missing[CANDIDATES_KEYS];
         size_t n_missing;
-        HashMap excluded; /* the Conflicts and ports that exclude every machine */
+        HashMap excluded; /* Excluded.node: Conflicts and ports that rule out every machine */
         HashMap openings; /* the results of candidates_open(), by Conflicts and ports */
         char key[];
 } CandidatesPool;
@@ -51,13 +51,13 @@ typedef struct CandidatesPool {
 typedef struct Candidates {
         Cluster *cluster; /* borrowed; no record may be applied to it during the round */
         HashMap pools;
-        const ClusterUnit *last_unit; /* the last one that a pool was looked up for, or NULL */
-        CandidatesPool *last_pool;    /* its pool */
+        const ClusterUnit *last_unit; /* the unit of the last candidates_pool(), or NULL */
+        CandidatesPool *last_pool;    /* the pool of `last_unit` */
         size_t n_bytes;               /* of all pools */
         uint64_t n_released;          /* Cluster.n_released when the first pool was made */
 } Candidates;
 
-/* Begin a round; end it and free the pools. */
+/* Begin a round of planning. candidates_done() ends it and frees the pools. */
 void candidates_init(Candidates *candidates, Cluster *cluster);
 void candidates_done(Candidates *candidates);
 
@@ -72,8 +72,8 @@ int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesP
 int candidates_open(Candidates *candidates, const ClusterUnit *unit, const uint32_t **ret_ranks,
                     size_t *ret_n_ranks);
 
-/* Get the ranking of the unit's pool, with its family counted; NULL if the pool offers no choice.
- * Valid until the next call. Returns 0 or -ENOMEM. */
+/* Get the ranking of the unit's pool, counting the instances of the unit's template; NULL if the pool
+ * has fewer than two machines. Valid until the next call. Returns 0 or -ENOMEM. */
 int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking **ret_ranking);
 
 /* Choose the first machine that the unit fits on, by tier and in the order of
@@ -81,7 +81,6 @@ int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking 
 int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
                       ClusterMachine **ret_machine);
 
-/* Find the present machines that a MachineID matches, as a range of Cluster.by_id, which this
- * sorts. */
+/* Find the present machines that a MachineID matches, as a range of Cluster.by_id. Sorts by_id. */
 void candidates_named(Candidates *candidates, const char *machine_id, size_t *ret_first,
                       size_t *ret_n);

@@ -1,22 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The rules.
- *
- * Conflicts are symmetric, except between two global units: these are accepted in the order of
- * their names, so the earlier one ignores the later.
+/* The rules of placement. Conflicts are symmetric, except between two global units: these are accepted
+ * in the order of their names, so the earlier one ignores the later.
  *
  * Replaces is not symmetric: the replacing unit goes to its machine regardless, and a unit that it
- * replaces may not stay there. The replaced unit leaves as if the machine had lost its metadata,
- * and is placed elsewhere by its own constraints. Two units that replace each other would chase
- * each other for ever. So would longer circles, and circles in which a unit drags another along by
- * MachineOf. Hence a Replaces counts only if no chain of Replaces and MachineOf leads from the
- * replaced unit back to the replacing one. Without circles, who moves for whom is an order, and
- * moving comes to an end. Global units are never replaced: they have nowhere else to go.
+ * replaces may not stay there. The replaced unit leaves as if the machine had lost its metadata, and is
+ * placed elsewhere by its own constraints. Two units that replace each other would chase each other for
+ * ever. So would longer cycles, and cycles in which a unit drags another along by MachineOf. Hence a
+ * Replaces counts only if no chain of Replaces and MachineOf leads from the replaced unit back to the
+ * replacing one. Without cycles, every series of moves comes to an end. Global units are never
+ * replaced: they have nowhere else to go.
  *
- * Ports keep started units apart; a unit that is only loaded holds none, so that another can be
- * started in its place. They keep off only the unit that comes, is started or gets other ports.
- * Units that clash where they are stay: a leader of 2.0.0 put them there, and one of them runs.
- */
+ * Ports keep started units apart; a unit that is only loaded holds none, so that another can be started
+ * in its place. A clash keeps off only the unit that arrives, is started or gets other ports. Units
+ * that already clash on their machine stay: a leader of 2.0.0 put them there, and one of them runs. */
 
 #include "engine/schedule/fit.h"
 
@@ -90,7 +87,7 @@ static bool is_replaced(Cluster *cluster, const ClusterUnit *other, const Cluste
             !requirements_replace(other->name, other->requirements, unit->name))
                 return false;
 
-        /* The usual case: a move of the unit moves no other. */
+        /* The usual case: moving the unit moves no other unit, so there can be no cycle. */
         if (!has_replaces(unit) && list_is_empty(&unit->extra->companions))
                 return true;
         return !fit_moves_reach(cluster, unit, other);
@@ -113,8 +110,8 @@ static bool has_port_of(const Cluster *cluster, const ClusterUnit *other, const 
                !is_socket_of(unit, other) && !is_socket_of(other, unit);
 }
 
-/* Was the unit started beside this assignment with the same ports already? In doubt it was, and
- * stays. */
+/* Was the unit already started on the assignment's machine, with the same ports as now? If its earlier
+ * ports cannot be read, assume so, so that the unit stays. */
 static bool clashed_before(const Cluster *cluster, const ClusterAssignment *assignment,
                            const ClusterUnit *unit) {
         const ClusterAssignment *own = cluster_find_assignment(unit, assignment->machine);
@@ -123,7 +120,7 @@ static bool clashed_before(const Cluster *cluster, const ClusterAssignment *assi
         const ClusterSchedule *before;
         const ClusterFile *file;
 
-        /* A unit that was about to leave has no claim against one that has come or changed
+        /* A unit that was about to leave the machine yields to a unit that has arrived or changed
          * since. */
         if (!own || (!own->is_wanted &&
                      (cluster_assignment_differs(assignment) || assignment->stored->is_short ||
@@ -159,15 +156,15 @@ MisfitKind fit_keeps_off(Cluster *cluster, const ClusterUnit *other, const Clust
         return MISFIT_NONE;
 }
 
-/* Is this an unreadable assignment where its unit is not placed, and not planned yet? No leader
- * wrote it. */
+/* Is this a damaged assignment on a machine that its unit's placement does not name? No leader wrote
+ * it, and it lasts only until the unit is planned. */
 static bool is_stray(const ClusterAssignment *assignment) {
         return assignment->is_stored && assignment->wanted.file[0] == '\0' &&
                !assignment->unit->requirements->global &&
                !streq_optional(assignment->unit->stored.machine, assignment->machine->id);
 }
 
-/* The rules of a global unit's new content do not hold on a machine that will never get it. */
+/* A machine that keeps a global unit's old content is not bound by the rules of the new content. */
 static MisfitKind assignment_keeps_off(Cluster *cluster, const ClusterAssignment *assignment,
                                        const ClusterUnit *unit) {
         MisfitKind kind;
@@ -240,15 +237,15 @@ static const ClusterUnit *missing_peer(const ClusterUnit *unit, const ClusterMac
         return NULL;
 }
 
-/* Why the machine has refused the unit's last request, or NULL. A global unit stays, as it has no
- * other place: its state there says why. */
+/* Why the machine has refused the unit's last request, or NULL. Refusals of a global unit are ignored:
+ * it has nowhere else to go, and its state on the machine shows the reason. */
 static const char *why_refused(const ClusterUnit *unit, const ClusterMachine *machine) {
         return unit->requirements->global
                        ? NULL
                        : refusals_get(&machine->refused, unit->name, unit->record.generation);
 }
 
-/* A unit whose move fails is not new to the machine that it came from. */
+/* A moving unit is not new to the machine that it came from, since it returns if the move fails. */
 static bool is_new_to(const ClusterUnit *unit, const ClusterMachine *machine) {
         const ClusterPlacement *stored = &unit->stored;
         const ClusterAssignment *assignment = cluster_find_assignment(unit, machine);
@@ -258,8 +255,8 @@ static bool is_new_to(const ClusterUnit *unit, const ClusterMachine *machine) {
                !streq_optional(stored->from, machine->id);
 }
 
-/* A drained machine keeps its units until they are moved (engine/drain/operation-step.h). Global
- * units are part of the machine. */
+/* A drained machine takes no new units, except global ones. It keeps the units that it has until they
+ * are moved (engine/drain/operation-step.h). */
 static bool is_closed_to(const ClusterUnit *unit, const ClusterMachine *machine) {
         return machine->is_drained && !unit->requirements->global && is_new_to(unit, machine);
 }
@@ -298,8 +295,8 @@ bool fit_lacks_level(const ClusterUnit *unit, const ClusterMachine *machine) {
         return machine->level < LEVEL_CURRENT && machine->level < feature_level(fit_feature(unit));
 }
 
-/* A unit that is already there may work well enough, and one whose data is there has no other
- * machine. */
+/* Two exceptions: a unit that is already on the machine may work well enough, and a unit whose data is
+ * there has no other machine. */
 bool fit_lacks_podman(const ClusterUnit *unit, const ClusterMachine *machine) {
         const PodmanNeed *need = &unit->file->podman;
 
@@ -373,7 +370,7 @@ Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachi
         return misfit.kind != MISFIT_NONE ? misfit : check_memory(unit, machine);
 }
 
-/* What keeps off a unit that moves together with its peers, and whose move is optional. */
+/* Why a unit of a moving group cannot go to the machine. The move is optional: it replaces no unit. */
 static Misfit explain_in_group(Cluster *cluster, const ClusterUnit *unit,
                                const ClusterMachine *machine) {
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->follows, companion_node) {
@@ -401,7 +398,8 @@ Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
 
                 cluster->n_work++;
                 *ret_unit = units[i];
-                /* Not in fit_explain(): a unit that must have a machine takes an unhealthy one. */
+                /* fit_explain() omits this check: a unit with no other place takes an unhealthy
+                 * machine. */
                 if (misfit.kind == MISFIT_NONE && fit_avoids(units[i], machine))
                         misfit.kind = MISFIT_UNHEALTHY;
                 if (misfit.kind == MISFIT_NONE)

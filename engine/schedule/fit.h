@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* May a unit be on a machine? Applies the rules of section 6 of tests/compatibility.md to one unit
- * and one machine; engine/schedule/placement.h chooses among machines. */
+/* May a unit be on a machine? Applies the rules of section 6 of tests/compatibility.md to one unit and
+ * one machine; engine/schedule/placement.h chooses among machines. */
 
 #include "engine/view/cluster.h"
 
 /* What keeps a unit off a machine, in the order in which the rules are checked. */
 typedef enum MisfitKind {
-        MISFIT_NONE, /* it fits */
+        MISFIT_NONE, /* the unit fits */
         MISFIT_ABSENT,
         MISFIT_MACHINE_ID,
-        MISFIT_HOME, /* its data is elsewhere (engine/view/data-affinity.h) */
+        MISFIT_HOME, /* the unit's data is elsewhere (engine/view/data-affinity.h) */
         MISFIT_METADATA,
         MISFIT_DRAINED,
-        MISFIT_LEVEL,   /* its fleetd is too old for the unit (lib/model/level.h) */
-        MISFIT_PODMAN,  /* its podman is too old (lib/unit/podman-version.c) */
-        MISFIT_REFUSED, /* for any other reason of the machine: `why` */
+        MISFIT_LEVEL,   /* the machine's fleetd is too old for the unit (lib/model/level.h) */
+        MISFIT_PODMAN,  /* the machine's podman is too old (lib/unit/podman-version.c) */
+        MISFIT_REFUSED, /* the machine has refused the unit; see `why` */
         MISFIT_UNHEALTHY,
         MISFIT_PEER,     /* `other`, named by MachineOf, is not on the machine */
-        MISFIT_CONFLICT, /* with `other`, from either side */
-        MISFIT_REPLACED, /* by `other` */
-        MISFIT_REPLACES, /* only for fit_together(): it would push `other` off */
-        MISFIT_PORT,     /* `other` has one of its ports */
+        MISFIT_CONFLICT, /* the unit conflicts with `other`, or `other` with the unit */
+        MISFIT_REPLACED, /* `other` is on the machine, and replaces the unit */
+        MISFIT_REPLACES, /* only from fit_together(): the unit would replace `other` */
+        MISFIT_PORT,     /* `other` uses one of the unit's ports */
         MISFIT_MEMORY,   /* `wanted_mib` is more than `left_mib` */
 } MisfitKind;
 
@@ -31,7 +31,7 @@ typedef struct Misfit {
         MisfitKind kind;
         const ClusterUnit *other; /* the unit concerned, or NULL */
         const char *key;          /* the first unsatisfied key of MachineMetadata, or NULL */
-        const char *why;          /* for people, after the machine's name; or NULL */
+        const char *why; /* the machine's reason for refusing the unit, for people; or NULL */
         uint64_t wanted_mib;
         uint64_t left_mib;
 } Misfit;
@@ -39,7 +39,7 @@ typedef struct Misfit {
 /* Does the unit fit on the machine, next to the other units that are wanted there? */
 bool fit_holds(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* The same, whether or not the machine is healthy. */
+/* As fit_holds(), but ignores whether the machine is healthy. */
 bool fit_holds_despite_health(Cluster *cluster, const ClusterUnit *unit,
                               const ClusterMachine *machine);
 
@@ -49,11 +49,12 @@ bool fit_avoids(const ClusterUnit *unit, const ClusterMachine *machine);
 /* As fit_holds(), for a machine that is known to satisfy the unit's MachineMetadata. */
 bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* The same, with the reason. If several units keep it off, the first by name. */
+/* As fit_holds_despite_health(), with the reason. Of several units in the way, it reports the first by
+ * name. */
 Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* Do these units fit on a machine that none of them is on, without moving any other? They must
- * include all their peers but global ones. `ret_unit` is the one that does not fit. */
+/* Do these units fit on a machine that none of them is on, without moving any other? The array must
+ * include every non-global unit that they follow. `ret_unit` gets the unit that does not fit. */
 Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
                     const ClusterMachine *machine, const ClusterUnit **ret_unit);
 
@@ -61,19 +62,19 @@ Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
  * not matter here. */
 bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* What the unit needs of a machine's fleetd. */
+/* The feature that a machine's fleetd must support to run the unit. */
 Feature fit_feature(const ClusterUnit *unit);
 
 /* Is the machine's fleetd too old for the unit? */
 bool fit_lacks_level(const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* Is its podman too old for the unit, and the unit new to it? */
+/* Is the machine's podman too old for the unit? Always false if the unit or its data is there. */
 bool fit_lacks_podman(const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* Does the unit have ports that count at present? It must have requirements. */
+/* Must the unit's ports be free? See Cluster.avoids_idle_ports. The unit must have requirements. */
 bool fit_needs_ports(const Cluster *cluster, const ClusterUnit *unit);
 
-/* Would the unit's own Conflicts keep it off the machine, whatever its name is? */
+/* Does the unit's own Conflicts= match a unit on the machine? Other units' Conflicts= are ignored. */
 bool fit_excludes_itself(const ClusterUnit *unit, const ClusterMachine *machine);
 
 /* Does this assignment keep off every unit that has this unit's Conflicts and ports? */
@@ -89,8 +90,8 @@ bool fit_declares_conflict(const ClusterUnit *unit, const ClusterUnit *other);
 /* Would `other` keep the unit off a machine that `other` is on? Both must have requirements. */
 MisfitKind fit_keeps_off(Cluster *cluster, const ClusterUnit *other, const ClusterUnit *unit);
 
-/* Can a move of `from` make `to` move, over any chain? Also true if the chains are too long to
- * tell. */
+/* Can a move of `from` make `to` move, through any chain of Replaces and MachineOf? Also true if the
+ * chains are too long to search. */
 bool fit_moves_reach(Cluster *cluster, const ClusterUnit *from, const ClusterUnit *to);
 
 /* Should the unit be placed, and are its requirements known? */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Groups. MachineOf is followed in both directions, but not over global units, which stay. */
+/* A group follows MachineOf in both directions, but stops at global units, which never move. */
 
 #include "engine/schedule/group.h"
 
@@ -34,7 +34,7 @@ static void group_add(Group *group, const Cluster *cluster, ClusterUnit *unit) {
                         "its records, or those of a unit that goes with it, cannot be read (fleetctl doctor)";
 }
 
-/* Instances first; among them, those that follow no other unit. */
+/* Instances sort first; then units that follow no other unit; then by name. */
 static int compare_in_group(const void *a, const void *b) {
         const ClusterUnit *x = *(ClusterUnit *const *)a, *y = *(ClusterUnit *const *)b;
 
@@ -172,7 +172,7 @@ int group_list(const Group *group, ProgressList *list, ProgressUnit entry) {
 }
 
 /* Targets. The search goes through the machines in the order of their ranking, and ends when no later
- * one can be cheaper than the best so far. In an even cluster that is at the first. */
+ * one can be cheaper than the best so far. In a balanced cluster it ends at the first machine. */
 
 typedef struct Cost {
         uint64_t excess_mib;
@@ -254,8 +254,8 @@ static size_t count_instances(const ClusterMachine *machine, const ClusterFamily
         return n;
 }
 
-/* Could the move do harm that its cost does not show? That counts only the first unit's template, and
- * takes a machine of unknown size for empty. */
+/* Could the move do harm that its Cost does not show? Cost counts only the instances of the first
+ * unit's template, and treats a machine of unknown memory size as empty. */
 static bool has_hidden_cost(const Group *group, const ClusterMachine *machine) {
         for (size_t i = 1; i < group->n_units; i++) {
                 const ClusterFamily *family = group->units[i]->family;
@@ -324,7 +324,7 @@ int target_find(Candidates *candidates, const Group *group, Aim aim, TargetFloor
 
 int target_find_away(Candidates *candidates, const Group *group, const StrList *avoided,
                      ClusterMachine **ret_machine) {
-        /* A pair that is apart comes together when one of the two has to move. */
+        /* If a unit's activator or service is on another machine, try that machine first. */
         for (size_t i = 0; i < group->n_units; i++) {
                 ClusterMachine *machine = pair_machine(candidates->cluster, group->units[i]);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Decides which units an operation may move, and to which machine. Units that MachineOf= keeps
- * together move as a group, or not at all. */
+/* Decides which units a drain or a rebalancing may move, and to which machine. Units that MachineOf=
+ * keeps together move as a group, or not at all. */
 
 #include "engine/schedule/candidates.h"
 
@@ -11,51 +11,52 @@ enum {
         GROUP_COOLDOWN_S = 3600, /* how long rebalancing leaves a unit alone after a move */
 };
 
-/* Units on one machine. All pointers are borrowed. */
+/* Units that MachineOf= keeps together on one machine. All pointers are borrowed. */
 typedef struct Group {
         ClusterMachine *machine;
-        ClusterUnit *units[GROUP_UNITS_MAX]; /* the first one's template is the one to spread */
+        ClusterUnit *units[GROUP_UNITS_MAX]; /* only the template of units[0] is spread */
         size_t n_units;
-        uint64_t asked_mib;     /* by all of them */
-        const char *why_broken; /* why the group is not known, and has only the one unit; or NULL */
+        uint64_t asked_mib;     /* the sum of the units' Requirements.memory_hint_mib */
+        const char *why_broken; /* why gathering failed, leaving only one unit; else NULL */
 } Group;
 
-/* Is it the wanted assignment of a unit that is not known to be global? */
+/* Can the assignment be part of a group? It must be wanted, and its unit not known to be global. */
 bool group_can_contain(const ClusterAssignment *assignment);
 
-/* Gather the group of an assignment for which that is true. Each of its units gives the same one. */
+/* Gather the group of an assignment that group_can_contain() accepts. Each unit of a group gives the
+ * same result. */
 void group_gather(Group *group, Cluster *cluster, const ClusterAssignment *assignment);
 
-/* The same for the unit of this name. Returns false if it has no such assignment. */
+/* As group_gather(), by the unit's name. Returns false if the unit has no suitable assignment. */
 bool group_find(Group *group, Cluster *cluster, const char *name);
 
 /* Is one of its units moving? */
 bool group_is_moving(const Group *group);
 
-/* The functions below need a group that is not broken. */
+/* The functions below need a group whose `why_broken` is NULL. */
 
-/* Why the unit belongs to its machine, as static text; NULL if it does not. */
+/* Why the unit cannot leave its machine, as static text; NULL if it can. */
 const char *group_why_pinned(const ClusterUnit *unit);
 
-/* The first such unit of the group, or NULL. */
+/* The first unit of the group that cannot leave its machine (group_why_pinned()), or NULL. */
 const ClusterUnit *group_pinned_unit(const Group *group);
 
 /* Is one of its units Exclusive? */
 bool group_is_exclusive(const Group *group);
 
-/* Can it move without a gap, and without cutting work short? Only then does rebalancing move it. */
+/* Can the group move without downtime, and without interrupting work? Rebalancing moves no others. */
 bool group_moves_freely(const Group *group);
 
-/* How much of its cooldown after a move is left? */
+/* Seconds until rebalancing may move the group again (GROUP_COOLDOWN_S); 0 if it may now. */
 uint64_t group_cooldown_s(const Group *group, uint64_t wall_s);
 
-/* Does it fit on another machine? */
+/* Does the group fit on `machine`, which is not its own? */
 bool group_fits(const Group *group, Cluster *cluster, const ClusterMachine *machine);
 
-/* Begin to move it there. Returns 0 or -ENOMEM. */
+/* Begin to move all units of the group to the machine `to`. Returns 0 or -ENOMEM. */
 int group_move(const Group *group, Cluster *cluster, ClusterMachine *to);
 
-/* Add an entry like this one for each of its units; this also takes a broken group. Returns 0 or
+/* Add a copy of `entry` to `list` for each unit of the group, which may be broken. Returns 0 or
  * -ENOMEM. */
 int group_list(const Group *group, ProgressList *list, ProgressUnit entry);
 
@@ -70,7 +71,7 @@ int group_list(const Group *group, ProgressList *list, ProgressUnit entry);
  * so such moves come to an end.
  */
 
-/* What a move must improve. A move that meets one aim also meets the later ones. */
+/* What a move must improve. A move that meets one aim also meets those listed after it. */
 typedef enum Aim {
         AIM_SPREAD,
         AIM_MEMORY,
@@ -78,17 +79,17 @@ typedef enum Aim {
         AIM_AWAY, /* nothing: any other machine will do */
 } Aim;
 
-/* The best that any machine offers, which spares most groups a search. Zeroed, it rules out nothing. */
+/* Lower bounds of the cost on any machine, which let most groups skip the search. Zeroes are safe. */
 typedef struct TargetFloor {
-        uint64_t pressure; /* that one MiB adds */
+        uint64_t pressure; /* the least memory pressure that one more MiB adds */
         size_t n_units;
 } TargetFloor;
 
-/* The floor of the cluster as it is now. */
+/* Compute the lower bounds from the present machines that are not drained. */
 TargetFloor target_floor(const Cluster *cluster);
 
-/* Could the group gain by memory (AIM_MEMORY), or by number (AIM_NUMBER)? Is there a template to spread
- * (AIM_SPREAD)? Takes constant time. */
+/* Could a move lower the group's cost in memory (AIM_MEMORY) or in the number of units (AIM_NUMBER)?
+ * For AIM_SPREAD: does its template have several instances? Takes constant time. */
 bool target_may_gain(const Group *group, Aim aim, TargetFloor floor);
 
 /* Find the cheapest other machine that the group fits on, if that meets the aim; else NULL. The group
@@ -96,6 +97,6 @@ bool target_may_gain(const Group *group, Aim aim, TargetFloor floor);
 int target_find(Candidates *candidates, const Group *group, Aim aim, TargetFloor floor,
                 ClusterMachine **ret_machine);
 
-/* The same with AIM_AWAY, but none of the machines whose IDs are in `avoided`. */
+/* As target_find() with AIM_AWAY, but skips the machines whose IDs are in `avoided`. */
 int target_find_away(Candidates *candidates, const Group *group, const StrList *avoided,
                      ClusterMachine **ret_machine);

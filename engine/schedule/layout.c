@@ -1,33 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The search for a layout.
- *
- * Units are placed one by one, in order of their names, so a unit may take the only machine that a
- * later one can use. Units that MachineOf keeps together form a block, which goes to one machine.
- * The search puts the block of the unit that found no room on a machine, lifts the blocks that are
- * in its way, and then finds machines for those, starting with the block that has the fewest to
- * choose from. A placed block stays where it is until the search backtracks. So the search touches
- * only what is near the problem; and because it can try every choice, it finds a layout if there is
- * one.
+/* The search for a layout, i.e. moves that make room for a unit. Units are placed one by one, in order
+ * of their names, so a unit may take the only machine that a later one can use. Units that MachineOf
+ * keeps together form a block, which goes to one machine. The search puts the block of the unit that
+ * found no room on a machine, lifts the blocks that are in its way off that machine, and then finds
+ * machines for those, starting with the block that has the fewest to choose from. A placed block stays
+ * where it is until the search backtracks. So the search touches only what is near the problem; and
+ * because it can try every choice, it finds a layout if there is one.
  *
  * Trying every choice takes long. Usually the units in question may not share a machine at all, and
- * then no machine needs to be tried twice. So a first, quick search tries each machine once; the
- * second is thorough. Both stop when their steps are used up.
+ * then no machine needs to be tried twice. So a first, quick search tries each machine once; the second
+ * is thorough. Both stop when their steps are used up.
  *
  * Thousands of units may wait for room that running units have taken. Each of them searches again
  * whenever a machine changes, so the machines on which no move can help are ruled out once for all
  * similar units (candidates_open()).
  *
- * Running units are not moved. A unit whose assignment is in the store stays, and so do the units
- * that it follows, and units that their missing machine keeps (engine/failure/eviction-pause.h). A
- * running unit that its replacer pushes off does not push back.
+ * Running units are not moved. A unit whose assignment is in the store stays, and so do the units that
+ * it follows, and units that their missing machine keeps (engine/failure/eviction-pause.h). A running
+ * unit that is pushed off by Replaces never displaces the unit that replaces it.
  *
- * A unit that does not run yet is pushed off only if it gets another machine. So units that follow
- * each other and have Replaces may find no layout now, and find one at their next attempt, once the
- * units that they replace are stored. Both plans obey the rules.
+ * A unit that does not run yet is pushed off only if it gets another machine. So units that follow each
+ * other and have Replaces may find no layout now, and find one at their next attempt, once the units
+ * that they replace are stored. Both plans obey the rules.
  *
- * The search changes nothing in the view but `ClusterUnit.block`, which it clears again.
- */
+ * The search changes nothing in the view but `ClusterUnit.block`, which it clears again. */
 
 #include <sys/param.h>
 
@@ -38,7 +35,7 @@
 #include "lib/base/collections/array.h"
 
 enum {
-        BLOCKS_MAX = 128,      /* blocks lifted at a time */
+        BLOCKS_MAX = 128,      /* most blocks that one search holds at a time */
         BLOCK_UNITS_MAX = 256, /* units of one block */
 };
 
@@ -49,12 +46,12 @@ typedef struct LayoutBlock LayoutBlock;
 /* Units that must be on one machine. */
 struct LayoutBlock {
         size_t n_units;
-        uint64_t memory_mib;          /* of all of them */
+        uint64_t memory_mib;          /* the sum of its units' Memory= */
         const ClusterUnit *narrowest; /* see block_narrowest() */
-        size_t n_allowed;             /* machines that suit all of them, or NOT_COUNTED */
-        uint32_t *domain; /* owned: ranks of those that candidates_open() has not ruled out */
+        size_t n_allowed;             /* how many machines suit all its units, or NOT_COUNTED */
+        uint32_t *domain; /* owned: ranks of the suitable machines on which room can be made */
         size_t n_domain;
-        ClusterMachine *machine; /* where it was put; NULL while it is lifted */
+        ClusterMachine *machine; /* where the search has put it; NULL while it has no machine */
         ClusterUnit *units[];    /* by name; has room for BLOCK_UNITS_MAX */
 };
 
@@ -69,11 +66,9 @@ typedef struct Layout {
         Cluster *cluster;       /* borrowed */
         LayoutBlock *blocks[BLOCKS_MAX];
         size_t n_blocks;
-        size_t n_steps;      /* left */
-        uint8_t *is_visited; /* owned: by rank; NULL in the thorough search */
+        size_t n_steps;      /* steps that the search has left */
+        uint8_t *is_visited; /* owned: by rank, was it tried? NULL in the thorough search */
 } Layout;
-
-/* Properties of a unit */
 
 static bool runs(const ClusterUnit *unit) {
         FOREACH_IN_LIST (ClusterAssignment, assignment, &unit->assignments, unit_node)
@@ -82,7 +77,7 @@ static bool runs(const ClusterUnit *unit) {
         return false;
 }
 
-/* Is the unit placed, but not yet stored there? */
+/* Is the unit planned for a machine, but its assignment not yet written to the store? */
 static bool is_movable(const ClusterUnit *unit) {
         const ClusterAssignment *assignment;
 
@@ -134,7 +129,7 @@ static bool block_add_peers(LayoutBlock *block, const ClusterUnit *unit) {
                         continue;
                 if (peer->block || !fit_is_placeable(peer))
                         return false;
-                /* Running, kept and global peers are not moved: the block goes to their machine. */
+                /* Global, running and retained peers cannot move: the block goes to their machine. */
                 if (peer->requirements->global ||
                     (is_placed ? !is_movable(peer) : is_retained(peer)))
                         continue;
@@ -218,7 +213,7 @@ static const ClusterUnit *block_narrowest(Layout *layout, const LayoutBlock *blo
         return narrowest;
 }
 
-/* With MachineID, the domain is one machine, or a few that share a short ID. */
+/* Lists the machines to try in `domain`. MachineID gives one, or a few that share a short ID. */
 static int block_find_domain(Layout *layout, LayoutBlock *block) {
         const uint32_t *ranks = NULL;
         const char *machine_id;
@@ -263,7 +258,7 @@ static int block_count_allowed(Layout *layout, LayoutBlock *block) {
         return 0;
 }
 
-/* Lifts the unit's whole block. Returns 1, 0 if that is impossible, or -ENOMEM. */
+/* Adds the unit's block to the search, without a machine. Returns 1, 0 if impossible, or -ENOMEM. */
 static int layout_lift(Layout *layout, ClusterUnit *unit) {
         _cleanup_(block_freep) LayoutBlock *block = NULL;
 
@@ -317,7 +312,7 @@ static Obstacle obstacle_between(Layout *layout, const ClusterUnit *unit,
 
         layout->cluster->n_work++;
         if (kind == MISFIT_NONE) {
-                /* The block would push it off: lift it, to find its new machine now, unless it
+                /* If `unit` would push `other` off, lift `other` to find its new machine now, unless it
                  * runs. */
                 return is_movable(other) && fit_keeps_off(layout->cluster, unit, other)
                                ? OBSTACLE_LIFT
@@ -348,8 +343,8 @@ static bool frees_memory(const ClusterAssignment *assignment) {
                !assignment->unit->block && is_movable(assignment->unit);
 }
 
-/* Is memory in the block's way? If so, all units that would give some back are lifted. The thorough
- * search may put some of them on this machine again. */
+/* Does the machine lack memory for the block? With OBSTACLE_LIFT, all movable units that have memory
+ * there are lifted. The thorough search may put some of them on this machine again. */
 static Obstacle memory_obstacle(const Layout *layout, const LayoutBlock *block,
                                 const ClusterMachine *machine) {
         uint64_t wanted_mib = block->memory_mib, lifted_mib = 0, liftable_mib = 0;
@@ -372,7 +367,7 @@ static Obstacle memory_obstacle(const Layout *layout, const LayoutBlock *block,
                                                                                  : OBSTACLE_STAY;
 }
 
-/* Can the block go on the machine once some units are lifted? Counts those. */
+/* Can the block go on the machine once some units are lifted off it? Counts those obstacles. */
 static bool block_fits(Layout *layout, const LayoutBlock *block, const ClusterMachine *machine,
                        size_t *ret_n_blockers) {
         const Obstacle memory = memory_obstacle(layout, block, machine);

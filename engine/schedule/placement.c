@@ -1,34 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Placement.
- *
- * A round plans the dirty units in passes. Each pass takes the units that are dirty when it begins,
- * in byte order of their names, and goes through the two steps of section 6 of
- * tests/compatibility.md: first, units leave machines that they no longer fit on; then, units
- * without a machine are placed. Other units that a decision affects are marked dirty for the next
- * pass: companions of a unit that moved, units replaced where it went, units that wait for room. A
- * unit that fits where it is stays there, so the passes come to an end.
+/* Placement. A round plans the dirty units in passes. Each pass takes the units that are dirty when it
+ * begins, in byte order of their names, and goes through the two steps of section 6 of
+ * tests/compatibility.md: first, units leave machines that they no longer fit on; then, units without a
+ * machine are placed. Other units that a decision affects are marked dirty for the next pass:
+ * companions of a unit that moved, units replaced where it went, units that wait for room. A unit that
+ * fits where it is stays there, so the passes come to an end.
  *
  * A unit is placed after the units that it follows. If units follow each other, the first one finds a
  * machine for all of them, as does a unit that finds no room: see engine/schedule/layout.c. A timer,
- * socket or path follows its service (engine/schedule/activation-pairs.h); if it came first, the
- * service tries its machine first.
+ * socket or path follows its service (engine/schedule/activation-pairs.h); if it was placed first, the
+ * service tries that machine first.
  *
  * Nothing healthy is stopped for lack of a better place. A unit whose machine is lost keeps its
  * assignment there unless another machine fits. Assignments of global units on lost machines stay, so
  * that a machine that was merely cut off finds its schedule unchanged. A machine that leaves the
- * cluster counts as lost here: its units run until their successors do, or until the machine is gone.
- * A unit whose record or content does not parse stays as it is. One that is being updated leaves a
- * lost machine only after the update has ended, or after a delay (engine/failure/failover.h).
+ * cluster counts as lost here: its units run until their new copies do, or until the machine is gone. A
+ * unit whose record or content does not parse stays as it is. One that is being updated leaves a lost
+ * machine only after the update has ended, or after a delay (engine/failure/failover.h).
  *
  * After a restore, a unit stays on the machine on which it was found running, even if the backup's
  * content does not fit there (PlacementRecord.found).
  *
- * An unhealthy machine is the last resort: a unit waits there only while no other machine fits.
- * Units that MachineOf ties together leave it as a group, and only if none of them was started there.
+ * An unhealthy machine is the last resort: a unit waits there only while no other machine fits. Units
+ * that MachineOf ties together leave it as a group, and only if none of them was started there.
  *
- * Reasons are written at the end of the round, from its result.
- */
+ * Reasons are written at the end of the round, from its result. */
 
 #include "engine/schedule/placement.h"
 
@@ -40,11 +37,11 @@
 #include "engine/view/cluster-wanted.h"
 #include "engine/view/data-affinity.h"
 
-/* One round. */
+/* The state of one call of placement_plan(). */
 typedef struct Round {
         Cluster *cluster; /* borrowed */
         Candidates candidates;
-        size_t n_layout_steps; /* left */
+        size_t n_layout_steps; /* steps that layout_find() has left in this round */
         uint64_t n_work_max;   /* Cluster.n_work at which the current step ends */
         bool is_over;          /* a step reached its limit: the rest waits for another round */
 } Round;
@@ -65,8 +62,8 @@ static bool round_defers(Round *round, ClusterUnit *unit) {
         return true;
 }
 
-/* In the order of their names, units lie scattered over a hundred megabytes. So while one is worked
- * on, a later one is fetched into the processor's cache. */
+/* Returns units[i], and prefetches a later unit into the processor's cache: units that are adjacent by
+ * name may lie scattered over a hundred megabytes. */
 static ClusterUnit *unit_at(ClusterUnit *const *units, size_t i, size_t n_units) {
         enum { UNITS_AHEAD = 4, CACHE_LINE_BYTES = 64 };
 
@@ -79,7 +76,7 @@ static ClusterUnit *unit_at(ClusterUnit *const *units, size_t i, size_t n_units)
 
 /* Assignments */
 
-/* Stops wanting all assignments except the one on `keep` (NULL = all). */
+/* Stops wanting the unit's assignments, except the one on `keep`, which may be NULL. */
 static void drop_assignments(Cluster *cluster, ClusterUnit *unit, const ClusterMachine *keep) {
         FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->machine != keep)
@@ -95,7 +92,7 @@ static bool is_placed_on(const ClusterUnit *unit, const ClusterMachine *machine)
         return streq_optional(unit->stored.machine, machine->id);
 }
 
-/* Chooses between two wanted assignments of a unit for one machine: does `a` take precedence? There are
+/* Chooses between two wanted assignments of a non-global unit: does `a` take precedence? There are
  * several only if somebody other than the leader wrote one. */
 static bool takes_precedence(const ClusterAssignment *a, const ClusterAssignment *b) {
         if (is_valid(a) != is_valid(b))
@@ -107,7 +104,7 @@ static bool takes_precedence(const ClusterAssignment *a, const ClusterAssignment
         return strcmp(a->machine->id, b->machine->id) < 0;
 }
 
-/* The wanted assignment of a unit for one machine, or NULL. */
+/* The wanted assignment of a non-global unit, or NULL. */
 static ClusterAssignment *current_assignment(const ClusterUnit *unit) {
         ClusterAssignment *current = NULL;
 
@@ -117,7 +114,7 @@ static ClusterAssignment *current_assignment(const ClusterUnit *unit) {
         return current;
 }
 
-/* Marks dirty the units that may not stay on the machine now that this one is there. */
+/* Marks dirty the units that may not stay on the machine now that `unit` is there. */
 static void mark_pushed(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
         const Requirements *requirements = unit->requirements;
 
@@ -165,10 +162,10 @@ static int place_on(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine
         return cluster_want_placement(cluster, unit, machine->id, NULL);
 }
 
-/* The first step: leaving */
+/* The first step: units leave machines that they no longer fit on */
 
-/* Is the assignment of a global unit to go, at once or when the rollout ends? A lost machine is taken
- * to be as it was. */
+/* Must this assignment of a global unit be removed, at once or when the rollout ends? For a lost
+ * machine, the decision from before the loss stands. */
 static bool is_misplaced(Cluster *cluster, const ClusterAssignment *assignment) {
         if (assignment->machine->is_present)
                 return !fit_holds(cluster, assignment->unit, assignment->machine);
@@ -185,8 +182,8 @@ static int keep_global(ClusterAssignment *assignment) {
         return 0;
 }
 
-/* Stops wanting a global unit's assignments on machines that it does not fit on. While new content may
- * still be taken back, those that have other content keep running. */
+/* Stops wanting a global unit's assignments on machines that it does not fit on. During a rollout,
+ * which may still be reverted, copies with the old content keep running there. */
 static int settle_global(Cluster *cluster, ClusterUnit *unit) {
         int r = 0;
 
@@ -206,8 +203,8 @@ static int settle_global(Cluster *cluster, ClusterUnit *unit) {
         return r;
 }
 
-/* Leaves the unit on a missing machine that may come back. If a new request has arrived for the
- * unit, or it only awaits the end of an update, writes why; for other units nothing is written. */
+/* Leaves the unit on a missing machine that may come back. The placement gets a reason if the unit has
+ * a new request, or only waits for its update to end; otherwise it stays unchanged. */
 static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment *current) {
         const ClusterPlacement *known = cluster_placement(unit);
         const char *id = current->machine->id;
@@ -294,7 +291,7 @@ static int settle(Round *round, ClusterUnit *unit) {
         if (unit->is_bad)
                 return 0;
 
-        /* Its file is on its way, missing or broken: leave what runs. */
+        /* The unit's file has not arrived yet, or is missing or broken: leave running copies alone. */
         if (unit->is_known && unit->record.desired != JOB_STATE_INACTIVE && !unit->requirements) {
                 if (list_is_empty(&unit->assignments) &&
                     (cluster->is_settled || unit->file->is_missing))
@@ -333,7 +330,7 @@ static void mark_assignments(ClusterUnit *unit, bool is_on) {
                 assignment->machine->mark = is_on ? assignment : NULL;
 }
 
-/* Gets what the former content of a rollout requires; NULL if there is none, or it is not known. */
+/* Gets the requirements of the content that a rollout replaces; leaves NULL if none is known. */
 static int former_requirements(const Cluster *cluster, const ClusterUnit *unit,
                                Requirements **ret_requirements) {
         const UnitRollout *rollout = unit->extra->rollout;
@@ -343,7 +340,7 @@ static int former_requirements(const Cluster *cluster, const ClusterUnit *unit,
                                    : 0;
 }
 
-/* The role of a machine that the new content fits on. */
+/* A machine that only the new content fits on is ASSIGNMENT_INCOMING until the rollout reaches it. */
 static AssignmentRole role_on(const ClusterUnit *unit, const ClusterMachine *machine,
                               const Requirements *former) {
         if (!former || unit_rollout_reaches(unit->extra->rollout, machine->id))
@@ -435,7 +432,7 @@ static ClusterMachine *place_of_pair(Cluster *cluster, const ClusterUnit *unit) 
         return machine && fit_holds(cluster, unit, machine) ? machine : NULL;
 }
 
-/* Is `a` the better one of two unhealthy machines? A unit does not go from one to another. */
+/* Is the unhealthy machine `a` better than `b`? A unit that is on one of them stays there. */
 static bool is_better_resort(const ClusterUnit *unit, const ClusterMachine *a,
                              const ClusterMachine *b) {
         if (fit_is_on(unit, a) != fit_is_on(unit, b))
@@ -454,7 +451,7 @@ static ClusterMachine *last_resort(Cluster *cluster, const ClusterUnit *unit) {
         return best;
 }
 
-/* A unit that is only loaded, such as the service of a timer, goes along with the others. */
+/* Has none of the group's launched units started? Units that are only loaded do not matter. */
 static bool group_is_unstarted(const Group *group) {
         for (size_t i = 0; i < group->n_units; i++)
                 if (group->units[i]->record.desired == JOB_STATE_LAUNCHED &&
@@ -478,7 +475,7 @@ static int place_group(Round *round, ClusterUnit *unit, const Group *group) {
         return r;
 }
 
-/* Tries for a machine on which the unit and all others could be started together. */
+/* Tries to place the unit where its ports clash with no other unit, not even a stopped one. */
 static int place_apart_from_idle_ports(Round *round, ClusterUnit *unit) {
         ClusterMachine *machine;
         int r;
@@ -524,7 +521,7 @@ static int place_single(Round *round, ClusterUnit *unit) {
         if (machine)
                 return place_on(cluster, unit, machine);
 
-        /* Before a layout, which would move the units that it follows, although they run. */
+        /* Try an unhealthy machine before a layout, which would move running peers of the unit. */
         machine = last_resort(cluster, unit);
         if (machine)
                 return place_on(cluster, unit, machine) ?: set_waiting(cluster, unit);
@@ -553,16 +550,16 @@ static int place(Round *round, ClusterUnit *unit) {
                                           : place_single(round, unit);
 }
 
-/* Appends the companions that were waiting for this unit alone. */
+/* Appends to `ready` the companions for which this was the last peer still to be placed. */
 static void release_companions(const ClusterUnit *unit, ClusterUnit **ready, size_t *io_n) {
         FOREACH_IN_LIST (ClusterLink, link, &unit->extra->companions, peer_node)
                 if (link->companion->is_pending && --link->companion->n_awaited == 0)
                         ready[(*io_n)++] = link->companion;
 }
 
-/* Places the pending units in waves: first those that wait for no other, then those that waited
- * only for these. What remains follows itself, directly or not, or waits for such a unit. `ready`
- * has room for n_units; each wave is appended to it. */
+/* Places the pending units in waves: first those that follow no pending unit, then those that waited
+ * only for these. The units that remain are in a cycle of MachineOf, or wait for one. `ready` has room
+ * for n_units; each wave is appended to it. */
 static int place_pending(Round *round, ClusterUnit **units, size_t n_units, ClusterUnit **ready) {
         size_t n_ready = 0, n_placed = 0;
         int r = 0;
@@ -607,8 +604,8 @@ static int place_globals_first(Round *round, ClusterUnit **units, size_t n_units
 
 /* Rounds */
 
-/* Takes all `n` dirty units, sorted by name. The array, which the caller frees, has room for as
- * many behind them. NULL if out of memory. */
+/* Takes all `n` dirty units, sorted by name. The array, which the caller frees, has room for `n` more
+ * pointers after them. Returns NULL if out of memory. */
 static ClusterUnit **take_dirty(Cluster *cluster, size_t n) {
         ClusterUnit **units = reallocarray(NULL, 2 * n + 1, sizeof(ClusterUnit *));
 
@@ -625,7 +622,7 @@ static int plan_pass(Round *round) {
         size_t n = 0;
         int r = 0;
 
-        /* Before any unit leaves: its assignments show whether a pair is together. */
+        /* Update the pairs before any unit leaves: the assignments show whether a pair is together. */
         FOREACH_IN_LIST (ClusterUnit, unit, &round->cluster->dirty, dirty_node) {
                 if (pair_update(round->cluster, unit) < 0)
                         return -ENOMEM;
@@ -672,12 +669,12 @@ static int explain(Round *round, ClusterUnit *unit) {
         return cluster_want_placement(round->cluster, unit, lost ? lost->id : NULL, why.data);
 }
 
-/* Writes the reasons, unless the round failed with `r`: then the units stay dirty. */
+/* Writes a reason for each unplaced unit. If the round has failed (`r` < 0), marks them dirty. */
 static int explain_unplaced(Round *round, int r) {
         List *unplaced = &round->cluster->unplaced;
         ListNode *node;
 
-        /* The pools have counted the machines that were full when they were made. */
+        /* Drop the pools: their counts of full machines are out of date. */
         candidates_done(&round->candidates);
         while ((node = list_pop(unplaced))) {
                 ClusterUnit *unit = container_of(node, ClusterUnitExtra, unplaced_node)->unit;
@@ -701,7 +698,7 @@ static void recheck_chains(Cluster *cluster) {
         cluster->has_new_chains = false;
 }
 
-/* Stops wanting the units on that machine that would keep it off. They did not run there. */
+/* Takes off the machine the units that would keep `unit` off it. They were not found running there. */
 static void found_make_room(Cluster *cluster, const ClusterUnit *unit, ClusterMachine *machine) {
         FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &machine->assignments, machine_node) {
                 ClusterUnit *other = assignment->unit;
@@ -715,8 +712,9 @@ static void found_make_room(Cluster *cluster, const ClusterUnit *unit, ClusterMa
         }
 }
 
-/* Takes the unit to the machine that has reported it. The request of a backup has no say in that: what
- * runs is newer. A later request does, so the first pass takes the unit away if it does not fit. */
+/* Assigns the unit to the machine that reports it as running. A request from the backup is older than
+ * that copy, and cannot prevent this. A later request can: the first pass moves the unit if it does not
+ * fit. */
 static int place_as_found(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
                           const Refusal *found) {
         const bool is_from_backup = unit->record.generation < cluster->restored_below;

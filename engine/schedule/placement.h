@@ -11,7 +11,7 @@
 
 /* Limits of one round; the rest waits for the next. */
 enum {
-        PLACEMENT_PASSES_MAX = 64,    /* passes; a chain of MachineOf moves one link per pass */
+        PLACEMENT_PASSES_MAX = 64,    /* a chain of MachineOf moves by one link per pass */
         PLACEMENT_WORK_MAX = 1 << 19, /* assignments examined in each step of a pass: some 50 ms */
 };
 
@@ -34,14 +34,14 @@ enum { REASON_BYTES_MAX = 2048 }; /* longest reason */
 int reason_write(Candidates *candidates, const ClusterUnit *unit, const ClusterMachine *lost,
                  Buf *out);
 
-/* The same for a group on a present machine that fits on no other. */
+/* As reason_write(), but explains why a group on a present machine fits on no other machine. */
 int reason_write_staying(Candidates *candidates, const Group *group, Buf *out);
 
 /* layout.c: finds room for a unit that found none, by moving others that do not run yet. */
 
 enum {
         LAYOUT_STEPS_MAX = 30000,        /* pairs of unit and machine that one search examines */
-        LAYOUT_ROUND_STEPS_MAX = 300000, /* the same for all searches of a round */
+        LAYOUT_ROUND_STEPS_MAX = 300000, /* such pairs for all searches of a round together */
 };
 
 /* A unit, and the machine to put it on. */

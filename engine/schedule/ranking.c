@@ -5,13 +5,12 @@
  *
  *   skipped | overdue | instances by key 1 | by key 2 | by key 3 | on the machine | load | rank
  *
- * A node has the better score of its two children. If it is the root of a domain, it adds the
- * instances below it in that domain's field. So a new instance changes a single path of the tree,
- * although it makes all machines of its rack less attractive.
+ * A node has the better score of its two children. If it is the root of a domain, it adds the instances
+ * below it in that domain's field. So a new instance changes a single path of the tree, although it
+ * makes all machines of its rack less attractive.
  *
- * Loads also grow by units that others place. They are corrected when a machine comes first: a score
- * may be too low, but never too high.
- */
+ * Loads also grow when units are placed without this ranking. A machine's score is corrected when the
+ * machine comes first: a score may be too low, but never too high. */
 
 #include "engine/schedule/ranking.h"
 
@@ -21,14 +20,14 @@
 typedef Uint128 Score;
 
 enum {
-        /* Two million instances of one template; beyond that the spread is uneven. */
+        /* A field holds two million instances of a template; beyond that the spread is uneven. */
         FIELD_BITS = 21,
         FIELD_LOAD = 1,
         FIELD_MACHINE = 2,
         FIELD_FIRST_KEY = FIELD_MACHINE + REQUIREMENTS_SPREAD_MAX,
         OVERDUE_BIT = 126,
         SKIPPED_BIT = 127,
-        REPLAY_NODES = 16, /* a replay and its undoing visit about so many nodes */
+        REPLAY_NODES = 16, /* roughly the nodes visited to count and uncount one instance */
         NO_NODE = 0,       /* nodes are numbered from 1 */
 };
 
@@ -45,15 +44,15 @@ typedef struct Node {
 
 struct Ranking {
         const Cluster *cluster; /* borrowed */
-        uint32_t *leaves; /* behind the nodes: by rank; NO_NODE for machines that take no part */
+        uint32_t *leaves; /* each machine's leaf by rank, or NO_NODE; allocated after `nodes` */
         const ClusterFamily *family; /* whose instances are counted, or NULL */
-        const ListNode *counted;     /* the last of its assignments that was, or NULL */
+        const ListNode *counted;     /* the family's last assignment that was counted, or NULL */
         uint32_t last_skipped;
         uint32_t root; /* the last node */
         Node nodes[];
 };
 
-/* A machine with its values of the keys, while the tree is built. */
+/* A machine with its values for the keys of Spread=. Used only while the tree is built. */
 typedef struct Entrant {
         const char *values[REQUIREMENTS_SPREAD_MAX];
         uint32_t rank;
@@ -99,7 +98,7 @@ static uint32_t add_node(Ranking *ranking, Score best) {
         return ranking->root;
 }
 
-/* Joins the subtrees of the entrants in pairs, until that of the first one has them all. */
+/* Joins the entrants' subtrees in pairs, until entrants[0].node is the root of them all. */
 static void join(Ranking *ranking, Entrant *entrants, size_t n) {
         Node *nodes = ranking->nodes;
 
@@ -180,9 +179,9 @@ Ranking *ranking_new(const Cluster *cluster, const uint32_t *ranks, size_t n_mac
         return TAKE(ranking);
 }
 
-/* Playing */
+/* Updating scores */
 
-/* Gives a leaf a new score and `n_more` instances, and plays its matches again. */
+/* Gives a leaf a new score and `n_more` more instances, and updates the nodes up to the root. */
 static void replay(Ranking *ranking, uint32_t leaf, Score score, int n_more) {
         for (uint32_t i = leaf; i != NO_NODE; i = ranking->nodes[i].parent) {
                 Node *node = &ranking->nodes[i];
@@ -193,7 +192,7 @@ static void replay(Ranking *ranking, uint32_t leaf, Score score, int n_more) {
         }
 }
 
-/* Returns whether the assignment is on a present machine. Only such an assignment is sure to stay. */
+/* Counts an assignment only on a present machine, where it is sure to stay. Returns whether it did. */
 static bool count_assignment(Ranking *ranking, const ListNode *node, int n_more) {
         const ClusterMachine *machine = container_of(node, ClusterAssignment, family_node)->machine;
 
@@ -214,7 +213,7 @@ static void forget_family(Ranking *ranking) {
         ranking->counted = NULL;
 }
 
-/* Plays every match once: the leaves come first among the nodes, and each node before its parent. */
+/* Recomputes all scores in one pass: the leaves come first, and each node before its parent. */
 static void play_all(Ranking *ranking) {
         const uint32_t n_leaves = (ranking->root + 1) / 2;
         Node *nodes = ranking->nodes;

@@ -11,9 +11,8 @@
  *   the fewest units,
  *   the lowest ID.
  *
- * Machines that lack a key are one domain. For a unit that is no instance, no instances count.
- * A ranking is valid as long as no record is applied, and no present machine loses an assignment.
- */
+ * Machines that lack a key form one domain. For a unit that is not an instance, all counts are 0. A
+ * ranking is valid as long as no record is applied, and no present machine loses an assignment. */
 
 #include "engine/view/cluster.h"
 #include "lib/base/uint128.h"
@@ -29,18 +28,18 @@ Ranking *ranking_new(const Cluster *cluster, const uint32_t *ranks, size_t n_mac
 /* How much memory a ranking of so many machines takes. */
 size_t ranking_bytes(const Cluster *cluster, size_t n_machines);
 
-/* Count the instances of this family, or none. If it is the same as last time, this costs only as
- * much as there are new ones. */
+/* Make the ranking count the instances of `family`, or none if it is NULL. If the family is the same as
+ * last time, only its new instances are visited. */
 void ranking_count(Ranking *ranking, const ClusterFamily *family);
 
 /* The first machine that was not skipped, or NULL. */
 ClusterMachine *ranking_first(Ranking *ranking);
 
-/* Skip the machine that ranking_first() has just returned; restore all skipped machines. */
+/* Skip the machine that ranking_first() has just returned, until ranking_unskip_all(). */
 void ranking_skip(Ranking *ranking, const ClusterMachine *machine);
 void ranking_unskip_all(Ranking *ranking);
 
-/* The same for a machine that need not be restored. It may still come up again. */
+/* As ranking_skip(), but ranking_unskip_all() does not restore the machine. It may still reappear. */
 void ranking_drop(Ranking *ranking, const ClusterMachine *machine);
 
 /* Add `n_more`, which may be negative, to a present machine's instances. Undo that before

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reasons.
- *
- * Machines are named in this order: first those that MachineID matches, or that have a peer, or
- * that satisfy MachineMetadata, since something else is in the way there; then the others; by ID
- * within each group. Only the named machines are examined individually. The rest are counted from
- * the pool, so that a thousand units that fit on none of thousands of machines do not stall the
- * leader.
+/* Writes the reason why a unit is on no machine. Machines are named in this order: first those that
+ * MachineID matches, or that have a peer, or that satisfy MachineMetadata, since something else is in
+ * the way there; then the others; by ID within each group. Only the named machines are examined
+ * individually. The rest are counted from the pool, so that a thousand units that fit on none of
+ * thousands of machines do not stall the leader.
  *
  * Named machines with the same obstacle share a clause. Each clause gets an equal share of the text,
- * not counting the names, which leaves room for the count of the rest at the end.
- */
+ * not counting the names, which leaves room for the count of the rest at the end. */
 
 #include <assert.h>
 #include <sys/param.h>
@@ -22,23 +19,22 @@
 #include "lib/unit/options/memory.h"
 
 enum {
-        LIST_BYTES_MAX = 700, /* for what is in the way on the named machines */
-        REST_BYTES_MAX = 220, /* for the count of the rest */
+        LIST_BYTES_MAX = 700, /* for the obstacles on the machines that are named */
+        REST_BYTES_MAX = 220, /* for the summary of the other machines */
 };
 
-/* A reason in the making: the machines to name, for one unit. */
+/* The state for writing one unit's reason: the machines to name. */
 typedef struct Reason {
         Candidates *candidates;  /* borrowed */
         Cluster *cluster;        /* borrowed */
         const ClusterUnit *unit; /* borrowed */
-        const Group *group;      /* borrowed: the unit moves with these; or NULL */
+        const Group *group;      /* borrowed: the group that the unit moves with, or NULL */
         const ClusterMachine *machines[CANDIDATES_LISTED];
         size_t n_machines;
-        size_t n_close; /* of these, those that come closest */
+        size_t n_close; /* how many of `machines` satisfy MachineMetadata */
 } Reason;
 
-/* A text in the making. It keeps its first error, so that it can be written as a plain sequence of
- * calls. */
+/* A text that is being written. It keeps its first error, so that each append needs no check. */
 typedef struct Text {
         Buf buf;
         int error;
@@ -48,7 +44,7 @@ typedef struct Text {
 typedef struct Clause {
         Text text;
         bool has_names_last; /* "TEXT on NAMES" instead of "NAMES: TEXT" */
-        bool is_repeated;    /* an earlier machine has the same */
+        bool is_repeated;    /* an earlier machine has the same text */
 } Clause;
 
 static Text text_make(void) {
@@ -85,8 +81,8 @@ static const char *peer_prefix(const ClusterUnit *unit) {
         return unit->requirements->machine_of.n_items > 0 ? "MachineOf=" : "its service ";
 }
 
-/* Appends the comparisons of the key that are alternatives, or the others. `start` is where the
- * first of all began. */
+/* Appends the key's "=" comparisons, joined by "or"; or else its other ones, joined by "and". `start`
+ * is the offset in `out` of the key's first comparison. */
 static void append_comparisons(Text *out, size_t start, const Requirements *requirements,
                                const char *key, bool are_alternatives) {
         const char *separator = are_alternatives ? " or " : " and ";
@@ -190,7 +186,7 @@ static void describe_misfit(Clause *clause, const Reason *reason, const ClusterM
                 break;
         case MISFIT_NONE:
         case MISFIT_ABSENT:
-        case MISFIT_HOME: /* explained for the whole unit */
+        case MISFIT_HOME: /* write_home() explains this once for all machines */
                 append(out, "fits by itself");
         }
 }
@@ -255,7 +251,7 @@ static void append_listed(const Reason *reason, Text *out) {
         }
 }
 
-/* "; and 412 more: metadata region=eu" */
+/* Appends a summary of the machines not named, like "; and 412 more: metadata region=eu". */
 static void append_rest(const Reason *reason, size_t n_rest, const Text *lacks, Text *out) {
         if (n_rest == 0)
                 return;
@@ -315,8 +311,8 @@ static bool is_refused_on(const ClusterUnit *unit, const ClusterMachine *machine
         return refusals_get(&machine->refused, unit->name, unit->record.generation);
 }
 
-/* Counts the unnamed machines of the pool that are neither drained nor full, but too old or refuse the
- * unit. That means examining each, so refusals are counted only if a named machine refuses. */
+/* Counts the pool's unnamed machines that are neither drained nor full, but too old or refuse the unit.
+ * That is slow, so it is done only if the unit needs a feature or a named machine refuses it. */
 static void count_unable(const Reason *reason, const CandidatesPool *pool, size_t *ret_n_old,
                          size_t *ret_n_refusing) {
         const ClusterUnit *unit = reason->unit;
@@ -338,7 +334,7 @@ static void count_unable(const Reason *reason, const CandidatesPool *pool, size_
         }
 }
 
-/* What is in the way on the unnamed machines of the pool. The named ones are its first. */
+/* Appends the obstacles on the pool's unnamed machines, which come after its first `n_close`. */
 static void append_taken(const Reason *reason, const CandidatesPool *pool, size_t n_rest,
                          Text *out) {
         const bool needs_ports = fit_needs_ports(reason->cluster, reason->unit);

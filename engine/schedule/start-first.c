@@ -16,8 +16,8 @@ static const char *why_immovable(const Group *group) {
         return group_why_pinned(group->units[0]);
 }
 
-/* The machine of an old copy looks free, but the copy still has its ports and memory, and may get its
- * assignment back. */
+/* Lists the machines of other updates' old copies. They look free, but each copy still uses its ports
+ * and memory, and may get its assignment back. */
 static int list_old_machines(const Cluster *cluster, StrList *ret_ids) {
         FOREACH_IN_LIST (const ClusterUnitExtra, moving, &cluster->moving, moving_node) {
                 const ClusterPlacement *placement = moving->unit->wanted;
@@ -42,7 +42,7 @@ int start_first_find(Candidates *candidates, const ClusterAssignment *current,
         r = list_old_machines(candidates->cluster, &avoided);
         if (r == 0)
                 r = target_find_away(candidates, &group, &avoided, &ret_target->machine);
-        /* That search is for a unit that may stay, so it takes a single machine for its own. */
+        /* target_find_away() assumes that a pool of one machine holds only the current one. */
         if (r == 0 && !ret_target->machine && !fit_allows(current->unit, current->machine))
                 r = candidates_choose(candidates, current->unit, &ret_target->machine);
         if (!ret_target->machine)

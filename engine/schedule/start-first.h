@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Requests with UnitRecord.starts_first replace a copy by moving the unit, as a drain does. The old
- * copy has no assignment from then on, and runs until its successor has been healthy for its period.
+/* A request with UnitRecord.starts_first replaces a copy by moving the unit, as a drain does. The old
+ * copy loses its assignment, but runs until the new copy has been healthy for the required time.
  *
- * The leader never takes such a move back by itself, since the old machine would get the content that
- * has failed. The next request decides: one for the old copy's content (PlacementRecord.former) returns
- * the unit to that copy, and any other replaces the successor. */
+ * The leader never undoes such a move by itself, since the old machine would get the content that has
+ * failed. The next request decides: a request for the old content (PlacementRecord.former) returns the
+ * unit to the old copy, and any other request replaces the new copy. */
 
 #include "engine/schedule/candidates.h"
 
-/* Where a successor can start; or else why there is no such machine, as static text. */
+/* The machine on which the new copy can start; or else why there is none, as static text. */
 typedef struct StartFirstTarget {
         ClusterMachine *machine;
         const char *why;
@@ -20,6 +20,6 @@ typedef struct StartFirstTarget {
 int start_first_find(Candidates *candidates, const ClusterAssignment *current,
                      StartFirstTarget *ret_target);
 
-/* If the unit has a request that this wanted assignment lacks, begin the move or return that is due.
- * Returns 1 if the unit has another machine now, 0 if not, or -ENOMEM. */
+/* If the unit has a newer request than this wanted assignment, begin the move that it asks for, or the
+ * return to the old copy. Returns 1 if the unit has another machine now, 0 if not, or -ENOMEM. */
 int start_first_plan(Candidates *candidates, ClusterAssignment *current);
