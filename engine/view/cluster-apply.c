@@ -33,8 +33,8 @@ static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         return 0;
 }
 
-/* Counts the unit's rules in or out on all its machines; called around a change of its
- * requirements. */
+/* Adds the unit's requirements to the counters of its machines, or subtracts them. Called before and
+ * after the requirements change. */
 static void cluster_count_unit(ClusterUnit *unit, bool is_in) {
         FOREACH_IN_LIST (ClusterAssignment, assignment, &unit->assignments, unit_node)
                 if (assignment->is_wanted)
@@ -51,7 +51,7 @@ static int cluster_link_peers(Cluster *cluster, ClusterUnit *unit) {
         return 0;
 }
 
-/* Notes what the unit activates by its file; without a file, nothing. */
+/* Links the unit to the unit that its file activates; removes the link if there is none. */
 static int cluster_link_activated(Cluster *cluster, ClusterUnit *unit) {
         _cleanup_(freep) char *name = NULL;
         ClusterUnit *old = unit->extra->activated, *activated = NULL;
@@ -94,7 +94,7 @@ static void cluster_forget_requirements(Cluster *cluster, ClusterUnit *unit) {
         list_remove(&unit->extra->replacer_node);
 }
 
-/* Has the file a specifier other than those with these letters? */
+/* Does the file use a % specifier whose letter is not in `except`? */
 static bool has_specifiers(const UnitFile *fleet, const char *except) {
         for (size_t i = 0; i < fleet->n_options; i++)
                 for (const char *at = fleet->options[i].value; (at = strchr(at, '%')); at++)
@@ -103,7 +103,7 @@ static bool has_specifiers(const UnitFile *fleet, const char *except) {
         return false;
 }
 
-/* Thousands of instances may have one file; mostly they can share their requirements, too. */
+/* Thousands of instances may have one file. They share its requirements unless specifiers differ. */
 static int file_share_requirements(ClusterFile *file, const ClusterUnit *unit) {
         if (file->shared || has_specifiers(file->fleet, unit->family ? "p" : ""))
                 return 0;
@@ -153,7 +153,7 @@ static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
                 }
         }
 
-        /* A unit that has become global yields to a conflicting global one with an earlier name. */
+        /* The unit may now yield to a waiting global unit that conflicts and has an earlier name. */
         if (cluster_unit_is_global(unit) && unit->n_assignments > 0)
                 cluster_mark_waiting_dirty(cluster);
         cluster_count_unit(unit, true);
@@ -161,13 +161,14 @@ static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
         return unit->file && !unit->file->fleet ? 0 : cluster_link_activated(cluster, unit);
 }
 
-/* The file was written, or a unit refers to it: its grace period begins again. */
+/* The file was written, or a unit refers to it: restart the grace period before its removal. */
 static void file_touch(ClusterFile *file) {
         file->unused_since_us = 0;
         list_remove(&file->unused_node);
 }
 
-/* The file has become readable, and takes `fleet`; or with NULL, is so no longer. */
+/* Sets the file's options and updates its units. Takes ownership of `fleet`, which is NULL if the file
+ * is no longer readable. */
 static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fleet) {
         int r = 0;
 
@@ -186,7 +187,7 @@ static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fl
 static void file_take_properties(ClusterFile *file, const UnitFile *parsed) {
         UpdateOptions update = { 0 };
 
-        /* Only a file written without the API has no valid stop time: assume the longest. */
+        /* An invalid stop time means that the file bypassed the API: assume the longest. */
         if (parsed && exclusive_stop_time(parsed, &file->stop_s, NULL) < 0)
                 file->stop_s = EXCLUSIVE_STOP_MAX_S;
         /* An invalid value leaves the default. */
@@ -249,7 +250,7 @@ static int cluster_set_file(Cluster *cluster, ClusterUnit *unit, const char *has
         return cluster_require(cluster, unit);
 }
 
-/* Takes all but the file. */
+/* Copies the unit's record into the view, except for the file, which cluster_set_file() sets. */
 static int unit_take_record(Cluster *cluster, ClusterUnit *unit, const UnitRecord *record) {
         const UnitRollout *rollout = record->rollout;
         ClusterUnitExtra *extra;
@@ -300,12 +301,12 @@ static int cluster_apply_unit(Cluster *cluster, const Record *record) {
         if (record->is_bad)
                 return 0;
 
-        /* A stop or new content may give ports up. */
+        /* Stopping the unit or changing its content may free ports for waiting units. */
         if (unit->requirements && unit->requirements->ports.n_ranges > 0)
                 cluster_mark_waiting_dirty(cluster);
         cluster->n_known += (size_t)!record->is_deleted - unit->is_known;
         unit->is_known = !record->is_deleted;
-        /* A mirror may have the placement of a later unit of this name already. */
+        /* A standby may already have the placement of a later unit of this name: keep its home. */
         if (record->is_deleted && !cluster->is_mirror)
                 affinity_forget(unit);
         if (unit_take_record(cluster, unit,
@@ -358,8 +359,8 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         ClusterMachine *machine;
         int r;
 
-        /* No machine wrote this record. If the machine exists, it will write its record again; if
-         * not, units placed on it would wait for ever. */
+        /* A bad record without a lease was not written by a machine. If the machine exists, it will
+         * write its record again; if not, units placed on it would wait for ever. */
         if (record->is_bad && record->lease == 0)
                 return 0;
 
@@ -367,7 +368,7 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         if (!machine)
                 return -ENOMEM;
 
-        /* A deleted or damaged record says nothing. */
+        /* Forget the old record even if the new one is deleted or damaged. */
         cluster_forget_machine_record(machine);
         if ((is_there && !record->is_bad &&
              machine_take_record(cluster, machine, &record->machine) < 0) ||

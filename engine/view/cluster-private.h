@@ -27,10 +27,10 @@ int cluster_set_present(Cluster *cluster, ClusterMachine *machine, bool is_prese
 /* Free a file that has no record and no units; does nothing for others. */
 void cluster_collect_file(Cluster *cluster, ClusterFile *file);
 
-/* Let the unit's wanted placement be the stored one, or else none. */
+/* Free the unit's own wanted placement. `wanted` is then `stored` if `has_wanted`, else empty. */
 void cluster_placement_share(ClusterUnit *unit, bool has_wanted);
 
-/* Marks: engine/view/cluster.c */
+/* Marking units for planning: engine/view/cluster.c */
 
 /* In the next round, plan the units whose MachineOf names this one. */
 void cluster_mark_companions_dirty(Cluster *cluster, ClusterUnit *unit);
@@ -43,5 +43,5 @@ void cluster_mark_machine_dirty(Cluster *cluster, ClusterMachine *machine);
 /* Free an assignment. */
 void cluster_assignment_free(ClusterAssignment *assignment);
 
-/* Count the Conflicts, Replaces and memory of a unit wanted on the machine, in or out. */
+/* Add a unit's Conflicts, Replaces and memory to the machine's counters; subtract unless `is_in`. */
 void cluster_count_rules(ClusterMachine *machine, const Requirements *requirements, bool is_in);

@@ -22,14 +22,12 @@
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/text.h"
 
-/* Of Cluster.units. Planning so many units takes some 20 ms. */
+/* Buckets of Cluster.units per cluster_compare_sweep(). Planning their units takes some 20 ms. */
 enum { SWEEP_BUCKETS = 16384 };
 
 static int apply_deletion(Cluster *cluster, RecordKey key) {
         return cluster_apply(cluster, &(Record){ .key = key, .is_deleted = true });
 }
-
-/* Reverting */
 
 static int revert_unit(Cluster *cluster, ClusterUnit *unit) {
         int r = 0;
@@ -82,7 +80,7 @@ static int refresh_file(Cluster *cluster, const Record *record) {
         return file->mod_revision == record->mod_revision ? 0 : cluster_apply(cluster, record);
 }
 
-/* Applies the record only if it is new, since that plans all units of its machine again. */
+/* Applies the record only if it has changed, since applying replans all units of the machine. */
 static int refresh_machine(Cluster *cluster, const Record *record) {
         ClusterMachine *machine = cluster_machine(cluster, record->key.machine);
         bool is_known;
@@ -131,7 +129,7 @@ static int sweep_machine(Cluster *cluster, ClusterMachine *machine) {
         return r;
 }
 
-/* A file that a unit has named only since the list began may still be on its way. */
+/* A file that was first named after the list began may still arrive, so it is not marked missing. */
 static int sweep_file(Cluster *cluster, ClusterFile *file) {
         file->is_missing = file->is_expected && !(file->is_listed && file->fleet);
         if (file->mod_revision > 0 && !file->is_listed)
@@ -195,7 +193,7 @@ int cluster_note_written(Cluster *cluster, ClusterAssignment *assignment) {
                        : note_removed(cluster, assignment->machine->id, assignment->unit->name);
 }
 
-/* Says no of any record with a rollout or with restarts, which are rare. */
+/* Always false if there is a rollout or restarts: these are rare, so they are not compared. */
 static bool unit_is_as_listed(const ClusterUnit *unit, const Record *record) {
         const UnitRecord *listed = &record->unit;
         const ClusterRequest *known = &unit->record;
@@ -325,8 +323,8 @@ int cluster_compare_sweep(Cluster *cluster, size_t *io_cursor) {
         return *io_cursor < units->n_buckets;
 }
 
-/* In a standby's view, what the watches report counts like the leader's own writes. If a report is
- * older than the list, the watch will also bring the later changes. */
+/* In a standby's view, records from the watches are marked like the leader's own writes. If such a
+ * record is older than the list, the watch will also bring the later changes. */
 
 int cluster_mirror(Cluster *cluster, const Record *record) {
         ClusterUnit *unit = cluster_unit(cluster, record->key.unit);

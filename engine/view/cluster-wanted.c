@@ -16,7 +16,7 @@
 
 static const ClusterSchedule no_schedule = { .file = "" };
 
-/* Has the next commit compare the unit's wanted assignments and placement with the stored ones. */
+/* Queues the unit for the next commit, which compares its wanted records with the stored ones. */
 static void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit) {
         if (!list_node_is_linked(&unit->commit_node))
                 list_append(&cluster->uncommitted, &unit->commit_node);
@@ -24,7 +24,7 @@ static void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit) {
 
 /* Assignments */
 
-/* Adds one that is neither wanted nor stored. Returns NULL if out of memory. */
+/* Adds an assignment that is neither wanted nor stored. Returns NULL if out of memory. */
 static ClusterAssignment *cluster_assignment_new(ClusterUnit *unit, ClusterMachine *machine) {
         ClusterAssignment *assignment = calloc(1, sizeof(*assignment));
 
@@ -42,7 +42,7 @@ static ClusterAssignment *cluster_assignment_new(ClusterUnit *unit, ClusterMachi
         return assignment;
 }
 
-/* Lets the assignment's `stored` be its `wanted`, or else empty. */
+/* Frees a separate `stored`, and points it to `wanted` if `is_stored`, else to an empty schedule. */
 static void cluster_assignment_share(ClusterAssignment *assignment, bool is_stored) {
         if (assignment->stored != &assignment->wanted && assignment->stored != &no_schedule) {
                 ClusterSchedule *own = (ClusterSchedule *)assignment->stored;
@@ -111,9 +111,9 @@ bool cluster_has_machine(const Cluster *cluster, const char *id) {
         return machine && (machine->is_present || machine->is_leaving);
 }
 
-/* Adds a machine to those that a unit comes from, unless it is there already or the assignment can
- * hold no more. A machine that is gone is left out: its states went with its lease, so there is no
- * copy to wait for. */
+/* Adds a machine to those that a unit comes from, unless it is listed already or the list is full. A
+ * machine that is gone is left out: its states were deleted with its lease, so there is no copy to wait
+ * for. */
 static int add_origin(const Cluster *cluster, StrList *origins, const char *id) {
         if (origins->n_items >= SCHEDULE_AFTER_MAX || strlist_has(origins, id) ||
             !cluster_has_machine(cluster, id))
@@ -146,8 +146,8 @@ static int add_assignment_origins(const Cluster *cluster, StrList *origins,
         return r == 0 ? add_origins(cluster, origins, &after, except) : r;
 }
 
-/* Adds all leaving machines. Each may have a copy that was to end once the unit runs elsewhere, and
- * ends now instead; the assignments of successors do not name these machines. */
+/* Adds all leaving machines. Each may still have a copy that was waiting for the unit to run elsewhere,
+ * and now stops instead. The unit's assignments do not name these machines. */
 static void add_leaving(const Cluster *cluster, StrList *origins) {
         FOREACH_IN_LIST (ClusterMachine, machine, &cluster->leaving_machines, leaving_node)
                 if (add_origin(cluster, origins, machine->id) < 0)
@@ -174,8 +174,8 @@ static void clear_left(ClusterUnit *unit) {
                 strlist_done(&unit->extra->left);
 }
 
-/* A successor must be healthy for as long as its file says, before the old copy ends. An update that
- * has a period of its own keeps that, since its client times it. */
+/* Sets how long the new copy of a moving unit must be healthy before the old copy stops: as long as its
+ * file says. If an update has set a time, that stays, since the update's client measures it. */
 static void assignment_watch_successor(ClusterAssignment *assignment, bool is_update) {
         const ClusterFile *file = assignment->unit->file;
 
@@ -187,24 +187,24 @@ static void assignment_watch_successor(ClusterAssignment *assignment, bool is_up
                 assignment->wanted.healthy_ms = file->healthy_ms;
 }
 
-/* The last request for the assignment's machine that did more than change the content; 0 if that is the
- * assignment's own. */
+/* Computes ScheduleRecord.keeps: the generation of the last request for this machine that did more than
+ * change the content; 0 if that is the assignment's own request. */
 static uint64_t assignment_keeps(const ClusterAssignment *assignment, uint64_t generation_before) {
         const ClusterSchedule *wanted = &assignment->wanted;
         uint64_t keeps = assignment->unit->record.keeps;
 
         if (keeps == 0)
                 return 0;
-        /* A request for another machine has made the record forget that. */
+        /* After a request for another machine, only the assignment still has this machine's value. */
         if (keeps == generation_before && wanted->keeps > 0)
                 keeps = wanted->keeps;
         keeps = MAX(keeps, wanted->restart);
         return keeps < wanted->generation ? keeps : 0;
 }
 
-/* Copies how the assignment's request is to be carried out. The record says that only of its last
- * request, and the end of the update clears it. So an assignment takes it together with a generation,
- * and keeps it. */
+/* Copies the options of the request, such as `healthy_ms`. The unit record has them only for its last
+ * request, and only until the update ends. So an assignment copies them when its generation changes,
+ * and keeps them afterwards. */
 static void assignment_set_options(ClusterAssignment *assignment, uint64_t generation_before) {
         const ClusterRequest *record = &assignment->unit->record;
         const ClusterPlacement *known = cluster_placement(assignment->unit);
@@ -223,12 +223,12 @@ static void assignment_set_options(ClusterAssignment *assignment, uint64_t gener
         if (generation_before == wanted->generation)
                 return;
 
-        /* A machine that joins during a rollout gets the former content, which nobody watches. */
+        /* A machine that joins during a rollout gets the old content, without the update's options. */
         is_concerned = generation_before > 0 || streq(wanted->file, record->file);
         wanted->healthy_ms = is_concerned ? record->healthy_ms : 0;
         wanted->starts_once = is_concerned && record->starts_once;
         wanted->follows_job = generation_before > 0 && record->follows_job;
-        /* A global job runs on a machine that joins. */
+        /* A global job must still run on a machine that joins, even if it is marked as having run. */
         wanted->has_run = record->has_run &&
                           (generation_before > 0 || !cluster_unit_is_global(assignment->unit));
         wanted->keeps = assignment_keeps(assignment, generation_before);
@@ -256,9 +256,9 @@ static const char *file_on(const ClusterUnit *unit, const ClusterMachine *machin
                        : unit->record.file;
 }
 
-/* Copies what the unit's record says for this machine. The record drops the oldest restarts on single
- * machines when it is full; the assignment then keeps its own numbers, so that this does not look like
- * a new request, unless the machine gets other content. */
+/* Copies what the unit's record says for this machine. A full list of restarts on single machines drops
+ * its oldest entries, which would lower the numbers here and look like a new request. So the assignment
+ * then keeps its higher numbers, unless the machine gets other content. */
 static void assignment_set_wanted(ClusterAssignment *assignment, AssignmentRole role,
                                   const char *file) {
         const UnitRecord whole = cluster_unit_record(assignment->unit), *record = &whole;
@@ -301,8 +301,8 @@ static bool may_gain_ports(const ClusterAssignment *assignment) {
                        file_on(unit, assignment->machine, ASSIGNMENT_REGULAR)));
 }
 
-/* Sets aside what the unit asks for. Whether a machine that is away has more, or a port, is decided
- * when it is back (engine/view/memory.h). Call it before the assignment gets the unit's new content. */
+/* Reserves the unit's Memory=. If the machine is away and the unit needs more memory or new ports, only
+ * sets `is_short`, to decide when it is back. Call it before the assignment gets the new content. */
 static void assignment_set_aside(Cluster *cluster, ClusterAssignment *assignment) {
         const ClusterUnit *unit = assignment->unit;
         ClusterSchedule *wanted = &assignment->wanted;
@@ -495,8 +495,8 @@ int cluster_load_placement(Cluster *cluster, ClusterUnit *unit, const ClusterPla
                        ?: shared_text_split(unit->stored.left, &unit->extra->left);
 }
 
-/* The placement of a moving unit is never shared, so that ending the move cannot fail. Returns 0 or
- * -ENOMEM. */
+/* Sets the wanted placement. That of a moving unit is always a separate allocation, so that
+ * cluster_end_move() can edit it without failing. Returns 0 or -ENOMEM. */
 static int want_placement(Cluster *cluster, ClusterUnit *unit, const PlacementRecord *record) {
         _cleanup_(cluster_placement_done) ClusterPlacement next = { 0 };
         ClusterPlacement *own = NULL;
@@ -518,9 +518,9 @@ static int want_placement(Cluster *cluster, ClusterUnit *unit, const PlacementRe
         return 0;
 }
 
-/* A unit that gets a machine no longer needs `left`: its new assignment names the machines it came
- * from. A global one waits for no machine. But whoever waits until a unit has ended needs `left`, even
- * if the unit turns out to be global only after its assignments were removed. */
+/* Clears `left` if the unit gets a machine, whose assignment names the old machines, or is global, and
+ * so waits for none. An inactive global unit keeps it: a client may be waiting for the unit to end, and
+ * the unit may have turned out to be global only after its assignments were removed. */
 static void forget_left(Cluster *cluster, ClusterUnit *unit, bool is_somewhere) {
         if (is_somewhere ||
             (cluster_unit_is_global(unit) && unit->record.desired != JOB_STATE_INACTIVE))
@@ -541,8 +541,8 @@ const ClusterPlacement *cluster_placement(const ClusterUnit *unit) {
 const char cluster_why_awaits_update[] =
         "its machine was lost during an update; it moves when the update has ended, in 10 s at the latest";
 
-/* A placement with another reason was made after the loss: for a later request, or because the machine
- * left cleanly. */
+/* A placement with any other reason was written after the machine was lost, for a later request or
+ * because the machine left cleanly. Such a unit does not wait. */
 bool cluster_awaits_update(const ClusterAssignment *assignment) {
         const ClusterUnit *unit = assignment->unit;
         const ClusterPlacement *known = cluster_placement(unit);
@@ -562,8 +562,8 @@ static bool goes_to(const Cluster *cluster, const ClusterUnit *unit, const char 
         return assignment && !assignment->is_stored;
 }
 
-/* Carries what is known of the unit's moves over into its next placement. If that is on no machine,
- * the copy that waited for a successor ends, too. */
+/* Copies the unit's current move and the time of its last one into `next`. If `next` has no machine,
+ * the old copy that was waiting for the new one stops too, so its machine is added to `left`. */
 static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next) {
         const ClusterPlacement *known = cluster_placement(unit);
 
@@ -592,7 +592,7 @@ static void note_placement(Cluster *cluster, ClusterUnit *unit) {
                 cluster_mark_uncommitted(cluster, unit);
 }
 
-/* PlacementRecord.found for the unit's content. The whole hash would cost each unit a pointer. */
+/* PlacementRecord.found: 7 digits of the content's hash. The whole would cost each unit a pointer. */
 static uint32_t found_mark(const ClusterUnit *unit) {
         char digits[8] = "";
 
@@ -648,7 +648,7 @@ int cluster_want_found(Cluster *cluster, ClusterUnit *unit, const ClusterMachine
 
 /* Moves */
 
-/* The successor does not wait: the old agent does (agent/moves/handover.c). */
+/* Removes `from` from the new copy's `after`: the old copy waits instead (agent/moves/handover.c). */
 static int successor_skip_origin(Cluster *cluster, ClusterAssignment *successor, const char *from) {
         _cleanup_(strlist_done) StrList origins = { 0 };
         const char *before = successor->wanted.after;
@@ -684,7 +684,7 @@ int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterM
         if (cluster_want_placement(cluster, unit, to->id, NULL) < 0)
                 return -ENOMEM;
 
-        /* On a machine it has no `left`, so there is nothing to allocate or to free. */
+        /* A placement on a machine has no `left`, so this allocates nothing and cannot fail. */
         (void)cluster_placement_to_record(unit->wanted, &record);
         record.from = from;
         record.former = former;

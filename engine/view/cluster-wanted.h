@@ -8,7 +8,7 @@
 #include "lib/registry/write.h"
 
 /* Want the unit on the machine, as its record says. `assignment` is the unit's assignment there, or
- * NULL to create it. If a unit for one machine moves from machines that are still there, the new
+ * NULL to create it. If a non-global unit moves from machines that are still registered, the new
  * assignment names them, and the unit starts only after it has ended on them (ScheduleRecord.after).
  * Returns 0 or -ENOMEM. */
 int cluster_want_assignment(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
@@ -17,11 +17,12 @@ int cluster_want_assignment(Cluster *cluster, ClusterUnit *unit, ClusterMachine 
 /* Which content a machine of a global unit has, and whether it runs it, during a rollout. */
 typedef enum AssignmentRole {
         ASSIGNMENT_REGULAR,  /* as the unit's record says */
-        ASSIGNMENT_OUTGOING, /* the new content excludes the machine: it keeps the former one */
-        ASSIGNMENT_INCOMING, /* the former content excludes it: only loaded until its turn */
+        ASSIGNMENT_OUTGOING, /* the new content excludes the machine, which keeps the old one */
+        /* The old content excludes it: only loaded until the rollout gets there. */
+        ASSIGNMENT_INCOMING,
 } AssignmentRole;
 
-/* As cluster_want_assignment(), which is for ASSIGNMENT_REGULAR. The others need a record with a
+/* As cluster_want_assignment(), with a role. Any role but ASSIGNMENT_REGULAR needs a unit record with a
  * rollout. */
 int cluster_want_assignment_as(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
                                ClusterAssignment *assignment, AssignmentRole role);
@@ -42,11 +43,12 @@ void cluster_unwant_assignment(Cluster *cluster, ClusterAssignment *assignment);
 int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *machine,
                            const char *why);
 
-/* Want the placement to say that the unit, with its present content, was found on this machine, which
- * also becomes its home if it has local data; with NULL, to say so no longer. Returns 0 or -ENOMEM. */
+/* Mark the placement as found: after a restore, the unit was running on `machine`, which also becomes
+ * its home if it has local data. NULL removes the mark. Returns 0 or -ENOMEM. */
 int cluster_want_found(Cluster *cluster, ClusterUnit *unit, const ClusterMachine *machine);
 
-/* Does the placement say that? It ends with other content; without local data, with any request. */
+/* Does the mark of cluster_want_found() still hold? New content ends it; so does any new request,
+ * unless the unit has local data. */
 bool cluster_stays_where_found(const ClusterUnit *unit);
 
 /* Move the unit of this wanted assignment to another machine, where it starts before it stops here
@@ -55,17 +57,17 @@ bool cluster_stays_where_found(const ClusterUnit *unit);
 int cluster_begin_move(Cluster *cluster, ClusterAssignment *assignment, ClusterMachine *to,
                        const char *former);
 
-/* Note that the unit's move is over. */
+/* Note that the unit's move has ended: clear `from` in its wanted placement. */
 void cluster_end_move(Cluster *cluster, ClusterUnit *unit);
 
 /* The unit's placement: the wanted one, or the stored one if there is none. */
 const ClusterPlacement *cluster_placement(const ClusterUnit *unit);
 
-/* The reason of a placement while the function below is true. */
+/* The reason shown in a unit's placement while cluster_awaits_update() is true. */
 extern const char cluster_why_awaits_update[];
 
-/* Is this wanted assignment to stay on its machine, which was lost just now while its request was
- * watched? */
+/* Must this wanted assignment stay for now, because its machine was just lost during an update of the
+ * unit? See engine/failure/failover.h. */
 bool cluster_awaits_update(const ClusterAssignment *assignment);
 
 /* Does the stored assignment differ from the wanted one? */
@@ -85,7 +87,7 @@ void cluster_assignment_stored(ClusterAssignment *assignment);
 int cluster_load_assignment(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
                             const ClusterSchedule *schedule);
 
-/* The same for the placement, of which none is wanted until the unit is planned. */
+/* As cluster_load_assignment(), for the placement. No placement is wanted until the unit is planned. */
 int cluster_load_placement(Cluster *cluster, ClusterUnit *unit, const ClusterPlacement *placement);
 
 /* commit.c: turns the differences between the view and the store into transactions. */
@@ -97,11 +99,11 @@ typedef struct CommitCounts {
         size_t n_explained; /* placements with the reason why a unit fits nowhere */
 } CommitCounts;
 
-/* Fill a transaction, which the caller has begun and fenced, with as many differences as fit. A
- * unit's assignment and its placement go together. The view then counts them as stored. Returns 0, or
- * -ENOMEM, after which it must be rebuilt. */
+/* Fill a transaction, which the caller has begun with term_write_begin(), with as many differences as
+ * fit. A unit's assignment and its placement go together. The view then counts them as stored. Returns
+ * 0, or -ENOMEM, after which the view must be rebuilt. */
 int commit_fill(Cluster *cluster, RegistryWrite *write, CommitCounts *ret_counts);
 
-/* That transaction has ended. If it has certainly written nothing, the view takes it back, with all
- * decisions that are not committed. Returns like commit_fill(). */
+/* End the transaction of commit_fill(). With `is_undone`, it has certainly written nothing: the view
+ * reverts its changes, and all uncommitted decisions. Returns as commit_fill(). */
 int commit_end(Cluster *cluster, bool is_undone);

@@ -92,7 +92,7 @@ int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *
         return 0;
 }
 
-/* A machine that was replaced by one of the same name stays in the view, and must not count. */
+/* A machine that was replaced by one of the same name stays in the view, so skip unused ones. */
 bool cluster_shares_hostname(const ClusterMachine *machine) {
         if (!machine->namesakes)
                 return false;
@@ -375,7 +375,7 @@ ClusterAssignment *cluster_present_assignment(const ClusterUnit *unit) {
         return NULL;
 }
 
-/* The whole */
+/* Creating and freeing the view */
 
 void cluster_init(Cluster *cluster, uint64_t seed) {
         *cluster = (Cluster){
@@ -418,7 +418,7 @@ void cluster_done(Cluster *cluster) {
         cluster_init(cluster, seed);
 }
 
-/* Marks */
+/* Marking units for planning */
 
 void cluster_mark_dirty(Cluster *cluster, ClusterUnit *unit) {
         if (!list_node_is_linked(&unit->dirty_node))

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Filling transactions. A unit with more assignments than fit in one (a global unit) takes several;
- * its placement goes with the last. During a rollout, so do the assignments up to `upto`: when a
- * client sees that they have changed, it takes the list of machines for complete
- * (api/wait/judge.c).
+/* Filling transactions. A unit with more assignments than fit in one (a global unit) takes several; its
+ * placement goes with the last. During a rollout, the assignments up to `upto` are also written last: a
+ * client that sees them change assumes that the list of machines is complete (api/wait/judge.c).
  *
- * Units take turns in the order in which they were planned, which spreads them over all machines. In a
- * large cluster each would then cost the store a watch's report, a read and a write of its own. So a
- * machine that gets a unit also gets the others that are waiting for it. */
+ * Units are committed in the order in which they were planned, which spreads them over all machines. In
+ * a large cluster each unit would then cost the store a separate watch event, read and write. So when a
+ * machine gets a unit, the other units that are planned for it go into the same transaction. */
 
 #include <stdio.h>
 
@@ -18,14 +17,14 @@
 #include "lib/base/log.h"
 
 enum {
-        /* No further unit begins at this size: leaves room for a move, i.e. two assignments and a
-         * placement. */
+        /* No further unit is begun at this many operations. That leaves room for a move, i.e. two
+         * assignments and a placement. */
         COMMIT_OPS_MAX = STORE_TXN_OPS_MAX - 4,
         /* No further assignment of the current unit goes in at this size: leaves room for its
          * placement. */
         COMMIT_ASSIGNMENTS_MAX = STORE_TXN_OPS_MAX - 1,
         COMMIT_BYTES_MAX = STORE_REQUEST_MAX_BYTES / 2,
-        /* From here on, a transaction cannot bring each machine a unit. */
+        /* With this many machines, one transaction cannot bring each machine a unit. */
         COMMIT_MANY_MACHINES = STORE_TXN_OPS_MAX / 2,
         CHOICE_TEXT_BYTES = 512, /* has room for the name of a unit */
 };
@@ -35,19 +34,19 @@ typedef struct Fill {
         Cluster *cluster;     /* borrowed */
         RegistryWrite *write; /* borrowed */
         CommitCounts counts;
-        bool is_cut; /* it had no room for all of a unit, which stays uncommitted */
+        bool is_cut; /* only part of a unit fitted; the unit stays uncommitted */
 } Fill;
 
 /* A record as it was before the commit. Its unit and machine may have left the view since. */
 typedef struct CommitUndo {
-        const char *unit;    /* shared text */
-        const char *machine; /* the same, of an assignment; NULL for a placement */
+        const char *unit;    /* the unit's name, as a shared text */
+        const char *machine; /* an assignment's machine, as a shared text; NULL for a placement */
         bool was_stored;
         ClusterSchedule schedule;
         ClusterPlacement placement;
 } CommitUndo;
 
-/* Without an assignment, it is about the unit's placement. Returns 0 or -ENOMEM. */
+/* Saves the stored assignment, or with NULL the placement, for commit_end(). Returns 0 or -ENOMEM. */
 static int note_undo(Cluster *cluster, const ClusterUnit *unit,
                      const ClusterAssignment *assignment) {
         const char *machine = assignment ? assignment->machine->id : NULL;
@@ -100,8 +99,8 @@ static bool commit_is_full(const Fill *fill) {
                registry_write_bytes(fill->write) >= COMMIT_BYTES_MAX;
 }
 
-/* Agents know no other machines, so they get the names with the assignment. Names are not compared:
- * a new host name rewrites nothing. Returns 0 or -ENOMEM. */
+/* Adds host names, since agents know no other machines. The names are not compared with the stored
+ * ones, so a new host name rewrites no assignment. Returns 0 or -ENOMEM. */
 static int put_assignment(const Cluster *cluster, const ClusterAssignment *assignment,
                           RegistryWrite *write) {
         _cleanup_(schedule_record_done) ScheduleRecord record = { 0 };
@@ -157,7 +156,7 @@ static int commit_assignment(Fill *fill, ClusterAssignment *assignment) {
         return 0;
 }
 
-/* Commits the assignments that the unit's rollout reaches, or the others. Returns 0 or -ENOMEM. */
+/* Commits the assignments for which unit_rollout_reaches() is `are_reached`. Returns 0 or -ENOMEM. */
 static int commit_assignments(Fill *fill, ClusterUnit *unit, bool are_reached) {
         FOREACH_IN_LIST_SAFE (ClusterAssignment, assignment, &unit->assignments, unit_node) {
                 if (unit_rollout_reaches(unit->extra->rollout, assignment->machine->id) !=
@@ -174,7 +173,7 @@ static int commit_assignments(Fill *fill, ClusterUnit *unit, bool are_reached) {
         return 0;
 }
 
-/* Why it has left the machine before; empty if it had none. */
+/* Why the unit has left its previous machine; empty if it had none. */
 static const char *cause_of(const Cluster *cluster, const ClusterUnit *unit) {
         const ClusterMachine *before;
 
@@ -293,7 +292,7 @@ static int commit_unit(Fill *fill, ClusterUnit *unit) {
         return r;
 }
 
-/* Does the assignment place a unit, or move it, which is all that the unit has to commit? */
+/* Is this the new assignment of a unit that is placed or moved, and has nothing else to commit? */
 static bool is_arrival(const ClusterAssignment *assignment) {
         const ClusterUnit *unit = assignment->unit;
 
@@ -302,8 +301,8 @@ static bool is_arrival(const ClusterAssignment *assignment) {
                unit->n_assignments <= 2 && list_node_is_linked(&unit->commit_node);
 }
 
-/* The machine that the unit arrives on, if other arrivals there may go ahead of their turn; else NULL.
- * None may overtake a removal, which may be what makes room for it. */
+/* The machine that the unit arrives on, if other arrivals there may be committed early; else NULL. They
+ * may not while a removal from the machine is pending, since it may be what makes room for them. */
 static ClusterMachine *machine_to_fill(const Cluster *cluster, const ClusterUnit *unit) {
         if (cluster->n_present < COMMIT_MANY_MACHINES || unit->n_assignments > 2)
                 return NULL;

@@ -11,7 +11,7 @@ static bool has_local_data(const ClusterUnit *unit) {
         return unit->file->has_local_data && !unit->requirements->global;
 }
 
-/* The machine on which a unit was found after a restore is binding at once: its data is there. */
+/* A home that was found after a restore is binding even before the commit: the data is there. */
 static const char *binding_home(const ClusterUnit *unit) {
         const ClusterPlacement *known = cluster_placement(unit);
 
@@ -26,7 +26,7 @@ static DataAffinity own_affinity(const ClusterUnit *unit) {
         return home ? (DataAffinity){ .machine = home, .owner = unit } : (DataAffinity){ 0 };
 }
 
-/* Of several, the first by name counts, so that all leaders agree. */
+/* If several companions have a home, the first by name wins, so that all leaders agree. */
 static DataAffinity affinity_of_companions(const ClusterUnit *unit) {
         DataAffinity found = { 0 };
 
@@ -60,7 +60,7 @@ bool affinity_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
 }
 
 const char *affinity_to_keep(const Cluster *cluster, const ClusterUnit *unit, const char *machine) {
-        /* Without requirements, its file is on its way or broken. */
+        /* Without requirements, the unit's file has not arrived or is broken, so the home is kept. */
         if (!unit->is_known || (unit->requirements && !has_local_data(unit)))
                 return NULL;
         return machine && cluster_has_machine(cluster, machine) ? machine : binding_home(unit);

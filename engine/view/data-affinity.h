@@ -14,14 +14,14 @@ typedef struct DataAffinity {
         const ClusterUnit *owner; /* whose data is there: the unit itself, or a companion */
 } DataAffinity;
 
-/* The unit's own home, or else that of a companion: a pod that moved on would leave its database
- * unable to run anywhere. The unit must have requirements. */
+/* The unit's own home, or else that of a companion: if a pod moved away, its database container could
+ * run nowhere. The unit must have requirements. */
 DataAffinity affinity_of(const ClusterUnit *unit);
 
-/* May the unit be on this machine? A companion's data never takes it from where it is. */
+/* Does local data allow the unit on this machine? A companion's data never moves a placed unit. */
 bool affinity_allows(const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* The home to write into a placement that names `machine` (which may be NULL); or NULL. */
+/* The home to write into a placement on `machine`, which may be NULL. Returns NULL for no home. */
 const char *affinity_to_keep(const Cluster *cluster, const ClusterUnit *unit, const char *machine);
 
 /* The stored home no longer counts: the unit was destroyed, or was found elsewhere after a restore. */

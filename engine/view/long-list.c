@@ -5,10 +5,10 @@
 #include <assert.h>
 
 enum {
-        /* Two pages are in memory beside the whole view; but etcd needs longer for many small ones. */
+        /* Limits a page: two are in memory beside the view, but many small ones take etcd longer. */
         PAGE_BYTES_PER_UNIT = 8,
         UNITS_PER_SPLIT = 2048,  /* on average; the longest range has about six times as many */
-        MACHINES_PER_SPLIT = 16, /* if the view has no units yet */
+        MACHINES_PER_SPLIT = 16, /* used for a standby whose view has too few units to split by */
 };
 
 struct LongListRun {
@@ -25,7 +25,7 @@ static void run_free(LongListRun *run) {
         free(run);
 }
 
-/* The order of a hash map is random. Returns 0 or -ENOMEM. */
+/* Takes the first `n` keys, which in a hash map are a random sample. Returns 0 or -ENOMEM. */
 static int take_sample(const HashMap *map, size_t n, StrList *ret_keys) {
         int r = 0;
 

@@ -10,12 +10,12 @@
 #include "engine/view/cluster.h"
 #include "lib/registry/follow.h"
 
-/* Of one list. */
+/* The most kinds of records that one list can have. */
 enum { LONG_LIST_KINDS_MAX = 3 };
 
 typedef struct LongListRun LongListRun;
 
-/* Embed it, and set the first two members. */
+/* Runs one list at a time. Embed it, and set `registry` and `cluster`. */
 typedef struct LongList {
         Registry *registry;     /* borrowed */
         const Cluster *cluster; /* borrowed; it may be incomplete */
@@ -28,7 +28,7 @@ typedef struct LongList {
 int long_list_start(LongList *list, const RecordKind *kinds, size_t n_kinds,
                     const RegistryFollowFns *fns, void *owner);
 
-/* For callbacks: whose list it is. */
+/* For callbacks: the `owner` that was passed to long_list_start(). */
 void *long_list_owner(RegistryFollow *follow);
 
 /* Stop and free the list of this owner. Returns whether there was one. */

@@ -24,7 +24,7 @@ uint64_t memory_of_metadata(const Metadata *metadata) {
 }
 
 bool memory_is_granted(const ClusterAssignment *assignment) {
-        /* A leader of the 2.0.0 preview places a unit without setting anything aside. */
+        /* Unchanged content always stays: a leader of the 2.0.0 preview reserved no memory for it. */
         bool is_same_content = !assignment->wanted.is_short &&
                                streq(assignment->wanted.file, assignment->unit->record.file);
 

@@ -71,7 +71,7 @@ void shared_text_unref(const char *shared) {
                 keyed_free(entry->texts, entry);
 }
 
-/* No leader writes a number beyond 32 bits, so one that is cut still differs from what is wanted. */
+/* Numbers are capped at 32 bits. No leader writes larger ones, so a capped one is still repaired. */
 int cluster_schedule_from_record(HashMap *texts, const ScheduleRecord *record,
                                  ClusterSchedule *ret_schedule) {
         *ret_schedule = (ClusterSchedule){

@@ -16,10 +16,10 @@
 /* Get a reference to the map's copy of `text`. Returns 0 or -ENOMEM. */
 int shared_text_get(HashMap *texts, const char *text, const char **ret_shared);
 
-/* The same for a list of machine IDs, as one string; NULL if the list is empty. */
+/* As shared_text_get(), for a list of machine IDs joined into one string; NULL if it is empty. */
 int shared_text_join(HashMap *texts, const StrList *ids, const char **ret_shared);
 
-/* Append the IDs in such a string to a list. Returns 0 or -ENOMEM. */
+/* Append the IDs in a string from shared_text_join() to a list. Returns 0 or -ENOMEM. */
 int shared_text_split(const char *shared, StrList *ids);
 
 /* Take another reference, or give one up. */
@@ -31,7 +31,7 @@ static inline void shared_text_unrefp(const char **shared) {
         shared_text_unref(*shared);
 }
 
-/* Of a UnitRecord. */
+/* The compact form of a UnitRecord. */
 typedef struct ClusterRequest {
         const char *file; /* borrowed from the unit's ClusterFile; "" without one */
         uint64_t generation;
@@ -45,10 +45,10 @@ typedef struct ClusterRequest {
         bool has_run : 1;
 } ClusterRequest;
 
-/* Of a ScheduleRecord. */
+/* The compact form of a ScheduleRecord. */
 typedef struct ClusterSchedule {
         const char *file;  /* "" if the record is damaged */
-        const char *after; /* shared_text_join() */
+        const char *after; /* machine IDs, from shared_text_join() */
         uint64_t generation;
         uint64_t keeps;
         uint64_t restart;
@@ -68,17 +68,17 @@ typedef struct ClusterSchedule {
         bool has_run : 1;
 } ClusterSchedule;
 
-/* Of a PlacementRecord, without what describes one write, and is no reason for another. */
+/* The compact form of a PlacementRecord, without the members that never cause a rewrite. */
 typedef struct ClusterPlacement {
         const char *machine;
         const char *why;
         const char *home;
         const char *from;
-        /* A unit that moves has a machine, and so no `left`. The two share their place, because every
-         * unit of the cluster pays for it. */
+        /* A unit that moves has a machine, and so no `left`. The two share their storage, because this
+         * struct exists for every unit of the cluster. */
         union {
-                const char *left;   /* without `from`: shared_text_join() */
-                const char *former; /* with `from`; see cluster_placement_former() */
+                const char *left;   /* if `from` is NULL: IDs from shared_text_join() */
+                const char *former; /* if `from` is set; see cluster_placement_former() */
         };
         uint64_t generation;
         uint64_t moved_s : 35; /* until the year 3058 */
@@ -104,10 +104,10 @@ int cluster_placement_to_record(const ClusterPlacement *placement, PlacementReco
 ClusterSchedule cluster_schedule_copy(const ClusterSchedule *schedule);
 ClusterPlacement cluster_placement_copy(const ClusterPlacement *placement);
 
-/* Compare two whose strings are of one map. */
+/* Compare two records. Their shared texts must come from the same map. */
 bool cluster_schedule_equals(const ClusterSchedule *a, const ClusterSchedule *b);
 bool cluster_placement_equals(const ClusterPlacement *a, const ClusterPlacement *b);
 
-/* Give up the references; it is empty afterwards. */
+/* Release the shared texts; the struct is empty afterwards. */
 void cluster_schedule_done(ClusterSchedule *schedule);
 void cluster_placement_done(ClusterPlacement *placement);
