@@ -65,7 +65,7 @@ int cli_unknown_command(const char *name, Diag *diag) {
 /* Shared by all commands that have no flags of their own. */
 static const FlagTable no_flags;
 
-/* Values are borrowed, so a flag that has been set since `before` has another pointer. */
+/* Notes the origin of each flag set since `before`. Values are borrowed, so its pointer has changed. */
 static void note_origins(Cli *cli, Options *before, Origin origin) {
         const Options *now = &cli->options;
 
@@ -89,7 +89,7 @@ static bool has_fields(const Command *command) {
         return false;
 }
 
-/* A mistyped command would otherwise have no effect, and no message. */
+/* Applies COMMAND.fields of fleetctl.conf. A mistyped COMMAND is an error, not silently ignored. */
 static int take_default_fields(Cli *cli, Diag *diag) {
         const StrList *names = &cli->settings.commands;
 
@@ -153,7 +153,7 @@ bool cli_has_own_target(const Cli *cli) {
         return cli->origins.endpoint != ORIGIN_DEFAULT || has_own_way(&cli->options);
 }
 
-/* The default login yields to every other setting, except that it serves for its own endpoints. */
+/* Loads the default login, unless a tunnel, a TLS file or an endpoint not of that login is set. */
 static int load_default_login(Cli *cli, Diag *diag) {
         _cleanup_(freep) char *name = has_own_way(&cli->options) ? NULL : login_default();
 
@@ -167,7 +167,7 @@ static int load_default_login(Cli *cli, Diag *diag) {
         return 0;
 }
 
-/* A login sets its flags as if they stood just before --cluster, in the same place. */
+/* Applies the login. Its values override flags from a weaker Origin than that of --cluster. */
 static int use_login(Cli *cli, Diag *diag) {
         const Origin origin = cli->origins.cluster ?: ORIGIN_FILE;
         const Options given = cli->options;

@@ -43,7 +43,7 @@ struct Cli {
         TraceLog *trace; /* borrowed; NULL without --trace */
 };
 
-/* Free everything it owns. */
+/* Free everything that `cli` owns. */
 void cli_done(Cli *cli);
 
 /* Read the environment, then `words` (argv without the program name). Returns 0, or
@@ -61,7 +61,7 @@ int cli_fail_usage(const Cli *cli, int error, const Diag *diag);
  * command's `args_exit`. */
 int cli_fail_arguments(const Command *command);
 
-/* Is an endpoint, a tunnel or a file for TLS set? Then the default login does not count. */
+/* Is an endpoint, a tunnel or a TLS file set? Such settings take precedence over the default login. */
 bool cli_has_own_target(const Cli *cli);
 
 /* Create `cli->client`, unless it exists, with the login that applies. Returns 0, or a negative
@@ -81,5 +81,5 @@ void cli_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
  * the description of `error` (a negative errno). */
 int cli_fail_because(const char *context, int error, const Diag *diag);
 
-/* The same for a message that may quote the server: control characters are escaped. */
+/* As cli_fail_because(), but escapes control characters: the message may quote the server. */
 int cli_fail_escaped(const char *context, int error, const Diag *diag);

@@ -37,7 +37,7 @@ typedef struct CommandExample {
         const char *arguments; /* what follows "fleetctl NAME" in a shell; may be empty */
 } CommandExample;
 
-enum { COMMAND_EXAMPLES_MAX = 3 }; /* examples of one command */
+enum { COMMAND_EXAMPLES_MAX = 3 }; /* most examples of one command */
 
 /* One command. */
 typedef struct Command {
@@ -58,7 +58,7 @@ typedef struct Command {
         int (*run)(Cli *cli); /* runs it, prints any errors and returns the exit code */
 } Command;
 
-/* In a row: how many arguments a command takes, and what happens with another number. */
+/* For a Command's initializer: how many arguments it takes, and the error for any other number. */
 #define TAKES(kind, min, max, message, code)                                             \
         .args = (kind), .min_args = (min), .max_args = (max), .args_message = (message), \
         .args_exit = (code)
@@ -67,7 +67,7 @@ typedef struct Command {
 #define TAKES_ONE_OR_MORE(kind, message, code) TAKES(kind, 1, COMMAND_ARGS_ANY, message, code)
 #define TAKES_ANY(kind)                        TAKES(kind, 0, COMMAND_ARGS_ANY, NULL, EXIT_OK)
 #define TAKES_NONE(message)                    TAKES(COMMAND_ARGS_NONE, 0, 0, message, EXIT_USAGE)
-/* Without units, fleet 1.0 exited with 0. */
+/* Exits with 0 if no unit is given, as fleet 1.0 did. */
 #define TAKES_UNITS(kind) TAKES_ONE_OR_MORE(kind, "No units given", EXIT_OK)
 #define TAKES_MACHINES \
         TAKES_ONE_OR_MORE(COMMAND_ARGS_MACHINES, "One or more machines must be named", EXIT_USAGE)
@@ -85,7 +85,7 @@ void command_print_example(FILE *out, const Command *command, const CommandExamp
 /* Find a command by name. Returns NULL if there is none. */
 const Command *command_find(const char *name);
 
-/* Can it stop or delete something, without a flag or a subcommand that says so? */
+/* Can the command stop or delete something, without a flag or a subcommand that says so? */
 bool command_does_harm(const Command *command);
 
 /* Print the help text of one command, on stdout. */
@@ -95,7 +95,7 @@ void help_print_command(const Command *command);
  * returns. */
 int help_format_flag(const Flag *flag, char *text, size_t n_bytes);
 
-/* The rows, defined in commands/. */
+/* The commands, defined in commands/. */
 extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_restart, cmd_scale,
         cmd_destroy, cmd_cat, cmd_list_units, cmd_list_unit_files, cmd_list_services,
         cmd_list_timers, cmd_list_endpoints, cmd_list_machines, cmd_status, cmd_journal, cmd_backup,
@@ -105,7 +105,7 @@ extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_
 extern const Command cmd_drain, cmd_undrain, cmd_rebalance, cmd_reboot, cmd_remove, cmd_secret,
         cmd_secrets_key;
 
-/* In commands/access/. */
+/* The commands that are defined in commands/access/. */
 extern const Command cmd_login, cmd_logout, cmd_list_clusters, cmd_use_cluster, cmd_whoami,
         cmd_list_users, cmd_set_role, cmd_revoke, cmd_invite, cmd_create_token, cmd_list_tokens,
         cmd_revoke_token;

@@ -45,7 +45,7 @@ static int run(Cli *cli) {
 static int flush_output(int code) {
         if (fflush(stdout) == 0 && !ferror(stdout))
                 return code;
-        /* The cause of an earlier failure is no longer known. */
+        /* If only an earlier write has failed, its errno is lost; EIO stands in for 0. */
         return cli_fail("Error writing output: %s", strerror(errno ?: EIO));
 }
 

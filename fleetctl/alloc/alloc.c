@@ -17,7 +17,7 @@ void oom_set_cleanup(OomCleanup which, void (*run)(void)) {
         cleanups[which].pid = getpid();
 }
 
-/* Not exit(), whose handlers may allocate, and must not run in a child. */
+/* Uses _exit(): the handlers that exit() runs may allocate, and must not run in a child. */
 void out_of_memory(void) {
         for (size_t i = 0; i < _OOM_CLEANUP_MAX; i++)
                 if (cleanups[i].run && cleanups[i].pid == getpid())

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Units whose options put them on one machine form a group. A warning merges two groups, as the line
- * that it suggests would, so that no unnecessary lines are suggested. */
+/* Units whose options put them on one machine form a group. After a warning, the two groups are merged
+ * as if the suggested line had been added, so that no unnecessary lines are suggested. */
 
 #include <stdio.h>
 
@@ -29,20 +29,20 @@ struct Node {
         StrList named;              /* the Quadlet files that it names */
         Node *parent;               /* towards the root of its group; NULL for the root */
         Node *alias_of;             /* the unit that has this name in Alias=, or NULL */
-        Node *activated;            /* the unit for one machine that it activates, or NULL */
-        Node *anchor;       /* of a network or volume: the user that the others should join */
-        bool is_pinned;     /* of a root: the group has a MachineID */
-        bool needs_machine; /* not if it is only stored, or if instances stand for it */
+        Node *activated;            /* the non-global unit that it activates, or NULL */
+        Node *anchor;   /* for a network or volume: the unit that its other users should follow */
+        bool is_pinned; /* only in a root: the group has a MachineID */
+        bool needs_machine; /* false if it is only stored, or a template with instances */
         const char *name;   /* the key of `link` */
 };
 
 typedef struct Graph {
         HashMap nodes;
-        HashNode **sorted; /* owned; the nodes from before any was added for a mere name */
+        HashNode **sorted; /* owned: the nodes by name, except those added later for a mere name */
         size_t n_sorted;
         StrList *warnings;
         bool has_cluster;
-        bool is_part; /* the cluster has other units, too */
+        bool is_part; /* the snapshot has only some of the cluster's units */
 } Graph;
 
 static void graph_done(Graph *graph) {
@@ -89,8 +89,8 @@ static Node *find_meant(const Graph *graph, const char *name) {
 
 /* --- the units --- */
 
-/* podman also makes a volume that has no file. It is called "/NAME.volume" here, which cannot be a
- * unit's name. Paths do not count, nor do names that are known only on the machine. */
+/* podman also creates volumes that have no Quadlet file. Such a volume is called "/NAME.volume" here,
+ * which cannot be a unit's name. Paths are skipped, as are names that only the machine can expand. */
 static void add_plain_volumes(Node *node) {
         const char *section = quadlet_section(quadlet_kind(node->name));
 
@@ -168,7 +168,7 @@ static bool is_global(const Node *node) {
         return node->requirements && node->requirements->global;
 }
 
-/* Two units that follow a global one may follow different copies of it. */
+/* Joins by MachineOf and MachineID. Global peers are skipped: units may follow different copies. */
 static void join_peers(Graph *graph, Node *unit) {
         const Requirements *requirements = unit->requirements;
         char id[sizeof("/01234567")]; /* the short ID, in a form that is no unit name */
@@ -238,8 +238,8 @@ static bool have_same_instance(const char *a, const char *b) {
                memcmp(of_a.instance, of_b.instance, of_a.instance_bytes) == 0;
 }
 
-/* `other` as the file of `unit` has to name it. `by_instance`: each instance has a partner of its
- * own. */
+/* The name that the file of `unit` must use for `other`. With `by_instance`, each instance has a
+ * partner with the same instance name, which is written as %i. */
 static const char *name_for(const Node *unit, const Node *other, bool by_instance,
                             QuadletName *room) {
         if (!unit_name_is_template(other->name) &&
@@ -250,7 +250,8 @@ static const char *name_for(const Node *unit, const Node *other, bool by_instanc
         return room->text;
 }
 
-/* MachineOf cannot be combined with Global or MachineID. */
+/* Returns advice on how to keep the two units together, and joins their groups if MachineOf can do
+ * that. MachineOf cannot be combined with Global or MachineID. */
 static Diag advise(Node *unit, Node *other, bool by_instance) {
         const char *first = conflict(unit, other) ? "remove the Conflicts= between them, and " : "";
         QuadletName room, own_room;
@@ -285,7 +286,7 @@ static void check_activated(Graph *graph, Node *unit) {
                    name_for(unit, other, true, &room), advise(unit, other, true).message);
 }
 
-/* A unit that another activates is only loaded, whatever its [Install] says. */
+/* Warns if the activated unit relies on its [Install] section: fleet only loads such a unit. */
 static void check_enabled(Graph *graph, Node *unit) {
         static const char *const starts[] = { "OnActiveSec", "OnBootSec", "OnStartupSec",
                                               "OnCalendar" };
@@ -338,7 +339,7 @@ static void check_dependency(Graph *graph, Node *unit, const char *key, const ch
         if (strlist_has(&templates, unit->name))
                 return;
 
-        /* As a template, a handler is installed wherever it is needed, and apply does not start it. */
+        /* Suggest a template, which is installed wherever it is needed, and not started by apply. */
         if (strncmp(key, "On", 2) == 0 && streq(strrchr(other->name, '.'), ".service") &&
             !strchr(other->name, '@'))
                 (void)diag_set(
@@ -365,7 +366,7 @@ static void check_dependencies(Graph *graph, Node *unit) {
         }
 }
 
-/* The agent installs a template for the units that need it, with these two exceptions. */
+/* The agent installs templates for the units that need them, except Quadlet and Exclusive ones. */
 static void check_templates(Graph *graph, Node *unit) {
         _cleanup_(strlist_done) StrList names = { 0 };
 
@@ -411,7 +412,7 @@ static Node *find_maker(const Graph *graph, QuadletKind kind, const char *name) 
         return NULL;
 }
 
-/* `value` begins with the name of a network, volume or container. The agent only knows file names. */
+/* `value` begins with podman's name for a network, volume or container; the agent needs file names. */
 static void check_podman_name(Graph *graph, Node *unit, const char *key, QuadletKind kind,
                               const char *value) {
         const int n = (int)strcspn(value, ":, \"");
@@ -486,7 +487,7 @@ static void check_absent(Graph *graph, Node *unit) {
         }
 }
 
-/* Does the unit use this network or volume, and would it get another one on another machine? */
+/* Does the unit use this network or volume, and would it get a separate one on another machine? */
 static bool uses_local(const Graph *graph, const Node *unit, const Node *resource) {
         const Node *source = resource->file ? resource : find_template(graph, resource->name);
         const UnitFile *file = source ? source->file : NULL;
@@ -500,7 +501,7 @@ static bool uses_local(const Graph *graph, const Node *unit, const Node *resourc
                           quadlet_says(file, "Network", "Driver", "ipvlan")));
 }
 
-/* The others should follow the unit that is hardest to move, preferably one with a fixed name. */
+/* The highest rank is the unit for others to follow: hard to move, and preferably with a fixed name. */
 static unsigned anchor_rank(Node *unit) {
         return 16U * !unit_name_is_template(unit->name) + 8U * root_of(unit)->is_pinned +
                4U * !strchr(unit->name, '@') + 2U * !unit->path + unit_data_is_local(unit->file);
@@ -516,7 +517,7 @@ static void choose_anchors(Graph *graph, Node *unit) {
         }
 }
 
-/* Replicas join a network to reach others, not one another. */
+/* Instances of one service share a network to reach other services, so they may be apart. */
 static bool are_meant_apart(Node *a, Node *b, QuadletKind shared) {
         return are_pinned(a, b) || conflict(a, b) ||
                (streq(service_name(a->name).text, service_name(b->name).text) &&

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The rollout of an apply or a rollback, between the records of its release. A command and the leader's
- * child both come here.
+/* Runs the rollout of an apply or a rollback, and records its release before and afterwards. Used both
+ * by the user's command and by the fleetctl that the leader runs after a takeover.
  *
- * An update that is pausing does not claim the set's releases, since a later update may have them. It
- * only records the outcome of its own release. */
+ * An update that is pausing does not take ownership of the set's releases, since a later update may own
+ * them. It only records the outcome of its own release. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/update.h"
@@ -30,9 +30,9 @@ static int roll_out(Update *update, const Intent *intent, const RolloutPolicy *p
 }
 
 static void end_release(const Update *update, ReleaseLog *release) {
-        RolloutResult result = update->result; /* borrows */
+        RolloutResult result = update->result; /* a shallow copy; not to be freed */
 
-        /* It has not stopped at canaries. */
+        /* A pause has left the remaining units out, not a limit of canaries, so this is no success. */
         if (is_pausing(update) && result.has_more)
                 result.has_passed = false;
         release_log_end(release, &result);
@@ -113,15 +113,15 @@ static void review_sets(const Update *update, const Intent *intent) {
                                                   .is_alone = update->has_stopped_other });
 }
 
-/* No rollback runs a job. A job of a complete release has succeeded, so what a later version of it has
- * done must not hold up the units that wait for it. */
+/* A rollback never runs a job. The job of a complete release has succeeded before, so the failure of a
+ * later version of it must not hold up the units that wait for it. */
 static bool counts_as_run(const Change *change, bool is_complete) {
         if (change->workload != WORKLOAD_JOB || change->kind < CHANGE_STATE)
                 return false;
         return change->former_workload != WORKLOAD_JOB || (is_complete && change->has_failed);
 }
 
-/* Only a cluster that stores updates understands these. */
+/* Sets `has_run` and `home`, which only a cluster that stores updates understands. */
 static void complete_changes(const ReleasesRecord *releases, bool is_complete, Changes *changes) {
         FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items) {
                 change->has_run = counts_as_run(change, is_complete);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Folder and units are sorted by name, so one walk compares their contents. Once each unit's health is
- * known, a second pass decides on those whose content is up to date. */
+ * known, a second pass decides what to do with the units whose content is up to date. */
 
 #include "fleetctl/apply/changes.h"
 
@@ -31,7 +31,7 @@ typedef struct Comparison {
         Changes *changes;              /* borrowed */
         StrList *faults;               /* borrowed */
         size_t n_members;              /* units of the set in the cluster */
-        size_t n_pruned;               /* those of them that are pruned */
+        size_t n_pruned;               /* units of the set that are pruned */
 } Comparison;
 
 __attribute__((format(printf, 2, 3))) static void add_fault(StrList *faults, const char *format,
@@ -59,7 +59,7 @@ bool changes_are_none(const Changes *changes) {
 
 /* --- states --- */
 
-/* Does its machine still have other content, as during a pull? */
+/* Does the unit's machine still report other content, as it does while pulling an image? */
 static bool lags(const Change *change, const Snapshot *cluster) {
         const char *machine = change->current->machine_id;
         const UnitState *state = machine ? states_find(&cluster->states, change->name, machine)
@@ -76,7 +76,7 @@ static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
                 return true;
         if (change->is_stale && change->desired != JOB_STATE_INACTIVE && !change->has_failed)
                 return true;
-        /* The list has no current state of global units. */
+        /* The list of units has no `current_state` for a global unit. */
         if (change->is_global)
                 return change->desired == JOB_STATE_LAUNCHED && !change->has_state &&
                        !change->current->why;
@@ -84,7 +84,7 @@ static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
                (word ? job_state_from_string(word) : JOB_STATE_INACTIVE) < change->desired;
 }
 
-/* Must the unit be started again? After a failed update, even a clean exit or a recovery counts. */
+/* Must the unit be started again? After a failed update, yes even if it ended cleanly or recovered. */
 static bool is_down(const Change *change, const ChangesOptions *options) {
         if (change->workload == WORKLOAD_ON_DEMAND)
                 return change->has_failed && (change->is_marked || change->is_unconfirmed);
@@ -100,8 +100,8 @@ static bool is_down(const Change *change, const ChangesOptions *options) {
                  (change->health == HEALTH_RECOVERED && change->workload == WORKLOAD_SERVICE)));
 }
 
-/* A restart would launch a unit that is only loaded, unless it is for one machine and starts it
- * once. */
+/* Can a restart be used? It would launch a unit that is only loaded, so an on-demand unit gets one only
+ * if it is global, and cannot be started just once instead. */
 static bool takes_restart(const Change *change) {
         if (change->workload == WORKLOAD_ON_DEMAND)
                 return change->is_global;
@@ -112,8 +112,8 @@ static bool takes_restart(const Change *change) {
 static ChangeKind decide_state(const Comparison *comparison, const Change *change) {
         if (unit_desired(change->current) != change->desired)
                 return CHANGE_STATE;
-        /* Even if it has failed somewhere: a start would replace all copies of a global unit at
-         * once. */
+        /* Restart even if the unit has failed somewhere: a start would replace all copies of a global
+         * unit at once. */
         if (change->differs && takes_restart(change))
                 return CHANGE_RESTART;
         if (change->differs || is_down(change, comparison->options))
@@ -151,7 +151,7 @@ static bool is_started(const Change *change) {
                        : change->kind >= CHANGE_STATE && change->kind != CHANGE_PRUNE;
 }
 
-/* fleet does not request a finished job again, but systemd starts what a starting unit pulls in. */
+/* fleet does not rerun a finished job, but systemd does if a starting unit Requires= or Wants= it. */
 static void find_repeated_job(const Changes *changes, Change *change) {
         static const char keys[][9] = { "Requires", "Wants" };
         _cleanup_(strlist_done) StrList pulled = { 0 };
@@ -194,7 +194,7 @@ static void split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
 
 /* --- units of the folder --- */
 
-/* May the unit change its set? */
+/* Adds a fault if the unit belongs to another set, and may not be taken from it. */
 static void check_set(const Comparison *comparison, const Change *change) {
         const char *former = change->current->set, *take_from = comparison->options->take_from;
 
@@ -211,8 +211,8 @@ static void check_set(const Comparison *comparison, const Change *change) {
                           former, former);
 }
 
-/* Would the cluster refuse the content? It checks it without the unit's name, so instances share
- * their faults. */
+/* Adds a fault if the cluster would refuse the content. Requirements are checked without the unit's
+ * name, so instances share their faults. */
 static void check_content(const Comparison *comparison, const FolderUnit *wanted) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         const UnitFile *file = wanted->file;
@@ -350,8 +350,8 @@ void changes_list_needed(const FolderUnit *wanted, StrList *ret_names) {
                 xstrlist_add(ret_names, needs.to_start.items[i]);
 }
 
-/* Without a unit that it needs or follows, a unit stops. Without a file that it names a container keeps
- * running, so nobody would notice until it has to move. */
+/* Adds a fault if a unit that `wanted` needs, follows or names is pruned. Without a named Quadlet file
+ * a container keeps running, so nobody would notice the loss until it has to move. */
 static void check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
         _cleanup_(strlist_done) StrList named = { 0 }, needed = { 0 };
 
@@ -414,10 +414,10 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
 
 /* How suitable an instance is as a canary, best first. */
 typedef enum Merit {
-        MERIT_HAS_IT, /* it is one already */
-        MERIT_DOWN,   /* nothing is lost if it fails */
+        MERIT_HAS_IT, /* it has the new content already */
+        MERIT_DOWN,   /* it is down, so nothing is lost if it fails */
         MERIT_UP,
-        MERIT_IDLE, /* it would show nothing */
+        MERIT_IDLE, /* it does not run, so it would not test the content */
         MERIT_NEW,
         _MERIT_MAX,
 } Merit;
@@ -437,7 +437,7 @@ static bool is_instance(const Change *change) {
                change->desired != JOB_STATE_INACTIVE && !change->is_global;
 }
 
-/* An instance with content of its own may be up to date without having received anything new. */
+/* Does the instance have content that this apply brings to others? If not, it is no canary. */
 static bool has_new_content(Change *const *service, size_t n, const Change *instance) {
         for (size_t i = 0; i < n; i++)
                 if (change_brings_content(service[i]) &&
@@ -456,7 +456,7 @@ static bool is_withdrawn(Change *const *service, size_t n, const Change *instanc
         return false;
 }
 
-/* The changes are those of one service. */
+/* Defers all but `n_canaries` of the instances in `service`, the changes of one template. */
 static void choose_canaries(Change *const *service, size_t n, size_t n_canaries) {
         bool is_changed = false;
 

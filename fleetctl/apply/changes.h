@@ -20,25 +20,25 @@ typedef enum Prune {
         PRUNE_ALL, /* those of the set, however many */
 } Prune;
 
-/* How to compare. */
+/* Options for changes_find(). */
 typedef struct ChangesOptions {
-        const char *set; /* of all units afterwards; empty = none; NULL = each keeps its own */
+        const char *set; /* the units' set afterwards; empty = none; NULL = each keeps its own */
         const char *take_from; /* another set, whose units may be taken over; or NULL */
         bool takes_all;        /* take over units of any other set */
-        Prune prune;           /* without a set only PRUNE_NONE */
+        Prune prune;           /* must be PRUNE_NONE without a set */
         const StrList *gone;   /* other units to prune; or NULL */
         bool has_gates;        /* units wait for the jobs that they are After= */
         bool leaves_jobs;      /* a job that has failed is not run again */
         bool starts_ended;     /* a service that has ended cleanly is started again */
 } ChangesOptions;
 
-/* Compare a folder with a cluster; both must outlive the result. It has all units of the folder and
- * those to prune, sorted by name. Returns 0, or CHANGES_E_FAULTS with every problem appended
- * to `ret_faults`. The caller calls changes_done(), even after an error. */
+/* Compare a folder with a cluster; both must outlive the result. The result has all units of the folder
+ * and those to prune, sorted by name. Returns 0, or CHANGES_E_FAULTS with every problem appended to
+ * `ret_faults`. The caller calls changes_done(), even after an error. */
 int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
                  Changes *ret_changes, StrList *ret_faults);
 
-/* How many units of the set does only the cluster have, without being pruned? */
+/* How many units of the set are in the cluster but not in the folder, and are not being pruned? */
 size_t changes_count_strays(const Changes *changes, const Snapshot *cluster, const char *set);
 
 /* The change of this unit in the result of changes_find(), or NULL. */
@@ -59,9 +59,10 @@ void canaries_choose(Changes *changes, size_t n_canaries);
 /* --- scaled.c: how a folder treats the numbered instances that `fleetctl scale` has left in the
  * cluster. Pure. */
 
-/* Add the cluster's instances that have the content of a template that changes, so that they follow it.
- * Where the folder says nothing of a template's instances, also add those of its set, so that they are
- * not pruned. `set` is the folder's, or empty. The instances in `scaled` follow in any case. */
+/* Add to the folder the cluster's instances that have a changing template's content, so that they
+ * change with it. If the folder says nothing of a template's instances, also add those in its set, so
+ * that they are not pruned. `set` is the folder's, or empty. Instances in `scaled` qualify with any
+ * content. */
 void scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set, const StrList *scaled);
 
 /* Append a line for each template with Instances= that has a different number of instances in the
@@ -71,15 +72,15 @@ void scaled_print(const Folder *folder, const Snapshot *cluster, const char *sou
 /* --- apart.c: finds the units of a folder that seem to need another one on their machine, although no
  * option puts them there. Only their author knows what is meant, so these are warnings. Pure. */
 
-/* Append "PATH: warning" for each, with the line to add. The other unit may also be one of `cluster`,
+/* Append "PATH: warning" for each such unit, with the line to add. The needed unit may be in `cluster`,
  * unless `changes` prune it; both may be empty. Instances repeat the warnings of their file. */
 void apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
                 StrList *ret_warnings);
 
 /* --- wait-for.c: what is wrong with the WaitFor= of a folder's units. Pure. */
 
-/* Append "PATH: fault" if the folder has a circle, alone or with the units of `cluster` that `changes`
- * do not prune; both may be empty.  */
+/* Append "PATH: fault" if WaitFor= forms a cycle among the folder's units, alone or with the units of
+ * `cluster` that `changes` do not prune; both may be empty. */
 void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,
                           StrList *ret_faults);
 
@@ -87,7 +88,7 @@ void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const C
  * the units that stay as they are, and would do so at their next start. */
 void wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings);
 
-/* --- domains.c. Pure. */
+/* --- domains.c: finds domains that two services want. Pure. */
 
 /* Append "PATH: fault" for each Domain= of the folder that another service has, in the folder or among
  * the claims of `cluster` that `changes` leave alone; both may be empty. Sorts the faults. */
@@ -96,7 +97,7 @@ void domains_find_rivals(const Folder *folder, const DomainClaims *cluster, cons
 
 /* --- show.c: describes changes as text or JSON. Pure. */
 
-/* How to describe them. */
+/* Options for show_changes(). */
 typedef struct ShowOptions {
         const char *folder; /* what the user calls the folder; NULL = there is none */
         const char *set;    /* name of the set; NULL or empty = none */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A deployment edits the units as they are in the cluster, and only in the options in which the present
+/* A deployment edits the units as they are in the cluster, and only those options in which the present
  * release has deployable variables. So it changes nothing else, even after an apply that has failed. */
 
 #include "fleetctl/alloc/alloc.h"
@@ -9,7 +9,7 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 
-/* The first option that is "OPTION=TEXT" with the values of any release, or NULL. */
+/* The first option that matches `use` ("OPTION=TEXT") expanded with any release's values, or NULL. */
 static UnitOption *find_option(const ReleasesRecord *record, const char *use,
                                const UnitFile *file) {
         FOREACH_IN_ARRAY (UnitOption, option, file->options, file->n_options) {

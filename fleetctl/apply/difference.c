@@ -35,7 +35,7 @@ static int compare_lines(const void *a, const void *b) {
         return compare_options(&left->option, &right->option);
 }
 
-/* The array ends in NULL. */
+/* Returns a sorted array of the file's options, terminated by NULL. The caller frees it. */
 static const UnitOption **sort_options(const UnitFile *file) {
         const UnitOption **options = xcalloc(file->n_options + 1, sizeof(*options));
 
@@ -96,8 +96,8 @@ void difference_print(const Difference *difference, const char *indent, Buf *out
         }
 }
 
-/* How much of the value may be shown: of Environment=KEY=VALUE the key with its '=', and of File=
- * the name with its blank. */
+/* How many bytes of the value may be shown: "KEY=" for Environment=KEY=VALUE, the name and the
+ * following blank for File=, and otherwise none. */
 static size_t count_shown(const UnitOption *option) {
         static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_"
                                       "0123456789";
@@ -114,7 +114,7 @@ void difference_print_names(const Difference *difference, const char *indent, Bu
                 const UnitOption **options = xcalloc(difference->n_lines + 1, sizeof(*options));
         const UnitOption *last = NULL;
 
-        /* Brings the old and the new line of each variable together. */
+        /* Sort by value, so that the old and the new line of each variable are adjacent. */
         for (size_t i = 0; i < difference->n_lines; i++)
                 options[i] = difference->lines[i].option;
         ARRAY_SORT(options, difference->n_lines, compare_options);
@@ -135,9 +135,9 @@ void difference_print_names(const Difference *difference, const char *indent, Bu
 
 /* --- texts, line by line --- */
 
-enum { AHEAD_MAX_LINES = 200 }; /* the search is quadratic */
+enum { AHEAD_MAX_LINES = 200 }; /* how far skip_change() looks; its search is quadratic */
 
-/* With its newline. */
+/* The length of the first line of `text`, including its newline. */
 static size_t line_bytes(const char *text) {
         const size_t n = strcspn(text, "\n");
 
@@ -148,7 +148,7 @@ static bool is_same_line(const char *a, const char *b) {
         return *a == *b && line_bytes(a) == line_bytes(b) && memcmp(a, b, line_bytes(a)) == 0;
 }
 
-/* Moves both to the nearest lines that are equal again, which may be their ends. */
+/* Advances both texts to the nearest pair of equal lines, which may be the ends of the texts. */
 static void skip_change(const char **old_text, const char **new_text) {
         const char *olds[AHEAD_MAX_LINES + 1] = { *old_text },
                                            *news[AHEAD_MAX_LINES + 1] = { *new_text };

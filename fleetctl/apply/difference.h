@@ -13,8 +13,8 @@ typedef struct DifferentLine {
         bool is_new;              /* is it in the new file? */
 } DifferentLine;
 
-/* All of them, by section, name and value; of one directive the old lines come first. There are none
- * if the files are equal or have the same lines in another order. A zeroed one is empty. */
+/* The differing lines, sorted by section and name, old lines before new ones, then by value. There are
+ * none if the files have the same lines in any order. A zeroed struct is empty. */
 typedef struct Difference {
         DifferentLine *lines; /* owned array */
         size_t n_lines;
@@ -27,7 +27,7 @@ void difference_done(Difference *difference);
 void difference_find(const UnitFile *old_file, const UnitFile *new_file,
                      Difference *ret_difference);
 
-/* Are the same lines different in both? */
+/* Do the two differences consist of the same lines? */
 bool difference_equals(const Difference *a, const Difference *b);
 
 /* Append the lines with their values as text, each after `indent` and "- " or "+ ". Control
