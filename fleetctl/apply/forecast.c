@@ -24,11 +24,11 @@
 #include "lib/unit/quadlet.h"
 
 enum {
-        FIRST_MACHINES = 2,  /* for each unit, in the first sample */
-        NAMED_MACHINES = 32, /* the first by ID, which a reason may name */
+        FIRST_MACHINES = 2,  /* machines for each unit in the first sample */
+        NAMED_MACHINES = 32, /* the lowest IDs, which a "does not fit" reason may name */
         LAST_MACHINES = 512,
         N_ROUNDS = 3,
-        /* Each may need a request for its machine. Beyond this, one list of all is faster. */
+        /* Each state may need a request for its machine. Beyond this, listing all is faster. */
         PART_STATES_MAX = 60,
 };
 
@@ -39,8 +39,8 @@ typedef struct Sample {
         Prediction *items;
         size_t n_items;
         Diag *diag;
-        Requirements **requirements; /* owned, by item; NULL if it needs no machine */
-        bool *is_taken;              /* owned, by machine */
+        Requirements **requirements; /* owned, one per item; NULL if it needs no machine */
+        bool *is_taken;              /* owned, one per machine: is it in the sample? */
         StrList unread;              /* IDs of the machines that were taken since the last read */
         Snapshot beside;             /* the units on the machines that were read */
 } Sample;
@@ -78,7 +78,7 @@ static void take_machine_of(Sample *sample, const char *name) {
                 take(sample, machine);
 }
 
-/* Where the unit is, and where it would have to follow others. */
+/* Adds to the sample the machines of item `i`, of its MachineOf= units and of the unit it activates. */
 static void take_own_machines(Sample *sample, size_t i) {
         const Prediction *item = &sample->items[i];
         _cleanup_(freep) char *activated = NULL;
@@ -93,7 +93,7 @@ static void take_own_machines(Sample *sample, size_t i) {
         take_machine_of(sample, activated);
 }
 
-/* Takes the first `n_each` machines that the options of each unit allow. */
+/* For each unit, adds to the sample the first `n_each` machines that its options allow. */
 static void take_allowed(Sample *sample, size_t n_each) {
         _cleanup_(freep) size_t *n_found = xcalloc(sample->n_items, sizeof(size_t));
         bool wants_more = true;
@@ -136,14 +136,14 @@ static int grow(Sample *sample, size_t n_first, size_t n_each) {
 
 /* --- predicting --- */
 
-/* A machine that is not listed is lost, and its units need others in any case. */
+/* Is the machine listed, but not in the sample? An unlisted one is lost, so its units need placing. */
 static bool is_outside(const Sample *sample, const char *id) {
         const Machine *machine = page_find_machine(sample->machines, id);
 
         return machine && !sample->is_taken[machine - sample->machines->machines];
 }
 
-/* The lists borrow their entries, and have room for all. */
+/* Appends shallow copies of the units and states of `from` to `known`, which has room for all. */
 static void add_known(const Sample *sample, const Snapshot *from, bool has_outside, Page *known) {
         const bool is_second = from != sample->part;
 
@@ -161,7 +161,7 @@ static void forget_predictions(const Sample *sample) {
                 prediction_done(&sample->items[i]);
 }
 
-/* On the machines of the sample, or with `has_outside` on all. */
+/* Predicts placement on the machines of the sample or, with `has_outside`, on all machines. */
 static int predict_known(const Sample *sample, bool has_outside) {
         const Snapshot *part = sample->part, *beside = &sample->beside;
         const size_t n_units = part->units.n_units + beside->units.n_units;
@@ -225,11 +225,11 @@ static int predict_by_samples(Sample *sample, size_t n_rounds) {
 
                 take_own_machines(sample, i);
                 own = sample->requirements[i];
-                /* It may need a machine to itself. */
+                /* A unit with Conflicts= or ports may need a machine to itself. */
                 n_each[0] += own && (own->conflicts.n_items > 0 || own->ports.n_ranges > 0);
         }
         for (size_t round = 0; r == 0 && round < n_rounds; round++) {
-                /* Without any machine, nothing would be predicted. */
+                /* Take at least one machine: with none, nothing would be predicted. */
                 r = grow(sample, round > 0 ? NAMED_MACHINES : 1, n_each[round]);
                 if (r != 0)
                         return r;
@@ -260,7 +260,8 @@ static int sample_predict(Client *client, const Snapshot *part, const Page *mach
         return r < 0 ? r : predict_placement(&whole.units, &whole.states, machines, items, n_items);
 }
 
-/* Those of the part's units are among them, since a machine that is not listed counts as lost. */
+/* Reads the machines whose IDs begin with 0, and those of the units in `part`, which would otherwise
+ * count as lost. */
 static int read_some_machines(Client *client, const Snapshot *part, Page *ret_machines,
                               Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
@@ -275,8 +276,8 @@ static int read_some_machines(Client *client, const Snapshot *part, Page *ret_ma
         return machines_read(client, (ListScope){ .machines = &prefixes }, ret_machines, diag);
 }
 
-/* Tries sample_predict() without the list of all machines. Returns 1 if every item fits, 0 if only
- * sample_predict() can tell, or its errors. The items are left without predictions. */
+/* Like sample_predict(), but without listing all machines. Returns 1 if every item fits, 0 if
+ * sample_predict() must decide, or a negative errno. The items are left without predictions. */
 static int sample_fits_all(Client *client, const Snapshot *part, Prediction *items, size_t n_items,
                            Diag *diag) {
         _cleanup_(page_done) Page machines = { 0 };
@@ -295,7 +296,7 @@ static int sample_fits_all(Client *client, const Snapshot *part, Prediction *ite
 
 /* --- from predictions to the changes --- */
 
-/* May the unit need a different machine? A loaded one takes its ports only when it is launched. */
+/* May the unit need a different machine? A loaded unit takes its ports only when it is launched. */
 static bool needs_machine(const Change *change) {
         if (change->kind <= CHANGE_SET || change->desired == JOB_STATE_INACTIVE)
                 return false;
@@ -309,7 +310,8 @@ static PodmanNeed need_of(const Change *change) {
                        : (PodmanNeed){ 0 };
 }
 
-/* The prediction does not show these: a unit that stays, and a global one that fits elsewhere. */
+/* Warns of machines whose podman is too old, in the two cases that the prediction does not report: the
+ * unit is already on such a machine, or it is global and fits on others. */
 static void warn_of_podman(const Page *machines, const Change *change, const Snapshot *cluster) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         const PodmanNeed need = need_of(change);
@@ -338,7 +340,7 @@ static void warn_of_podman(const Page *machines, const Change *change, const Sna
         }
 }
 
-/* The warnings about podman need all machines in any case. */
+/* With `needs_podman`, all machines are listed at once, since warn_of_podman() needs them anyway. */
 static int predict(Client *client, Changes *changes, const Snapshot *cluster, bool needs_podman,
                    Diag *diag) {
         _cleanup_(freep) Prediction *items = xcalloc(changes->n_items, sizeof(*items));
@@ -374,9 +376,11 @@ static int predict(Client *client, Changes *changes, const Snapshot *cluster, bo
         return r;
 }
 
-/* After an interrupted swap the successors fit, so the prediction does not find them. They are the
- * units whose update has no recorded result, or else those that have not been requested yet. One that
- * now gives up a port or its machine is none: a swap comes last, and others may need that room. */
+/* A swap stops pruned units (`predecessors`) to make room for other units. After an interrupted swap
+ * that room is free, so the prediction misses the swap. This gives the stopped units as predecessors to
+ * the units whose update has no recorded result or, if there are none, to all that need a machine. In
+ * the first case, units that may give up a port or their machine are skipped: swaps come last, and
+ * others may need that room earlier. */
 static void resume_swaps(Changes *changes) {
         bool are_requested = false;
 

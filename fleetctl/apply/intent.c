@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads the folder and what it depends on in the cluster, and prints all problems with the folder
- * at once. */
+/* Reads a folder and the units that it depends on. Prints all problems with the folder at once. */
 
 #include "fleetctl/apply/intent.h"
 
@@ -39,9 +38,6 @@ void intent_read_updates(Client *client, Intent *intent) {
                                  -EOPNOTSUPP;
 }
 
-/* --- folders --- */
-
-/* Returns -EINVAL. */
 static int report_faults(const StrList *faults) {
         for (size_t i = 0; i < faults->n_items; i++)
                 (void)cli_fail("%s", faults->items[i]);
@@ -62,7 +58,7 @@ static int read_folder(Cli *cli, Intent *intent) {
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
-/* Deployable variables keep the values that run, so that an apply does not undo a deployment. */
+/* Deployable variables keep their current values, so that an apply does not undo a deployment. */
 static int finish_variables(Client *client, Intent *intent) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
         _cleanup_(strlist_done) StrList faults = { 0 }, before = { 0 };
@@ -85,7 +81,7 @@ static int finish_variables(Client *client, Intent *intent) {
         return faults.n_items > 0 ? report_faults(&faults) : 0;
 }
 
-/* Reports what is accepted but has no effect. Instances share the findings of their file. */
+/* Warns of options that are accepted but have no effect, once for each file. */
 static void warn(const Changes *changes) {
         _cleanup_(strlist_done) StrList findings = { 0 };
         const char *path = "";
@@ -102,7 +98,8 @@ static void warn(const Changes *changes) {
         }
 }
 
-/* Also for units that do not change: the other one may be new, or may have moved. */
+/* Warns about relations between units. Unchanged units are checked too, because the related unit may be
+ * new, or may have moved. */
 static void warn_of_others(Intent *intent) {
         _cleanup_(strlist_done) StrList warnings = { 0 };
 
@@ -121,7 +118,7 @@ static Prune prune_of(const char *value) {
         return *value ? PRUNE_ALL : PRUNE_SET;
 }
 
-/* If the cluster's domains cannot be read, it refuses a duplicate when that is sent. */
+/* A failure to read the cluster's domains is ignored: the API refuses a duplicate domain anyway. */
 static void check_domains(Client *client, const Intent *intent, StrList *ret_faults) {
         _cleanup_(domains_record_done) DomainsRecord cluster = { 0 };
         bool is_used = false;
@@ -172,7 +169,7 @@ static int check_flags(const Options *options, bool is_saved) {
         return EXIT_OK;
 }
 
-/* The 2.0.0 preview does not support sets: then the units are in none, and stay so. */
+/* The 2.0.0 preview does not support sets. With such a cluster, warns and goes on without a set. */
 static int check_sets(Client *client, Intent *intent, Diag *diag) {
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
         const Page *units = &intent->cluster.units;
@@ -193,7 +190,8 @@ static int check_sets(Client *client, Intent *intent, Diag *diag) {
         return 0;
 }
 
-/* A saved plan has its pins, and must not bring back a value that has been replaced since. */
+/* Pins the current versions of secrets. Fails if a saved plan pins other versions, because it would
+ * bring back a value that has been replaced since. */
 static int pin_secrets(Client *client, Folder *folder, bool is_saved, Diag *diag) {
         _cleanup_(pins_done) Pins pins = { .client = client };
         int r = 0;
@@ -214,7 +212,7 @@ static int pin_secrets(Client *client, Folder *folder, bool is_saved, Diag *diag
         return r;
 }
 
-/* A habit from kubectl. Returns whether the path is a unit file, after saying what to do with one. */
+/* If the path looks like a unit file, as kubectl users may pass, prints advice and returns true. */
 static bool report_unit_file(const char *path) {
         const char *dot = strrchr(path, '.');
 

@@ -1,32 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The state that a folder or a saved plan asks for, and the changes needed to reach it. Shared by plan
- * and apply. */
+/* What a folder or a saved plan asks for, and the changes needed to get there. For plan and apply. */
 
 #include "fleetctl/apply/changes.h"
 #include "fleetctl/cli.h"
 
-/* A zeroed one is empty. */
+/* A zeroed Intent is empty. */
 typedef struct Intent {
         const char *name;   /* borrowed; the folder or file, as typed */
         const char *set;    /* borrowed; NULL = units keep their sets, empty = none */
-        const char *commit; /* owned: as in Release */
+        const char *commit; /* owned; the folder's git commit, as in Release */
         Folder folder;
-        Page saved;   /* the units of a saved plan */
-        StrList gone; /* those that it destroys */
-        StrList lost; /* of a rollback: the units of its release that the cluster no longer has */
-        uint64_t release;   /* of a rollback: the one that it returns to, or 0 */
-        bool needs_exact;   /* of such a one: only --exact would reach all of that release */
-        UpdateList updates; /* the stored ones, as they were before `cluster` was read */
-        uint64_t kept_from; /* the release that has given deployable variables other values, or 0 */
-        bool is_partial;    /* of a deployment: `folder` lacks the units that it leaves alone */
-        bool is_cluster_old; /* it stores none */
+        Page saved;       /* the units of a saved plan */
+        StrList gone;     /* names of the units to destroy */
+        StrList lost;     /* rollback: units of the target release that the cluster no longer has */
+        uint64_t release; /* rollback: the number of the target release, or 0 */
+        bool needs_exact; /* rollback: only --exact would restore all of that release */
+        UpdateList updates;  /* the stored updates, read before `cluster` */
+        uint64_t kept_from;  /* the release whose deployed values override the folder's, or 0 */
+        bool is_partial;     /* deployment: `folder` lacks the units that do not change */
+        bool is_cluster_old; /* the cluster is too old to store updates */
         Snapshot cluster;
         Changes changes;
 } Intent;
 
-/* The rows of --set, --take-from and --prune. */
+/* Flag table entries for --set, --take-from and --prune. */
 #define SET_FLAG                                                                               \
         {                                                                                      \
                 .name = "set", .metavar = "NAME",                                              \
@@ -47,7 +46,7 @@ typedef struct Intent {
                 .offset = offsetof(Options, prune), .kind = FLAG_OPTIONAL              \
         }
 
-/* Those of --var and --var-file. */
+/* Flag table entries for --var and --var-file. */
 #define VARIABLE_FLAGS                                                             \
         { .name = "var",                                                           \
           .metavar = "NAME=VALUE",                                                 \
@@ -70,8 +69,8 @@ void intent_read_updates(Client *client, Intent *intent);
  * calls intent_done(), even after an error. */
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
 
-/* Compare a folder that a command has made up, and sorted, with the cluster. Returns 0, or -EINVAL
- * with the first fault as its message. */
+/* Compare `intent->folder`, which the caller has built and sorted, with the cluster. Returns 0, or
+ * -EINVAL with the first fault as its message. */
 int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag);
 
 /* Print the changes as text. */
@@ -92,15 +91,15 @@ void forecast_placement(Client *client, Changes *changes, const Snapshot *cluste
 
 /* --- deployment.c */
 
-/* Fill in the intent, with its changes, that gives the set's deployable variables these values.
- * Returns 0, or a negative errno with a message. */
+/* Fill in the intent and its changes for a deployment that gives the set's deployable variables these
+ * values. Returns 0, or a negative errno with a message. */
 int deployment_find(Client *client, const char *set, const StrList *values, Intent *intent,
                     Diag *diag);
 
 /* --- linked.c */
 
-/* Append a warning for each unit that is a link under another name, as in a folder for staging, and
- * still uses something of another set. */
+/* Append a warning for each unit whose file is a symlink under another name, as in a folder for
+ * staging, but which still uses a secret, a unit or a DNS name of another set. */
 void linked_find_shared(const Intent *intent, StrList *ret_warnings);
 
 /* --- plan-file.c: plans that are saved in a file until they are applied. */
@@ -113,7 +112,7 @@ int plan_file_write(const Intent *intent, const char *path, Diag *diag);
  * Returns 0, or a negative errno, with a message unless the errno says enough. */
 int plan_file_read(Intent *intent, Diag *diag);
 
-/* Check that each unit still has the content and set that the plan replaces, or the new ones. The
- * intent has been compared with the cluster. Also finds their attached files, if those have moved.
+/* Check that each unit still has the content and set that the plan replaces, or already the new ones.
+ * Call it after comparing the intent with the cluster. Also finds attached files that have moved.
  * Returns 0, or -ESTALE after printing what is wrong. */
 int plan_file_check(Intent *intent);

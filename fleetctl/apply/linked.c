@@ -18,7 +18,7 @@ static bool is_renamed_link(const char *path) {
                !streq(basename(target), basename(path));
 }
 
-/* Does an option that counts have this name, other than as the end of a longer one? */
+/* Does an option in force, other than Description=, contain `name`, not as the end of a longer name? */
 static bool mentions(const UnitFile *file, const char *name) {
         FOREACH_OPTION (option, file, NULL, NULL)
                 for (const char *c = option->value; (c = strstr(c, name)); c++)
@@ -58,7 +58,7 @@ void linked_find_shared(const Intent *intent, StrList *ret_warnings) {
         const Page *units = &intent->cluster.units;
 
         FOREACH_IN_ARRAY (const FolderUnit, unit, intent->folder.units, intent->folder.n_units) {
-                /* The instances of a template have its path. */
+                /* Skip instances that were made from a template: their path is the template's. */
                 if (!streq(basename(unit->path), unit->name) || !is_renamed_link(unit->path))
                         continue;
                 FOREACH_IN_ARRAY (const Unit, other, units->units, units->n_units)

@@ -29,8 +29,8 @@ static const char gone[] = "gone";
 /* Where a unit's attached files are: each option maps the value of a File= to a path. */
 static const char sources_section[] = "Sources";
 
-/* `ret_copy` = the file with the section of sources, or NULL if it needs none. Returns 0 or a negative
- * errno. */
+/* Sets `ret_copy` to a copy of the file with a [Sources] section, or to NULL if it attaches no local
+ * files. Returns 0 or a negative errno. */
 static int add_sources(const UnitFile *file, UnitFile **ret_copy) {
         _cleanup_(unit_file_freep) UnitFile *copy = NULL;
 
@@ -50,7 +50,7 @@ static int add_sources(const UnitFile *file, UnitFile **ret_copy) {
         return 0;
 }
 
-/* Give the options their sources back, and remove the section. */
+/* Moves the paths of the [Sources] section back into the File= options, and removes the section. */
 static void take_sources(UnitFile *file) {
         for (size_t i = file->n_options; i > 0; i--) {
                 const UnitOption *source = &file->options[i - 1];
@@ -67,12 +67,12 @@ static void take_sources(UnitFile *file) {
         unit_file_remove(file, sources_section, NULL);
 }
 
-/* An empty `former` would not be saved. No set can have this name. */
+/* The set's name for Unit.former, which is not saved if empty. No real set can be called "(none)". */
 static const char *set_word(const char *set) {
         return set && set[0] ? set : "(none)";
 }
 
-/* The unit as it is saved. The caller frees `ret_copy`. */
+/* Fills in `ret_unit` for the plan. It may point to `*ret_copy`, which the caller frees. */
 static int save_unit(const Intent *intent, const Change *change, Unit *ret_unit,
                      UnitFile **ret_copy) {
         const FolderUnit *wanted = folder_find(&intent->folder, change->name);
@@ -104,7 +104,7 @@ static int encode(const Intent *intent, Buf *out) {
                                       &copies[page.n_units]);
                         page.n_units++;
                 }
-        /* Like the commit, they are in a member that a plan does not need otherwise. */
+        /* The variables are saved in `why` of the first unit, which a plan does not use otherwise. */
         if (intent->folder.variables.values.n_items > 0)
                 must(variables_encode(&intent->folder.variables, &variables));
         units->why = variables;
@@ -123,7 +123,7 @@ int plan_file_write(const Intent *intent, const char *path, Diag *diag) {
                 return r;
 
         fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-        /* A file that exists is made private before it gets the content. */
+        /* If the file already exists, restrict its mode before writing to it. */
         if (fd < 0 || fchmod(fd, 0600) < 0 || ftruncate(fd, 0) < 0)
                 r = -errno;
         else
@@ -133,7 +133,6 @@ int plan_file_write(const Intent *intent, const char *path, Diag *diag) {
         return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path, strerror(-r)) : 0;
 }
 
-/* Turns a saved unit into a unit of the folder. */
 static int take_saved(Unit *unit, Folder *folder, StrList *ret_gone, Diag *diag) {
         const JobState desired = job_state_from_string(unit->desired_state ?: "");
         const bool is_gone = streq_optional(unit->desired_state, gone);
@@ -183,8 +182,7 @@ static bool has_planned_set(const Change *change, const Unit *saved) {
         return saved->former ? streq(set, saved->former) : change->kind != CHANGE_PRUNE;
 }
 
-/* Does the unit still have the content and set that it had when the plan was made, or the planned ones
- * already? */
+/* Are the unit's content and set either those from when the plan was made, or the planned ones? */
 static bool is_as_planned(const Intent *intent, const Change *change) {
         const Unit *saved = page_find_unit(&intent->saved, change->name);
 

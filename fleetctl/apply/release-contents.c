@@ -19,7 +19,7 @@ static void add(Folder *contents, const char *name, const UnitFile *file, const 
         contents->units[contents->n_units - 1].is_state_given = state >= 0;
 }
 
-/* Is it an instance without a set, of a template of the folder, and has it that template's content? */
+/* Is the unit a numbered instance without a set, with the content of its template in the folder? */
 static bool is_scaled(const Folder *folder, const Unit *unit) {
         const FolderUnit *template = folder_find(folder, service_name(unit->name).text);
 
@@ -57,7 +57,7 @@ void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_c
                         add(ret_contents, unit->name, unit->options, NULL);
 }
 
-/* A saved plan has only the units that change, and a folder may have left some behind. */
+/* Also adds the set's units that the folder lacks: a saved plan has only the units that change. */
 void contents_after(const Intent *intent, Folder *ret_contents) {
         const Page *units = &intent->cluster.units;
 
@@ -89,7 +89,7 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
         return r;
 }
 
-/* Is it a numbered instance without a set, which differs from its template in this one? */
+/* Is the unit a numbered instance without a set, which differs from its template in `set`? */
 static bool is_odd_instance(const Snapshot *cluster, const char *set, const Unit *unit) {
         const Unit *template = (unit->set && *unit->set) || !unit->options
                                        ? NULL

@@ -18,14 +18,14 @@
 
 enum {
         ATTEMPTS_MAX = 8,
-        EDIT_NEEDLESS = 1, /* from an Edit: there is nothing to write */
+        EDIT_NEEDLESS = 1, /* result of an edit function: there is nothing to write */
 };
 
 /* One change of the record. */
 typedef struct Edit {
         ReleaseLog *log;
         ReleasesRecord record;
-        Folder contents; /* of its first release, if they are to be stored */
+        Folder contents; /* contents of the newest release, if they must be stored too */
         Diag diag;
         const void *argument;
 } Edit;
@@ -35,8 +35,8 @@ static void edit_done(Edit *edit) {
         folder_done(&edit->contents);
 }
 
-/* The result borrows all but its array and its lists of units. Only neighbours are compared: the units
- * that share a content are the instances of a template. */
+/* Groups adjacent units with the same content, such as the instances of a template. The result owns its
+ * array and its lists of unit names, and borrows the rest. */
 static ReleaseRecord group_contents(const Folder *contents) {
         ReleaseRecord record = { .contents = xcalloc(contents->n_units, sizeof(ReleaseContent)) };
         ReleaseContent *group = NULL;
@@ -69,7 +69,8 @@ static int put(Edit *edit) {
         return r;
 }
 
-/* Returns 0 if it has written. Older daemons cannot store releases, which doctor reports. */
+/* Reads the record, edits it with `apply` and writes it. Returns 0 if it was written. There is no
+ * warning if the daemons are too old to store releases, since doctor reports that. */
 static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argument, bool warns) {
         Diag diag = { 0 };
         int r = -ESTALE;
@@ -116,7 +117,7 @@ static void arrive(ReleasesRecord *record, uint64_t number) {
         set_update(record, &(ReleasesRecord){ .to = number, .outcome = RELEASE_COMPLETE });
 }
 
-/* Returns EDIT_NEEDLESS if another command has taken over. */
+/* Sets this update's outcome. Returns EDIT_NEEDLESS if another command has left nothing to set. */
 static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
         Release *own = edit->log->command ? releases_find(&edit->record, edit->log->number) : NULL;
         const bool is_own = is_latest(edit->log, &edit->record);
@@ -130,7 +131,7 @@ static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
         return 0;
 }
 
-/* The latest update wins. Returns -ECANCELED with a message. */
+/* Gives up because a later update has taken over the set. Returns -ECANCELED with a message. */
 static int give_way(Edit *edit) {
         const ReleasesRecord *record = &edit->record;
         const Release *latest = releases_find(record, record->to);
@@ -144,7 +145,7 @@ static int give_way(Edit *edit) {
                         set, latest->number, latest->by ?: "an unknown user");
 }
 
-/* Two applies of the same release share its services (fleetctl/rollout). */
+/* Another apply of the same release does not stop this one: they share the work (fleetctl/rollout). */
 static int edit_heartbeat(Edit *edit) {
         const ReleaseLog *log = edit->log;
         const ReleasesRecord *record = &edit->record;
@@ -155,7 +156,7 @@ static int edit_heartbeat(Edit *edit) {
         return give_way(edit);
 }
 
-/* Makes the update that is in progress stop, as for a rollback to this release. */
+/* Records an interrupted rollback to `number`, which stops the running update at its next heartbeat. */
 static void stop_update(ReleasesRecord *record, uint64_t number) {
         free_text(TAKE(record->command));
         record->to = number;
@@ -193,7 +194,7 @@ static void note_homes(const ReleaseLog *log, ReleasesRecord *record) {
                         must(releases_note_home(record, unit->name, unit->machine_id));
 }
 
-/* Makes this the latest update, and keeps the record as it was. */
+/* Records this update as the latest one, and saves the previous record in `log->before`. */
 static void begin_update(Edit *edit, uint64_t number) {
         ReleaseLog *log = edit->log;
         const Changes *changes = &log->intent->changes;
@@ -242,7 +243,7 @@ void release_note_unfinished(const ReleasesRecord *record, const char *set) {
 
 /* --- an apply begins --- */
 
-/* Finishing the rotation of a secret, or starting a unit again, makes no release. */
+/* Do the changes need a new release? New versions of secrets, or starting a unit again, do not. */
 static bool changes_contents(const Changes *changes) {
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items)
                 if (item->kind == CHANGE_CREATE || item->kind == CHANGE_PRUNE ||
@@ -254,7 +255,8 @@ static bool changes_contents(const Changes *changes) {
         return false;
 }
 
-/* Returns 1 if the release, which may be NULL, has these contents; 0; or a negative errno. */
+/* Returns 1 if the release has these contents; 0 if it has others, is NULL, or has lost its contents;
+ * or a negative errno. */
 static int has_contents(Edit *edit, const Release *release, const Folder *contents,
                         bool is_strict) {
         _cleanup_(folder_done) Folder stored = { 0 };
@@ -267,7 +269,7 @@ static int has_contents(Edit *edit, const Release *release, const Folder *conten
         return r == -ENOENT ? 0 : r;
 }
 
-/* What an older fleetctl has applied becomes a release, so that there is a way back to it. */
+/* Records what an older fleetctl has applied as a release, so that a rollback can return to it. */
 static int add_inherited(Edit *edit, const SetRecord *last) {
         const ReleaseLog *log = edit->log;
         ReleasesRecord *record = &edit->record;
@@ -280,14 +282,16 @@ static int add_inherited(Edit *edit, const SetRecord *last) {
                 must(releases_add(record, &(Release){ .at_s = last->at_s,
                                                       .by = last->by,
                                                       .outcome = RELEASE_COMPLETE }));
-                r = put(edit) ?: -ESTALE; /* the server has completed it, so read it again */
+                /* The server fills in the release's time. -ESTALE makes change() read the record again.
+                 */
+                r = put(edit) ?: -ESTALE;
         }
         folder_done(&edit->contents);
         return r > 0 || r == -ENOENT ? 0 : r;
 }
 
-/* An apply that changes no content adds no release. But an update in progress would go on to change the
- * units that this apply has found as they should be. */
+/* An apply that changes no content adds no release. But it stops an update in progress, which would
+ * otherwise go on to change units that this apply has found correct. */
 static int edit_unchanged(Edit *edit) {
         ReleaseLog *log = edit->log;
         const Release *complete = releases_complete(&edit->record, 0);
@@ -469,7 +473,7 @@ void release_log_done(ReleaseLog *log) {
 
 /* --- changes by other means --- */
 
-/* Services that are back at the release no longer wait for the update. */
+/* Removes the services that are back at `release` from the record's list of unfinished services. */
 static int drop_returned(Edit *edit, const Folder *release, const Folder *present) {
         const Changes *changes = &edit->log->intent->changes;
         StrList *services = &edit->record.services;
@@ -486,8 +490,8 @@ static int drop_returned(Edit *edit, const Folder *release, const Folder *presen
         return services->n_items < n_before ? 0 : EDIT_NEEDLESS;
 }
 
-/* Looks for the newest release that the units match, makes it the present release, and returns 1;
- * or returns 0 if none matches. An unfinished update counts only during an apply, because only an
+/* Makes the newest release that the units match the current one, and returns 1; or 0 if none matches.
+ * The release of an unfinished update is considered only when called from an apply, because only an
  * apply has seen all units pass. */
 static int find_present(Edit *edit, const Folder *present) {
         ReleasesRecord *record = &edit->record;
@@ -507,7 +511,7 @@ static int find_present(Edit *edit, const Folder *present) {
         return 0;
 }
 
-/* A global unit that has two contents matches no release. */
+/* Does a global unit of the set have two contents? If so, the set matches no release. */
 static bool has_split_unit(const Snapshot *cluster, const char *set) {
         FOREACH_IN_ARRAY (const Unit, unit, cluster->units.units, cluster->units.n_units)
                 if (unit->former && streq_optional(unit->set, set))

@@ -8,7 +8,7 @@
  *          └───────┴── canary, interrupted: an apply of the same contents continues these
  *
  * The contents of a release are a sorted Folder whose files pin no secrets. Its units have
- * `is_state_given` unless an older version has recorded the release. */
+ * `is_state_given` unless an older version of fleet has recorded the release. */
 
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/rollout/run.h"
@@ -17,19 +17,19 @@
 /* --- release-contents.c. These return 0, or a negative errno with a message. The caller calls
  * folder_done(), even after an error. */
 
-/* Read the contents of a release. Also returns -ENOENT if the cluster has lost any. */
+/* Read the contents of a release. Also returns -ENOENT if the cluster has lost any of its files. */
 int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_contents,
                   Diag *diag);
 
-/* The contents that the members of the set have. */
+/* List the set's units with the contents that they have in the cluster now. */
 void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents);
 
-/* Those that they will have after the apply, with their desired states and the instances that `scale`
- * has added. */
+/* List the set's units with the contents and desired states that they will have after the apply.
+ * Includes the instances that `scale` has added. */
 void contents_after(const Intent *intent, Folder *ret_contents);
 
-/* Those that they had before it, or before the unfinished apply that `last` describes. With the units
- * that it takes into the set. */
+/* List the set's units with their contents before this apply or, if the apply in `last` is unfinished,
+ * before that one. Includes the units that this apply takes into the set. */
 int contents_before(Client *client, const Intent *intent, const SetRecord *last,
                     Folder *ret_contents, Diag *diag);
 
@@ -39,30 +39,30 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
 int contents_find_scaled(Client *client, const char *set, const Snapshot *cluster,
                          StrList *ret_names, Diag *diag);
 
-/* The content that a release has for a unit: its own, or its template's. Borrowed; or NULL. */
+/* The release's content for a unit, or else for its template. Borrowed; NULL if it has neither. */
 const UnitFile *contents_get(const Folder *release, const char *name);
 
-/* Has each of `units` the content that the release has for it? Those for which it has none count as
- * different only if `is_strict`. */
+/* Does each of `units` have the content that the release has for it? A unit that the release lacks is a
+ * mismatch only if `is_strict`. */
 bool contents_match(const Folder *release, const Folder *units, bool is_strict);
 
-/* --- release-log.c. What cannot be recorded is a warning, and the update continues. */
+/* --- release-log.c. A failure to record something is only a warning, and the update continues. */
 
-/* One update. Set the members above the gap, and zero the rest. */
+/* Records one update in the releases of its set. Set the members above the gap, and zero the rest. */
 typedef struct ReleaseLog {
         const Cli *cli;       /* borrowed */
-        const char *set;      /* borrowed; NULL or empty = there is none */
+        const char *set;      /* borrowed; NULL or empty = the units have no set */
         const Intent *intent; /* borrowed */
         uint64_t resumes;     /* see RELEASE_READS_AGAIN; or 0 */
         const char *command;  /* borrowed; as in ReleasesRecord */
-        uint64_t continues;   /* the release that an earlier owner of the update has begun, or 0 */
-        bool is_alone;        /* whoever has updated the set until now is known to have stopped */
+        uint64_t continues;   /* the release that an earlier owner of the update began, or 0 */
+        bool is_alone;        /* any other update of the set is known to have stopped */
 
-        uint64_t number;       /* of the release that it brings; 0 = it is not recorded */
-        bool is_new;           /* it has added that release */
-        ReleasesRecord before; /* as the update has found it */
-        uint64_t stopped_for;  /* the release for which it has stopped another update, or 0 */
-        Diag why_stopped;      /* empty unless a later update has stopped it */
+        uint64_t number;       /* the release that the update leads to; 0 = not recorded */
+        bool is_new;           /* this update has added that release */
+        ReleasesRecord before; /* the record as it was before this update */
+        uint64_t stopped_for;  /* the release for which this update stopped another one, or 0 */
+        Diag why_stopped;      /* empty unless a later update has stopped this one */
 } ReleaseLog;
 
 /* What an apply does next. */
@@ -71,38 +71,40 @@ typedef enum ReleaseBegin {
         /* The command has stopped another update, which may have changed units since they were
          * read. So the command must begin again, with `resumes` set to `stopped_for`. */
         RELEASE_READS_AGAIN,
-        RELEASE_GIVES_WAY, /* to a later update, which has been printed */
+        RELEASE_GIVES_WAY, /* a later update has taken over; the error has been printed */
 } ReleaseBegin;
 
 /* Record the beginning of an apply: a new release if it changes content, or else the continuation
  * of the last release. `last` is the set's record, or zeroed. */
 ReleaseBegin release_log_apply(ReleaseLog *log, const SetRecord *last);
 
-/* If an update that is not stored is in progress, ask it to stop for a rollback to release `number`,
- * and give it time to do so. Returns whether there was one: then the cluster must be read again. */
+/* If an update that the cluster does not store is in progress, ask it to stop for a rollback to release
+ * `number`, and give it time. Returns true if there was one; then read the cluster again. */
 bool release_log_stop_other(const Cli *cli, const char *set, uint64_t number);
 
-/* As release_log_apply(), for a rollback to this release, which adds none. */
+/* As release_log_apply(), for a rollback to release `number`. A rollback adds no release. */
 void release_log_rollback(ReleaseLog *log, uint64_t number);
 
 /* Record that the update is still in progress. Returns 0, or -ECANCELED with a message if a later one
  * has taken the set over. */
 int release_log_beat(ReleaseLog *log, Diag *diag);
 
-/* Record that it was interrupted. */
+/* Record that the update was interrupted. */
 void release_log_interrupt(ReleaseLog *log);
 
-/* What to say after `heading` if the update stops now. The caller frees it. */
+/* Returns `heading`, followed by advice on how to finish or undo the update. The caller frees it. */
 char *release_log_advise(const ReleaseLog *log, const char *heading);
 
-/* The update has ended. An apply that the cluster has refused leaves no release. */
+/* Record how the update has ended. An apply that the cluster has refused leaves no release. */
 void release_log_end(ReleaseLog *log, const RolloutResult *result);
 
 /* Free the members. */
 void release_log_done(ReleaseLog *log);
 
-/* Units of the set, among them the intent's, were changed by other means than the above, or are as they
- * should be. If they are now as a release says, or no longer wait for an update, record that. */
+/* Update the record after a change that has no release of its own, such as a rollback of named units,
+ * or after an apply with nothing to change. If the set's units now match a release, it becomes the
+ * current one. Otherwise, services that are back at the last complete release are no longer listed as
+ * unfinished. */
 void release_log_review(ReleaseLog *log);
 
 /* If the latest update was interrupted, or waits as a canary, say so on stderr, with what to do. */
@@ -114,12 +116,12 @@ void release_note_unfinished(const ReleasesRecord *record, const char *set);
  * The record is written before the first change, so that an interrupted apply can be rolled back, too.
  * An apply that finishes it, or its canaries, adds to the same record. */
 
-/* A zeroed one has recorded nothing. */
+/* The record of one apply. A zeroed SetLog has recorded nothing. */
 typedef struct SetLog {
         Client *client;  /* borrowed */
         const char *set; /* borrowed; NULL = nothing is recorded */
         SetRecord record;
-        SetRecord former; /* what the cluster had before */
+        SetRecord former; /* the record that the cluster had before */
         bool has_former;
 } SetLog;
 
@@ -127,15 +129,15 @@ typedef struct SetLog {
  * change. A daemon of 2.0.0 records nothing; other errors are only warnings. */
 void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *changes);
 
-/* Write it. `release` is the number of the apply's release, or 0. */
+/* Write the new record. `release` is the number of the apply's release, or 0. */
 void set_log_begin(SetLog *log, uint64_t release);
 
 /* The apply has ended. If it has changed nothing after all, the previous record is restored. */
 void set_log_end(SetLog *log, const RolloutResult *result, bool is_complete);
 
-/* Read the contents that the cluster's units had before the recorded apply. Returns 0, or a
- * negative errno with a message: -ENOENT if one is no longer kept. The caller calls folder_done(),
- * even after an error. */
+/* Read the contents that the cluster's units had before the recorded apply. Returns 0, or a negative
+ * errno with a message: -ENOENT if one is no longer kept. The caller calls folder_done(), even after an
+ * error. */
 int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
                     Folder *ret_formers, Diag *diag);
 

@@ -48,7 +48,7 @@ void rollback_warn_of_restore(Client *client, uint64_t made_s) {
 
 /* --- a release --- */
 
-/* Does it return with the set, which has a content for it? */
+/* Is the unit rolled back with the set? Members are, and instances that follow its templates. */
 static bool follows(const Unit *unit, const Folder *contents, const StrList *scaled,
                     const char *set, const Intent *intent) {
         const Unit *template = snapshot_unit(&intent->cluster, service_name(unit->name).text);
@@ -86,7 +86,7 @@ static void want_contents(const Folder *contents, const StrList *scaled, const c
                 else if (streq_optional(unit->set, set))
                         xstrlist_add(&created, unit->name);
         }
-        /* Instances that were scaled away are no loss. */
+        /* A missing instance does not count as lost while its template exists: it was scaled away. */
         for (size_t i = 0; i < contents->n_units; i++)
                 if (!snapshot_unit(cluster, contents->units[i].name) &&
                     !snapshot_unit(cluster, service_name(contents->units[i].name).text))
@@ -96,12 +96,12 @@ static void want_contents(const Folder *contents, const StrList *scaled, const c
         print_names(&intent->lost, "Destroyed since, and not brought back:");
 }
 
-/* Does the release say which units there were, and in which states? */
+/* Does the release record all units and their desired states? Older versions of fleet did not. */
 static bool is_whole(const Folder *contents) {
         return contents->n_units > 0 && contents->units->is_state_given;
 }
 
-/* Is it one of the set, or an instance that `scale` has made of one of its templates? */
+/* Is the unit in the set, or an instance that `scale` has made of one of the set's templates? */
 static bool belongs(const Unit *unit, const StrList *scaled, const char *set,
                     const Intent *intent) {
         const Unit *template = snapshot_unit(&intent->cluster, service_name(unit->name).text);
@@ -128,7 +128,7 @@ static bool differs_in_more(const Folder *contents, const StrList *scaled, const
         return false;
 }
 
-/* Would it start without its data, on any machine? MachineID= decides by itself. */
+/* Must the unit return to the machine that has its local data? Not if MachineID= already names one. */
 static bool needs_home(const FolderUnit *wanted) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
 
@@ -155,7 +155,7 @@ static int want_exactly(const ReleasesRecord *record, const Folder *contents, co
                                 wanted->name);
                 folder_add(&intent->folder, wanted->name, wanted->name, wanted->file,
                            wanted->desired);
-                /* In the set, an instance that `scale` has added would be pruned. */
+                /* Keep an instance that `scale` has added out of the set, or it would be pruned. */
                 intent->folder.units[intent->folder.n_units - 1].keeps_set = unit && !(unit->set &&
                                                                                        *unit->set);
         }
@@ -242,7 +242,8 @@ static bool has_sibling(const Folder *folder, const char *name) {
         return false;
 }
 
-/* The other instances keep their content, but must be up before a running one is stopped. */
+/* Adds the other launched instances of the same templates, unchanged. The rollout needs them, because
+ * they must be up before it stops a running instance. */
 static void want_siblings(Intent *intent) {
         const Snapshot *cluster = &intent->cluster;
         const size_t n_listed = intent->folder.n_units;

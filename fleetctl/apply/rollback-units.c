@@ -20,11 +20,12 @@
 typedef struct Candidate {
         const Unit *unit; /* borrowed */
         UnitVersions versions;
-        const UnitVersion *former; /* borrowed from these, or a sibling's; NULL = there is none */
+        /* The version to return to, or NULL; borrowed from `versions`, or from a sibling's. */
+        const UnitVersion *former;
         ServiceName service;
         Diag why_not;
         bool is_canary;
-        bool is_applied; /* an apply of its set has not finished its service */
+        bool is_applied; /* an unfinished apply of its set is still changing the service */
 } Candidate;
 
 /* Do both exist, and differ at most in the values of secrets? */
@@ -84,7 +85,7 @@ static int find_released(Client *client, const ReleasesRecord *record, uint64_t 
         return r;
 }
 
-/* Is it a global unit whose machines differ in more than a secret? */
+/* Is the unit global, with machines that run two contents which differ in more than a secret? */
 static bool has_two_contents(const Candidate *candidate) {
         const UnitVersions *versions = &candidate->versions;
 
@@ -136,8 +137,8 @@ static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candi
         return 0;
 }
 
-/* A canary is ahead of its template: it had the template's content, and has another. It returns to the
- * template's, even past earlier canary versions, unless it was named alone. */
+/* Detects a canary: an instance that once had its template's present content, and now has another. It
+ * returns to the template's content, skipping earlier canary versions unless it was named alone. */
 static void find_canary(Candidate *candidate, const Unit *template, bool is_alone) {
         const UnitVersions *versions = &candidate->versions;
 
@@ -155,7 +156,7 @@ static void find_canary(Candidate *candidate, const Unit *template, bool is_alon
         }
 }
 
-/* Instances that a rollback has reached before it was interrupted are no canaries. */
+/* An instance that an interrupted rollback has already reached is not a canary, and stays as it is. */
 static void find_arrived(Candidate *candidate, const Candidate *candidates, size_t n) {
         FOREACH_IN_ARRAY (const Candidate, template, candidates, n)
                 if (template != candidate && streq(template->unit->name, candidate->service.text) &&
@@ -205,7 +206,7 @@ static void follow_template(Candidate *template, Candidate *candidates, size_t n
                 }
 }
 
-/* Are there canaries of the service whose content this unit has never had? */
+/* Does the unit's service have canaries whose content differs from this unit's? */
 static bool is_behind(const Candidate *candidate, const Candidate *candidates, size_t n) {
         FOREACH_IN_ARRAY (const Candidate, other, candidates, n)
                 if (other->is_canary && streq(other->service.text, candidate->service.text) &&
@@ -214,7 +215,7 @@ static bool is_behind(const Candidate *candidate, const Candidate *candidates, s
         return false;
 }
 
-/* Neighbours that go to the same content share a line. */
+/* Adjacent units that return to the same content share a line. */
 static void print_destinations(const Candidate *candidates, size_t n) {
         _cleanup_(freep) const char **names = xcalloc(n, sizeof(*names));
 
@@ -276,7 +277,8 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
         return 0;
 }
 
-/* Reads the units with their templates; or all, if any unit may activate or join one of them. */
+/* Reads the units and their templates. Reads all units if one is loaded or a pod, since any other unit
+ * may activate or join it. */
 static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluster, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
 

@@ -14,9 +14,9 @@ static size_t count_wanted(const Folder *folder, const char *template) {
         return n;
 }
 
-/* The role `operate` cannot put an instance into a set. An instance without a set follows the folder
- * only if it is a copy of a template that changes; an interrupted apply may have changed the copy
- * already. */
+/* Is the instance updated with the folder? One without a set (the role `operate` cannot assign sets) is
+ * updated only if its template changes, and it has the template's old content or, after an interrupted
+ * apply, the new one. */
 static bool is_adopted(const Unit *instance, const Unit *template, const UnitFile *wanted,
                        const char *set) {
         if (instance->set && instance->set[0])
@@ -27,11 +27,12 @@ static bool is_adopted(const Unit *instance, const Unit *template, const UnitFil
                 unit_file_equals(instance->options, wanted));
 }
 
-/* Where the folder says how many instances there are, the others only follow the template. The first
- * `n_listed` units are sorted. */
+/* Adds the cluster's numbered instances of a template to the folder. If the folder says how many there
+ * are, the extra ones get the content but do not join the set. The first `n_listed` units are sorted.
+ */
 static void adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
                             const Snapshot *cluster, const char *set, const StrList *scaled) {
-        const FolderUnit wanted = folder->units[i_template]; /* the array grows */
+        const FolderUnit wanted = folder->units[i_template]; /* a copy: the array may move */
         const Unit *template = snapshot_unit(cluster, wanted.name);
         const bool has_number = strlist_has(&folder->counted, wanted.name) ||
                                 count_wanted(folder, wanted.name) > 0;

@@ -30,8 +30,8 @@ typedef struct Scope {
         Snapshot *snapshot;
         Diag *diag;
         StrList wanted;   /* prefixes for the next round */
-        StrList asked;    /* those of earlier rounds; sorted */
-        StrList followed; /* units of the snapshot whose names were added; sorted */
+        StrList asked;    /* prefixes of earlier rounds; sorted */
+        StrList followed; /* units whose references were added to `wanted`; sorted */
         StrList awaited;  /* names in WaitFor= and MachineOf= of the folder */
 } Scope;
 
@@ -42,7 +42,6 @@ static void scope_done(Scope *scope) {
         strlist_done(&scope->awaited);
 }
 
-/* Is it among the first `n_sorted` items? */
 static bool is_among(const StrList *list, size_t n_sorted, const char *text) {
         return strlist_has_sorted(&(StrList){ list->items, n_sorted }, text);
 }
@@ -115,7 +114,7 @@ static void follow_new_units(Scope *scope) {
 
 /* --- rounds --- */
 
-/* Takes the wanted prefixes that neither an earlier round nor another one covers. */
+/* Takes the wanted prefixes, except those covered by an earlier round or by a shorter wanted prefix. */
 static void take_wanted(Scope *scope, StrList *ret_prefixes) {
         const size_t n_sorted = scope->asked.n_items;
         const char *last = NULL;
@@ -188,8 +187,8 @@ static int read_global_states(Scope *scope, const StrList *gone) {
 
 /* --- units on the same machines --- */
 
-/* The machines of units that others may activate, join, or keep from starting first. Of a global
- * service, one stands for all. */
+/* Lists the machines of the folder's units that other units may activate, join as a pod, or keep from
+ * starting first. For a global service, one of its machines is enough. */
 static int find_machines(const Scope *scope, StrList *ret_machines) {
         const Snapshot *snapshot = scope->snapshot;
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The units that use the secret are put into a Folder with the new pin, and rolled out as rollback
- * would. The same value makes no new version, so a repeated command, or the next owner of the update,
- * finds the units that still have another pin.
+/* The units that use the secret are put into a Folder, pinned to its new version, and rolled out as in
+ * a rollback. Setting the same value makes no new version, so a repeated command, or the next owner of
+ * the update, finds the units that still pin another version.
  *
- * A rollout reverts only the service that has failed. The others follow in a second one, after the
- * secret's former version has become current again. */
+ * A rollout reverts only the service that has failed. A second rollout reverts the other services,
+ * after the secret's previous version has become current again. */
 
 #include <stdio.h>
 
@@ -18,16 +18,16 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
-/* Others may add an instance from a template that has not had its turn yet. */
+/* Roll out repeatedly: someone may add an instance from a template that is not updated yet. */
 enum { ROUNDS_MAX = 3 };
 
-/* What one rollout is to do. */
+/* The version of a secret that one rollout gives to its units. */
 typedef struct Target {
         const char *name;
         uint64_t version;     /* to pin; 0 = none, which only a container can do without */
         uint64_t replaces;    /* change only units that pin this version; 0 = any */
-        StrList *left;        /* gets the units that a restore keeps from getting it; or NULL */
-        const UnitFile *file; /* for find_version(): the content as it is */
+        StrList *left;        /* collects units skipped as newer than a restored store; or NULL */
+        const UnitFile *file; /* for find_version(): the unit's present content */
 } Target;
 
 static uint64_t find_version(const char *name, void *userdata) {
@@ -46,7 +46,8 @@ static bool uses(const Unit *unit, const char *name) {
 
 /* --- before anything changes --- */
 
-/* A global unit has two contents at most. A third would take its canaries' content to all machines. */
+/* Refuses a global unit in mid-update. It can have only two contents, so a new pin would take the
+ * canaries' content to all machines. */
 static int check_global(Client *client, const Unit *unit, Diag *diag) {
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
         int r = client_get_versions(client, unit->name, &versions, diag);
@@ -62,7 +63,7 @@ static int check_global(Client *client, const Unit *unit, Diag *diag) {
                 unit->name);
 }
 
-/* Also lists the services that use the secret. */
+/* Lists the services that use the secret, and runs check_global() on units with two contents. */
 static int check_cluster(Client *client, const char *name, StrList *ret_services, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
         int r = client_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ 0 }, &page, diag);
@@ -77,7 +78,7 @@ static int check_cluster(Client *client, const char *name, StrList *ret_services
         return r;
 }
 
-/* It is zeroed if the cluster has no such secret. */
+/* Reads the secret's current version. `ret_current` is zeroed if the cluster has no such secret. */
 static int read_current(Client *client, const char *name, CurrentRecord *ret_current, Diag *diag) {
         _cleanup_(secret_list_done) SecretList list = { 0 };
         const int r = secrets_list(client, &list, diag);
@@ -89,10 +90,10 @@ static int read_current(Client *client, const char *name, CurrentRecord *ret_cur
 
 /* --- one rollout --- */
 
-/* How the copies of a unit relate to a restored store. */
+/* In what way the running copies of a unit are newer than a store that was restored from a backup. */
 typedef enum Newer {
         NEWER_IN_NOTHING,
-        NEWER_IN_SECRETS, /* and the store has new values of all of them */
+        NEWER_IN_SECRETS, /* only in secrets, which have all been set again since */
         NEWER_IN_MORE,    /* a request would bring back something older, or stop the unit */
 } Newer;
 
@@ -115,7 +116,8 @@ static Newer newer_of(const Snapshot *cluster, const Unit *unit, const StrList *
         return newer;
 }
 
-/* `current` is NULL unless the unit's other secrets are to get their current versions, too. */
+/* Adds the unit to the folder, pinned to the target's version. If `current` is not NULL, all of the
+ * unit's secrets get their current versions instead. */
 static void want(Folder *folder, const Unit *unit, Target target, Pins *current) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
@@ -130,8 +132,8 @@ static void want(Folder *folder, const Unit *unit, Target target, Pins *current)
                 folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
 }
 
-/* Is there anything for a rollout to do? A unit that has the pin already and is merely down stays as it
- * is, unless an interrupted command has left it so. */
+/* Drops the changes of units that already have the pin and are merely down, unless an interrupted
+ * command has left them so. Returns whether there is anything left for a rollout to do. */
 static bool leave_settled(Changes *changes) {
         bool has_work = false;
 
@@ -172,7 +174,7 @@ static int find_changes(Client *client, Target target, Intent *intent, Diag *dia
         return intent_find_changes(intent, (ChangesOptions){ .leaves_jobs = true }, diag);
 }
 
-/* Otherwise rollback would return to the failed value in the units that had worked with it. */
+/* Marks the reverted versions as failed, even where they worked, so that rollback skips them. */
 static void mark_failed(Client *client, const Changes *changes) {
         _cleanup_(freep) VersionVerdict *verdicts = xcalloc(changes->n_items, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -205,7 +207,7 @@ static int roll(Update *update, Target target) {
         intent_print(cli, &intent);
 
         policy.runs = RUNS_ARE_LEFT;
-        /* The way back must not end at the version that has failed. */
+        /* If this revert fails, do not undo it: that would bring back the failed version. */
         if (target.replaces > 0)
                 policy.on_failure = FAILURE_STOPS_SERVICE;
         code = rollout_run(cli, &intent.changes, &intent.cluster, &policy, &update->result);
@@ -221,8 +223,8 @@ static void forget_failures(UpdateProgress *progress) {
         strlist_done(&progress->blameless);
 }
 
-/* A new secret can only have taken the place of podman's in containers. It is removed again. `present`
- * is the version that is current. */
+/* Returns the units to the secret's previous version. A new secret has none, and is removed again: its
+ * only users are containers that used podman's secret before. `present` is the current version. */
 static int revert(Update *update, const char *name, CurrentRecord failed, uint64_t present) {
         const Cli *cli = update->cli;
         Diag diag = { 0 };
@@ -276,7 +278,8 @@ static int roll_all(Update *update, const char *name, CurrentRecord current, boo
                         name, left.items[0], left.n_items > 1 ? " and others were" : " was");
         if (code == EXIT_OK || update_is_handed_over(update))
                 return code;
-        /* Without a former version, an unchanged one may have been in use for long. */
+        /* Reverting a secret without a previous version removes it. Do that only if this update has
+         * created it; otherwise it may have been in use for a long time. */
         if (result->has_failed && !update->cli->options.no_revert && (current.former > 0 || is_new))
                 return begin_revert(update, name, current);
         return cli_fail(
@@ -332,7 +335,7 @@ int secret_update(Cli *cli, const char *name, const Buf *value) {
                 (void)printf("Secret %s %s\n", name, entry.current.former ? "updated" : "created");
         (void)fflush(stdout);
 
-        /* The update that this command has joined was about another value. */
+        /* This command has joined an update for another value, so forget that value's failures. */
         if ((!entry.is_unchanged && progress->failed.n_items > 0) || progress->secret_failed > 0) {
                 forget_failures(progress);
                 progress->secret_failed = 0;

@@ -11,7 +11,7 @@ void set_log_done(SetLog *log) {
         set_record_done(&log->former);
 }
 
-/* The same for each apply of one folder, however far earlier ones got. */
+/* The digest is the same for each apply of one folder, however far earlier applies got. */
 static void digest_folder(const Changes *changes, char ret_digest[UNIT_HASH_BYTES]) {
         _cleanup_(buf_done) Buf text = xbuf_make();
 
@@ -36,7 +36,7 @@ static void add_change(SetRecord *record, const Change *change) {
                 xstrlist_add(&record->created, change->name);
         else if (change->kind == CHANGE_PRUNE)
                 xstrlist_add(&record->pruned, change->name);
-        /* Of a global unit with two contents, the one that all machines had. */
+        /* For a global unit with two contents, record the older one, which all machines had. */
         else if (change->kind == CHANGE_CONTENT && current->options)
                 add_changed(record, change->name,
                             current->former && unit_hash_is_valid(current->former)
@@ -113,14 +113,14 @@ void set_log_end(SetLog *log, const RolloutResult *result, bool is_complete) {
 
         if (!log->set)
                 return;
-        /* A release that has failed is still the last one. */
+        /* Even if the previous record is restored below, the failed release remains the last one. */
         if (result->has_asked && log->record.release > 0)
                 log->former.release = log->record.release;
         if (!result->has_changed)
                 r = log->has_former ? sets_put(log->client, log->set, &log->former, &diag)
                                     : sets_delete(log->client, log->set, &diag);
         else if (is_complete) {
-                /* No later apply continues this one. */
+                /* Clear the digest, so that no later apply adds to this record. */
                 log->record.folder[0] = '\0';
                 r = sets_put(log->client, log->set, &log->record, &diag);
         }

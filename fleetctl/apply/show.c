@@ -19,10 +19,10 @@ enum { LABEL_COLUMN = 40 }; /* longer names push the description to the right */
 
 /* Units that change alike. */
 typedef struct Row {
-        const Change *change; /* borrowed; of the first */
+        const Change *change; /* borrowed; the change of the row's first unit */
         ServiceName service;
         Difference difference;
-        const char **names; /* owned array; without the template, unless it is alone */
+        const char **names; /* owned array; has the template's name only if it is alone */
         size_t n_names;
         Buf label;
 } Row;
@@ -91,7 +91,7 @@ static void rows_add(Rows *rows, const Change *change) {
                 row->change = change;
                 row->n_names = 0;
         }
-        /* The copies of a global unit have one name. */
+        /* A global unit may have a change for each copy; list its name once. */
         if (row->n_names == 0 || !streq(row->names[row->n_names - 1], change->name))
                 *XARRAY_APPEND(row->names, row->n_names) = change->name;
 }
@@ -236,7 +236,7 @@ static char mark_of(const Change *change) {
 
 /* --- text --- */
 
-/* What stands in the way of the change. */
+/* Prints what blocks or delays the change, and how it disrupts the service. */
 static void print_obstacles(const Change *change, const char *indent, Buf *out) {
         const StrList *predecessors = &change->predecessors;
 
@@ -353,7 +353,7 @@ static void append_difference(const Change *change, bool with_values, Buf *out) 
         xbuf_append_string(out, ",");
 }
 
-/* The new content of a timer's service is for its next run. */
+/* A timer's service is not restarted: its new content takes effect at the next run. */
 static UnitChange effect_of(const Change *change) {
         if (change_is_restart(change))
                 return UNIT_CHANGE_RESTART;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The description has every unit of the intent, changed or not, since the unchanged ones order the
- * others and count as their replicas. It is stored like an attached file. */
+/* The description lists every unit of the intent, even unchanged ones, because those affect the order
+ * of the changes and count as replicas. It is stored like an attached file. */
 
 #include <inttypes.h>
 
@@ -24,7 +24,8 @@ static void append_word(Buf *out, const char *prefix, const char *word) {
         must(word[strspn(word, plain)] ? shell_quote(out, word) : buf_append_string(out, word));
 }
 
-/* Takes the command. `request` has all that makes two commands the same; their pace does not count. */
+/* Moves `command` into the record, and stores a hash of `request`, by which a repeated command is
+ * recognised. Flags that only set the pace, such as --parallel, are not part of it. */
 static void name(Update *update, const char *set, Buf *command, Buf *request) {
         UpdateRecord *record = &update->record;
 
@@ -88,7 +89,7 @@ void update_name_secret(Update *update, const char *secret) {
 
 /* --- flags --- */
 
-/* Those that the rollout itself depends on. */
+/* The flags that the rollout depends on. They are stored for the next owner of the update. */
 static const Flag stored_flags[] = {
         UPDATE_FLAGS,
         { .name = "canary", .metavar = "N", FLAG_SETS(canary) },
@@ -130,7 +131,7 @@ static void list_attached(const UnitFile *file, StrList *hashes) {
                         xstrlist_add_once(hashes, attached.hash);
 }
 
-/* `before` is the change of the unit before it in the description, or NULL. The result borrows. */
+/* `before` is the change of the previous unit in the description, or NULL. The result borrows. */
 static Unit describe_unit(const Intent *intent, const Change *change, const Change *before) {
         const FolderUnit *wanted = folder_find(&intent->folder, change->name);
         Unit unit = { .name = change->name,
@@ -146,7 +147,7 @@ static Unit describe_unit(const Intent *intent, const Change *change, const Chan
         return unit;
 }
 
-/* `units` has room for all changes, and borrows from them. */
+/* `description->units` must have room for all changes. Its entries borrow from the changes. */
 static int describe_units(Update *update, const Intent *intent, UpdateDescription *description,
                           Diag *diag) {
         const Changes *changes = &intent->changes;
@@ -156,7 +157,7 @@ static int describe_units(Update *update, const Intent *intent, UpdateDescriptio
 
         strlist_done(&update->record.files);
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
-                /* The copies of a global unit that are restarted follow each other. */
+                /* A global unit has one change for each restarted copy. Describe the unit only once. */
                 if (before && streq(before->name, change->name))
                         continue;
                 description->units[description->n_units++] = describe_unit(intent, change, before);
@@ -222,8 +223,8 @@ static int read_intent(Client *client, const UpdateRecord *record,
                           diag);
 }
 
-/* The API refuses to change a unit that somebody has changed since the update began. It cannot know
- * that of a unit that is missing now, or is to be pruned. Returns what was done to it, or NULL. */
+/* The API refuses to change a unit that somebody has changed since the update began, but cannot check
+ * units that are missing or are being pruned. Returns "changed" or "destroyed" for those, or NULL. */
 static const char *find_later_request(const UpdateProgress *progress, const Change *change,
                                       const Unit *before) {
         if (change->kind == CHANGE_PRUNE)
@@ -286,7 +287,7 @@ static int compare(Update *update, Intent *intent, Diag *diag) {
                 canaries_choose(&intent->changes, options->canary.value);
         update_adapt_changes(update, &intent->changes);
         check_later_requests(update, &intent->changes);
-        /* That may have made the update pause. */
+        /* Adapt again: check_later_requests() may have made the update pause. */
         update_adapt_changes(update, &intent->changes);
         return 0;
 }
@@ -322,7 +323,7 @@ int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_inte
 
 /* --- a repeated rollback --- */
 
-/* Has each unit the content that it had before the rollback, or the one that it got? */
+/* Does each unit have either its content from before the rollback, or the rollback's content? */
 static bool is_untouched(const UpdateDescription *description, const Intent *intent) {
         FOREACH_IN_ARRAY (const Unit, before, description->units, description->n_units) {
                 const FolderUnit *wanted = folder_find(&intent->folder, before->name);
@@ -356,7 +357,7 @@ int update_find_earlier(const Update *update, Intent *intent, Diag *diag) {
                           intent->updates.n_items)
                 if (is_repeated(record, &update->record))
                         earlier = record;
-        /* If this command has stopped another, its own first plan is out of date. */
+        /* Ignore this command's own first plan: it is outdated once another update was stopped. */
         if (!earlier || (earlier->number == update->record.number && !update->was_joined))
                 return -ENOENT;
         r = fetch(client, earlier, &description, diag)

@@ -30,7 +30,7 @@ int update_save(Update *update, Diag *diag) {
         return is_stored(update) ? updates_put(update->cli->client, &update->record, diag) : 0;
 }
 
-/* Ends this client's term. If the state is an active one, the leader takes over at once. */
+/* Gives up ownership of the update. If `state` is running or pausing, the leader takes over at once. */
 static int release(Update *update, UpdateState state, Diag *diag) {
         update->record.state = state;
         free_text(TAKE(update->record.owner));
@@ -47,7 +47,7 @@ static bool is_in_way_of_any(const UpdateList *list, bool (*counts)(const Update
         return false;
 }
 
-/* Returns 0, also if the update must run without being stored; or a negative errno with a message. */
+/* Returns 0, even if the update must run without being stored; or a negative errno with a message. */
 static int store(Update *update, const Intent *intent, const char *secret, Diag *diag) {
         UpdateRecord *record = &update->record;
         Client *client = update->cli->client;
@@ -96,7 +96,7 @@ int update_begin(Update *update, Intent *intent) {
                 r = store(update, intent, NULL, &diag);
         if (r < 0)
                 return update_fail(update, "Nothing was changed", r, &diag);
-        /* One that has just ended may have changed units after they were read. */
+        /* An update that has only just ended may have changed units after this command read them. */
         record->has_stopped_other |= is_stored(update) &&
                                      is_in_way_of_any(&intent->updates, update_is_active, record);
         if (record->has_stopped_other && !update->has_stopped_other) {
@@ -133,7 +133,7 @@ RolloutPolicy update_policy(Update *update) {
         RolloutPolicy policy = rollout_policy(&update->cli->options);
 
         policy.update = is_stored(update) ? &update->record : NULL;
-        /* A global unit stays on the machines that it has reached. */
+        /* While pausing, allow one canary, so that a global unit reaches no further machines. */
         policy.n_canaries = update->record.state == UPDATE_PAUSING
                                     ? 1
                                     : update->cli->options.canary.value;
@@ -157,7 +157,7 @@ static void on_signal(Update *update) {
         interrupt_release();
 }
 
-/* A heartbeat that does not arrive is no reason to stop: the wait finds out what is wrong. */
+/* A failed heartbeat does not stop the update: the wait itself will find out what is wrong. */
 static int on_wait(void *userdata, Diag *diag) {
         Update *update = userdata;
         Diag why = { 0 };
@@ -256,7 +256,8 @@ int update_report(const Update *update) {
         return is_done ? EXIT_OK : EXIT_FAILED;
 }
 
-/* The leader has taken this client for gone, or the same command has joined the update. */
+/* Waits for the outcome after another owner has taken over: the leader, which took this client for
+ * dead, or another run of the same command. */
 static int follow(Update *update) {
         const UpdateRecord *record = &update->record;
         Diag diag = { 0 };
@@ -284,7 +285,8 @@ static UpdateState final_state(const Update *update, int code) {
         const RolloutResult *result = &update->result;
         const UpdateRecord *record = &update->record;
 
-        /* A command that has joined an update and cannot plan it leaves it as it was. */
+        /* If this command joined an update but failed before the rollout began, the update keeps the
+         * state that it had. */
         if (!update->is_under_way && update->was_joined && !is_run_by_leader(update))
                 return record->state;
         if (record->state == UPDATE_RUNNING && is_overruled_now(update))
@@ -312,7 +314,7 @@ static void note_error(Update *update, UpdateState state) {
                 must(update_set_error(&update->record, *why.message ? why.message : NULL));
 }
 
-/* The leader's child only exits if the cluster does not answer: the leader tries again. */
+/* If the cluster does not answer, a fleetctl run by the leader just exits; the leader retries. */
 static int end_stored(Update *update, int code) {
         const UpdateState state = final_state(update, code);
         Diag *why = &update->result.why;
@@ -356,7 +358,7 @@ void update_stop_all(Client *client, const char *service, const char *command) {
                 if (record->state != UPDATE_RUNNING || !strlist_has(&record->services, service))
                         continue;
                 must(update_overrule(record, &later));
-                record->term--; /* the request names the term that it ends */
+                record->term--; /* update_overrule() raised it; the API expects the old one */
                 (void)updates_put(client, record, &(Diag){ 0 });
         }
         client->owner = (ClientOwner){ 0 };

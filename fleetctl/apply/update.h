@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* An apply, a rollback or the rollout of a secret, as its owner sees it (lib/model/record/update.h).
+/* An apply, a rollback or a secret's rollout, for the process that owns it (lib/model/record/update.h).
  *
  *     command:        plan -> update_begin() -+-> carry_out_*() -> update_end()
  *     resume-update:  update_load() ----------+
  *
- * If the cluster is too old, the user is no admin or the update is too large, it is not stored. The
- * same functions then run it in this process alone. */
+ * If the cluster is too old, the user is not an admin or the update is too large, the update is not
+ * stored in the cluster. The same functions then run it in this process alone. */
 
 #include "fleetctl/apply/release.h"
 #include "fleetctl/units/found.h"
@@ -19,16 +19,16 @@ enum { UPDATE_PLANS_AGAIN = -1 };
 /* Set `cli` and `record.kind`, and zero the rest. */
 typedef struct Update {
         Cli *cli;             /* borrowed */
-        UpdateRecord record;  /* its number is 0 unless it is stored */
-        RolloutResult result; /* of its latest rollout */
+        UpdateRecord record;  /* its `number` is 0 unless the update is stored */
+        RolloutResult result; /* the result of the latest rollout */
 
         /* Private to this folder. */
-        UpdateDescription description; /* of update_load() */
-        ReleaseLog *release;           /* borrowed while that is written, or NULL */
+        UpdateDescription description; /* filled in by update_load() */
+        ReleaseLog *release;           /* borrowed while a release is being recorded, or NULL */
         uint64_t resumes;              /* as in ReleaseLog */
         uint64_t written_us;
         bool has_stopped_other;
-        bool was_joined;   /* it had another owner before */
+        bool was_joined;   /* another process owned the update before this one */
         bool is_under_way; /* update_watch() has been called */
         bool is_begun;     /* an earlier owner has changed units */
 } Update;
@@ -38,32 +38,32 @@ typedef struct Update {
 /* Call `once` until it returns an exit code, and then update_end(). */
 int update_run(Update *update, int (*once)(Update *update));
 
-/* Store the intent as the update, whose command has been named. This stops the earlier updates that are
- * in its way, or joins the one of the same command. Returns EXIT_OK, UPDATE_PLANS_AGAIN, or EXIT_FAILED
+/* Store the intent as the update; call update_name_*() first. This stops earlier updates that overlap
+ * with it, or joins an update of the same command. Returns EXIT_OK, UPDATE_PLANS_AGAIN, or EXIT_FAILED
  * after printing why. */
 int update_begin(Update *update, Intent *intent);
 
-/* The same for a secret, whose users are in `record.services`. Returns 0, or a negative errno with a
- * message. */
+/* As update_begin(), for a secret that the services in `record.services` use. Returns 0, or a negative
+ * errno with a message. */
 int update_begin_secret(Update *update, const char *name, Diag *diag);
 
 /* The policy for the command's flags and this update. */
 RolloutPolicy update_policy(Update *update);
 
-/* resume_adapt_changes(), if the update has had another owner. */
+/* Call resume_adapt_changes() if the update has had another owner. */
 void update_adapt_changes(Update *update, Changes *changes);
 
-/* From now on, send heartbeats during waits, and let a signal pause the update or hand it over.
- * `advice` says how to finish it; it is copied. May be repeated. */
+/* From now on, send heartbeats during waits, and let a signal pause the update or hand it to the
+ * leader. `advice` tells the user how to finish it, and is copied. May be called again. */
 void update_watch(Update *update, const char *advice);
 
 /* Write the record, if it is stored. Returns as updates_put(). */
 int update_save(Update *update, Diag *diag);
 
-/* cli_fail_because(), and note the error as the update's result. */
+/* Call cli_fail_because(), and note the error as the update's result. */
 int update_fail(Update *update, const char *context, int error, const Diag *diag);
 
-/* Is the rest of the update up to another owner, because it has one or the cluster does not answer? */
+/* Must another owner finish the update? True if one has taken over, or the cluster does not answer. */
 bool update_is_handed_over(const Update *update);
 
 /* Record the outcome, and free everything. If another owner has continued the update, wait for its
@@ -74,21 +74,21 @@ int update_end(Update *update, int code);
  * errno with a message. */
 int update_await(Update *update, Diag *diag);
 
-/* Print how it has ended. Returns the exit code. */
+/* Print how the update has ended. Returns the exit code. */
 int update_report(const Update *update);
 
-/* Stop the updates of this service for a later command that stores none, if the user is an admin. */
+/* Stop the running updates of this service for `command`, which is no update itself. Admins only. */
 void update_stop_all(Client *client, const char *service, const char *command);
 
-/* Say on stderr who runs the updates of this set or of these services, and how those have ended that
- * failed without their client. Either may be NULL. */
+/* Print a note on stderr for each update of `set` or `services` that is running, or that has failed
+ * after its client was gone. `set` and `services` may be NULL. */
 void update_note_all(Client *client, const char *set, const StrList *services);
 
 /* --- update-description.c: what is stored of a command. Unless noted, these return 0, or a negative
  * errno with a message. */
 
-/* Set the record's command, request and set: for an apply; for a rollback to this release, or of the
- * units in `found` if that is not NULL; for a secret. */
+/* Set `command`, `request` and `set` in the record: for an apply; for a rollback to `release`, or of
+ * the units in `found` if that is not NULL; for a secret. */
 void update_name_apply(Update *update, const Intent *intent);
 void update_name_rollback(Update *update, uint64_t release, const Found *found);
 void update_name_secret(Update *update, const char *secret);
@@ -97,25 +97,25 @@ void update_name_secret(Update *update, const char *secret);
  * their hashes in the record. Also returns -E2BIG, and -EPERM if the user is no admin. */
 int update_describe(Update *update, const Intent *intent, const char *secret, Diag *diag);
 
-/* Become the owner for which the leader has begun this term. Sets the flags of the command, and
- * compares the description with the cluster, unless it is that of a secret. Also returns -ECANCELED if
- * the term has ended. The caller calls intent_done(). */
+/* Become the owner of an update that the leader has taken over in this term. Restores the command's
+ * flags and, except for a secret, compares the stored description with the cluster. Also returns
+ * -ECANCELED if the term has ended. The caller calls intent_done(). */
 int update_load(Update *update, uint32_t number, uint64_t term, Intent *ret_intent, Diag *diag);
 
-/* A second rollback of units would undo the first. So if the same command has not finished its update,
- * or the cluster has done that, fill in the intent's folder and cluster from there. Else returns
- * -ENOENT. */
+/* A second rollback of units would undo the first. So if an earlier run of the same command is
+ * unfinished, or was finished by the leader, fill in the intent's folder and cluster from that run's
+ * description. Otherwise returns -ENOENT. */
 int update_find_earlier(const Update *update, Intent *intent, Diag *diag);
 
 /* --- carry-out.c and secret-update.c: the rollout with its records. These print what happens, and
  * return the exit code. */
 
-/* These two may also return UPDATE_PLANS_AGAIN. */
+/* Carry out an apply or a rollback. These two may also return UPDATE_PLANS_AGAIN. */
 int carry_out_apply(Update *update, Intent *intent);
 int carry_out_rollback(Update *update, Intent *intent);
 
-/* For a later owner: roll the users of the secret, or continue its revert. */
+/* After a takeover: update the units that use the secret, or continue to revert them. */
 int carry_out_secret(Update *update, const char *name);
 
-/* The whole command: give a secret a value, and roll the units that use it. */
+/* The whole `secret set` command: give a secret a value, and update the units that use it. */
 int secret_update(Cli *cli, const char *name, const Buf *value);

@@ -16,6 +16,6 @@ int versions_read(Client *client, const char *word, UnitVersions *ret_versions, 
  * own, or NULL with a message if the cluster does not have it. */
 UnitFile *versions_get(const UnitVersions *versions, size_t number, Diag *diag);
 
-/* The row of --to. */
+/* The flag table entry for --to. */
 #define TO_FLAG(help_text) \
         { .name = "to", .metavar = "N", .fallback = "1", .help = (help_text), FLAG_SETS(to) }

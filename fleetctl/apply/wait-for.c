@@ -27,7 +27,7 @@ void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const C
                 faults_add(ret_faults, folder_find(folder, name)->path, "%s", diag.message);
 }
 
-/* A unit that the folder does not have. Its machine may yet start it again, unless it is a job. */
+/* Judges a unit that is not in the folder. Unless it is a job, its machine may yet restart it. */
 static Readiness judge_other(const Snapshot *cluster, const Unit *unit) {
         const UnitState *state = states_find(&cluster->states, unit->name, NULL);
 
@@ -39,7 +39,7 @@ static Readiness judge_other(const Snapshot *cluster, const Unit *unit) {
                                                                 : READINESS_STARTING;
 }
 
-/* How far the awaited unit can come once the changes are made. */
+/* The best readiness that the awaited unit can reach once the changes are made. */
 static Readiness foresee(const Changes *changes, const Snapshot *cluster, const char *awaited) {
         Readiness best = unit_name_is_template(awaited) ? READINESS_NO_INSTANCE : READINESS_MISSING;
 
