@@ -31,7 +31,7 @@ int client_create_token(Client *client, const char *id, const TokenRequest *requ
         const Deadline deadline = deadline_begin(ELECTION_MS);
         int r;
 
-        /* A token is needed just after a member was lost. The server accepts the same one again. */
+        /* Retry during an election, as after the loss of a member. Repeating this PUT is safe. */
         do
                 r = call_run(client, &call, diag);
         while (r == -EAGAIN && deadline_pause(&deadline));

@@ -19,14 +19,14 @@ int client_revoke_token(Client *client, const char *id, Diag *diag);
 /* List the keys of people and machines, revoked ones included. */
 int client_list_keys(Client *client, KeyList *ret_keys, Diag *diag);
 
-/* Revoke keys, or change the role of a person; the result has the keys concerned. */
+/* Revoke keys, or change the role of a person. `ret_keys` gets the affected keys. */
 int client_revoke(Client *client, const RevocationRequest *request, KeyList *ret_keys, Diag *diag);
 int client_set_role(Client *client, const char *name, Role role, KeyList *ret_keys, Diag *diag);
 
-/* Ask who we are to the server. */
+/* Ask the server as which user it sees this client. */
 int client_whoami(Client *client, Whoami *ret_whoami, Diag *diag);
 
-/* Ask what the cluster would lose with the machine of this ID. */
+/* Ask what the cluster would lose if the machine with this ID were removed. */
 int client_get_removal(Client *client, const char *machine, Removal *ret_removal, Diag *diag);
 
 /* Evict a machine that is gone, if it has units, and delete its drain, reboot request and metadata. */
@@ -35,5 +35,5 @@ int client_finish_removal(Client *client, const char *machine, Diag *diag);
 /* Read the record `cluster`. */
 int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
 
-/* Ask for the machine's member, if it has one, to be taken out of the replicated store. */
+/* Ask the replicated store to drop this machine as a member, if it is one. */
 int client_take_out(Client *client, const char *machine, Diag *diag);

@@ -28,10 +28,10 @@
 
 enum {
         BODY_MAX_BYTES = 4 * 1024 * 1024, /* of one request (docs/api.md) */
-        RESUME_FACTOR = 10,               /* a daemon takes longer to restart than to reply */
+        RESUME_FACTOR = 10, /* times --request-timeout: a restart takes longer than a reply */
 };
 
-/* For the history of units: "anna@laptop". Under sudo(8), the user who ran sudo. */
+/* Who runs fleetctl, as the history shows it: "anna@laptop". Under sudo(8), the user who ran sudo. */
 static char *author_name(void) {
         char host[VERSION_BY_MAX_BYTES / 2] = "", text[VERSION_BY_MAX_BYTES + 1];
         const char *user = getenv("SUDO_USER");
@@ -61,7 +61,7 @@ static char *path_make(const char *route, const char *name, const char *query) {
         return path.data;
 }
 
-/* The parameters that name the client's update, after `separator`; or NULL. The caller frees them. */
+/* Returns `separator` plus "update=N&term=N", which the caller frees; NULL if no update is owned. */
 static char *owner_query(const Client *client, const char *separator) {
         const ClientOwner *owner = &client->owner;
 
@@ -109,7 +109,7 @@ int api_reply_check(const HttpRequest *request, Diag *diag) {
                         request->status, reply_text(request));
 }
 
-/* After such a reply, a change may have been made or not (docs/api.md). */
+/* Does the reply leave it open whether the change was made (docs/api.md)? */
 static bool leaves_doubt(const HttpRequest *request) {
         return request->status == HTTP_STATUS_UNAVAILABLE && !request->was_turned_away;
 }
@@ -221,7 +221,7 @@ static int requests_run(Client *client, Requests *requests, Diag *diag) {
         return http_run(client->http, requests->items, requests->n_items, diag);
 }
 
-/* In all versions, only the message distinguishes this from other errors (api/units/read.c). */
+/* Is the unit damaged in the store? In all versions, only the message says so (api/units/read.c). */
 static bool reports_damage(const HttpRequest *request) {
         return request->status == HTTP_STATUS_INTERNAL && strstr(reply_text(request), " damaged");
 }
@@ -345,7 +345,6 @@ int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_
         return call.status == HTTP_STATUS_FORBIDDEN ? -EPERM : r;
 }
 
-/* Uploads each content once. Files without a source are in the cluster already. */
 int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag) {
         _cleanup_(strlist_done) StrList sent = { 0 };
         int r = 0;
@@ -388,9 +387,8 @@ int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *dia
 
 /* --- other routes --- */
 
-/* When the server refuses a request for several units, its message is "NAME: <message>". If the
- * message itself names the unit (section 4.6 of tests/compatibility.md), this drops the prefix, and
- * returns true. */
+/* The server refuses a request for several units with "NAME: <message>". If the message itself names
+ * the unit (section 4.6 of tests/compatibility.md), this drops the prefix and returns true. */
 static bool drop_repeated_name(const Unit *units, size_t n_units, char *text) {
         for (size_t i = 0; i < n_units; i++) {
                 size_t n = strlen(units[i].name);
@@ -404,7 +402,6 @@ static bool drop_repeated_name(const Unit *units, size_t n_units, char *text) {
         return false;
 }
 
-/* Writes the body of POST units. New content is sent with the name of its author. */
 static int encode_units(const Client *client, const Unit *units, size_t n_units, Buf *body) {
         _cleanup_(freep) Unit *signed_units = xcalloc(n_units, sizeof(*signed_units));
         const Page page = { .units = signed_units, .n_units = n_units };
@@ -516,7 +513,7 @@ int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
                             .is_slow = true,
                             .on_reply = on_reply,
                             .reads = { &doctor_outcome_schema, ret_outcome } };
-        /* The run may wait for the store. This needs none, so a daemon that hangs shows sooner. */
+        /* The checks may wait for the store. This probe does not, so it finds a hung daemon sooner. */
         ClientCall probe = { "GET", "openapi" };
         const int r = is_quick ? client_call(client, &probe, diag) : 0;
 
@@ -551,7 +548,7 @@ static int driver_check(const char *driver, Diag *diag) {
         return diag_set(diag, -EINVAL, "unrecognized driver \"%s\": the only one is API", driver);
 }
 
-/* For the history of a cluster that does not know its clients. */
+/* Sends the user's name with changes, for the history of a cluster that cannot identify clients. */
 static void name_author(Client *client) {
         char header[sizeof("Fleet-Author: ") + VERSION_BY_MAX_BYTES];
 

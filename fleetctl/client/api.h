@@ -15,33 +15,34 @@ void api_append_parameter(Buf *path, const char *name, const char *value);
 /* What the server says in an error reply. */
 typedef struct ApiRefusal {
         int code;
-        bool lacks_store;   /* the reason is that it cannot reach its store */
+        bool lacks_store;   /* the server cannot reach its store */
         const char *advice; /* to append to the message; static, and mostly empty */
         char message[512];  /* empty if there is none, as in the 404 for an unknown route */
 } ApiRefusal;
 
-/* A request for /fleet/v1/<route>[/<name>][<query>]. All is borrowed. Set the members above the gap. */
+/* A request for /fleet/v1/<route>[/<name>][<query>]. Set the members above the gap; all pointers are
+ * borrowed. */
 typedef struct ClientCall {
         const char *method, *route, *name, *query;
         Feature feature; /* if set, a 404 means that the server is too old to support this */
         bool is_slow;    /* see HttpRequest */
-        void (*on_reply)(Buf *reply); /* likewise */
-        bool is_change;      /* after a 503, the message says whether it may have been made */
-        bool is_owned;       /* it names Client.owner, if there is one; then there is no `query` */
-        bool reads_only_200; /* other successes have nothing to decode */
+        void (*on_reply)(Buf *reply); /* see HttpRequest */
+        bool is_change;      /* after a 503, the message says if the change may have been made */
+        bool is_owned;       /* send Client.owner, if it is set, in place of `query` */
+        bool reads_only_200; /* do not decode a successful reply other than 200 */
         struct {
                 const Schema *schema;
                 const void *value;
-        } sends;          /* the body... */
-        const char *body; /* ...or its bytes; or neither */
+        } sends;          /* the value to encode as the body, if any */
+        const char *body; /* the raw body, instead of `sends`; or NULL */
         size_t n_body_bytes;
         struct {
                 const Schema *schema;
                 void *value;
-        } reads;    /* what a success is decoded into... */
-        Buf *reply; /* ...or what takes its bytes; or neither */
+        } reads;    /* where to decode a successful reply, if anywhere */
+        Buf *reply; /* gets the raw reply, instead of `reads`; or NULL */
 
-        long status;      /* of the reply; 0 = there was none */
+        long status;      /* HTTP status of the reply; 0 = no reply */
         bool is_in_doubt; /* the change may have been made */
         ApiRefusal refusal;
 } ClientCall;
@@ -51,7 +52,7 @@ typedef struct ClientCall {
  * `feature`). */
 int client_call(Client *client, ClientCall *call, Diag *diag);
 
-/* Read an error reply. Any other has no message. */
+/* Decode an error reply. For a successful reply, the message is empty. */
 ApiRefusal api_refusal(const HttpRequest *request);
 
 /* Add the request to the message of a decoder's -EBADMSG. Returns `error`. */
@@ -61,7 +62,7 @@ int api_not_understood(const HttpRequest *request, int error, Diag *diag);
  * message of fleet 1.0 (section 2.5 of tests/compatibility.md). */
 int api_reply_check(const HttpRequest *request, Diag *diag);
 
-/* For a refusal that is no error to the caller: drop its message, and return `outcome`. */
+/* For a refusal that the caller does not treat as an error: clear the message, and return `outcome`. */
 static inline int api_tolerate(int outcome, Diag *diag) {
         return diag_set(diag, outcome, "%s", "");
 }
@@ -69,9 +70,9 @@ static inline int api_tolerate(int outcome, Diag *diag) {
 /* Read events, as client_read_events() describes. */
 int api_read_events(Client *client, const EventsQuery *query, ClientListener *listener, Diag *diag);
 
-/* Gather the bytes in `line`. Whenever it is complete, call `on_line`, without the newline, and empty
- * it. Returns 0, the first other result of `on_line`, or an error of buf_append(). */
+/* Append the bytes to `line`. For each complete line, call `on_line` without the newline, and empty
+ * `line`. Returns 0, the first non-zero result of `on_line`, or an error of buf_append(). */
 int lines_split(Buf *line, const char *bytes, size_t n_bytes, int (*on_line)(Buf *line));
 
-/* client_get_units() of a local client. */
+/* client_get_units() for a client that answers from Client.local. */
 void local_get_units(const Page *local, const StrList *names, Unit *ret_units);

@@ -31,7 +31,7 @@ typedef struct ClientWaiter ClientWaiter;
 typedef enum ListKind {
         LIST_UNITS,
         LIST_UNITS_AND_SETS,  /* the units and their sets; the 2.0.0 preview has none */
-        LIST_UNITS_TO_CHANGE, /* the same, and the generations of their last requests */
+        LIST_UNITS_TO_CHANGE, /* also the generation of each unit's last request */
         LIST_STATES,
         LIST_MACHINES,
         LIST_MACHINES_AND_FACTS, /* with the metadata that fleetd detects */
@@ -41,7 +41,7 @@ typedef enum ListKind {
 typedef struct ListScope {
         const StrList *units;    /* prefixes of unit names */
         const StrList *machines; /* prefixes of machine IDs */
-        const StrList *hosts;    /* of machines only: host names, in any domain, or addresses */
+        const StrList *hosts; /* for lists of machines: host names, in any domain, or addresses */
 } ListScope;
 
 /* Callbacks of client_wait_units(); embed it. If on_result or on_tick returns non-zero, the wait
@@ -51,18 +51,17 @@ struct ClientWaiter {
         int (*on_result)(ClientWaiter *waiter,
                          const WaitResult *result); /* an outcome, final or not */
         int (*on_tick)(ClientWaiter *waiter);       /* called several times a second */
-        /* The reply broke off because of `cause`. The client retries for at most `resume_ms`. NULL
-         * if the caller does not need to know. */
+        /* The reply broke off because of `cause`; the client retries for `resume_ms`. May be NULL. */
         void (*on_break)(ClientWaiter *waiter, const Diag *cause, uint64_t resume_ms);
 };
 
-/* Callbacks of client_read_events(); embed it. A non-zero result ends the read, as above. */
+/* Callbacks of client_read_events(); embed it. A non-zero result ends the read, as in ClientWaiter. */
 struct ClientListener {
-        int (*on_event)(ClientListener *listener, Event *event); /* may take its strings */
-        int (*on_tick)(ClientListener *listener);                /* as above; may use the client */
+        int (*on_event)(ClientListener *listener, Event *event); /* may take the event's strings */
+        int (*on_tick)(ClientListener *listener); /* as in ClientWaiter; may use the client */
 };
 
-/* The calls that tests replace. The first two are described at the functions below. */
+/* The calls that tests replace. See client_get_units() and client_read_events() for the first two. */
 typedef struct ClientVtable {
         int (*get_units)(Client *client, const StrList *names, Unit *ret_units, Diag *diag);
         int (*read_events)(Client *client, const EventsQuery *query, ClientListener *listener,
@@ -70,15 +69,15 @@ typedef struct ClientVtable {
         int (*send)(Client *client, HttpRequest *request, Diag *diag); /* one request */
 } ClientVtable;
 
-/* Returns 0, or a negative errno with a message, which ends the wait. */
+/* Called during waits. Returns 0, or a negative errno with a message, which ends the wait. */
 typedef int (*ClientOnWait)(void *userdata, Diag *diag);
 
-/* The stored update that a client owns; zeroed if there is none. Its changes of units and releases name
- * the update, and end with -ECANCELED once the update has another owner. */
+/* The stored update that a client owns; zeroed if there is none. Requests that change units or releases
+ * carry these numbers, and fail with -ECANCELED once the update has another owner. */
 typedef struct ClientOwner {
         uint32_t update;
         uint64_t term;
-        bool is_lost; /* such a change has been refused */
+        bool is_lost; /* a request was refused because the update has another owner */
 } ClientOwner;
 
 /* A client. The members are private to this folder; tests set only the vtable. */
@@ -86,9 +85,9 @@ struct Client {
         const ClientVtable *vtable; /* never NULL */
         Http *http;                 /* owned */
         uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
-        char *author;               /* owned: the `by` of contents */
+        char *author;               /* owned; "user@host", sent as the `by` of new contents */
         Page local;                 /* empty unless client_is_local() */
-        StrList missed;             /* see fleetctl/units/service-name.c */
+        StrList missed;             /* words that named no unit, for service_name_suggest() */
         bool wants_facts;           /* see client_want_facts() */
         ClientOnWait on_wait;       /* see client_set_on_wait() */
         void *on_wait_userdata;
@@ -100,8 +99,7 @@ struct Client {
 };
 
 /* Create an API client from the global flags in `options`; it does not connect yet. `options` and
- * its strings must outlive the client. `relay` as for http_new(). Returns 0, -ENOMEM, or -EINVAL
- * with a message for an invalid flag value. */
+ * `relay` are as for http_new(). Returns 0, -ENOMEM, or -EINVAL with a message for an invalid flag. */
 int client_new(const Options *options, HttpTunnel *relay, Client **ret_client, Diag *diag);
 
 /* Takes NULL; returns NULL. */
@@ -113,7 +111,7 @@ DEFINE_CLEANUP(Client, client_free)
  * -ENODATA if all were read, but some are damaged in the store: those have only their name. */
 int client_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag);
 
-/* The same for a single unit. */
+/* As client_get_units(), for a single unit. */
 int client_get_unit(Client *client, const char *name, Unit *ret_unit, Diag *diag);
 
 /* Create units, replace them or set their desired state: all of them or none (POST
@@ -140,13 +138,13 @@ int client_put_verdicts(Client *client, const StrList *names, const VersionVerdi
  * outcomes. */
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter, Diag *diag);
 
-/* Have every wait call this several times a second; it may use the client. NULL ends that. */
+/* Have every wait call `on_wait` several times a second; it may use the client. NULL turns this off. */
 static inline void client_set_on_wait(Client *client, ClientOnWait on_wait, void *userdata) {
         client->on_wait = on_wait;
         client->on_wait_userdata = userdata;
 }
 
-/* Call it, for a caller that waits by other means. */
+/* Call the `on_wait` callback, if any. For callers that wait without client_wait_units(). */
 static inline int client_waits(const Client *client, Diag *diag) {
         return client->on_wait ? client->on_wait(client->on_wait_userdata, diag) : 0;
 }
@@ -173,7 +171,7 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
 /* Sort machines by ID, units by name, and states by unit name, then by machine ID. */
 void sort_page(Page *page);
 
-/* The comparisons of that order, for qsort(3) and bsearch(3). */
+/* The comparison functions of sort_page(), for qsort(3) and bsearch(3). */
 int sort_machines(const void *a, const void *b);
 int sort_units(const void *a, const void *b);
 int sort_states(const void *a, const void *b);
@@ -215,17 +213,17 @@ int client_doctor(Client *client, bool is_quick, void (*on_reply)(Buf *reply),
  * endpoint_list_done(). Also returns -EOPNOTSUPP if the server is too old. */
 int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
 
-/* The same for the domains of all units (GET /fleet/v1/domains), with domains_record_done(). */
+/* As client_announced(), for all domains (GET /fleet/v1/domains). Free with domains_record_done(). */
 int client_domains(Client *client, DomainsRecord *ret_list, Diag *diag);
 
 /* Write the cluster's records to a file (docs/backups.md), as backup_commit() does. */
 int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
                   Diag *diag);
 
-/* Upload the files that are attached to these units and have a source. */
+/* Upload the attached files of these units, each once. Those without `source` are already stored. */
 int attached_send_all(Client *client, const Unit *units, size_t n_units, Diag *diag);
 
-/* Upload at most ATTACHED_MAX_BYTES, and return their hash. */
+/* Upload `content`, of at most ATTACHED_MAX_BYTES, as an attached file. `ret_hash` gets its hash. */
 int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_BYTES], Diag *diag);
 
 /* Read the content with this hash (GET /fleet/v1/files/HASH). The caller calls buf_done(), even after
@@ -233,10 +231,10 @@ int client_put_file(Client *client, const Buf *content, char ret_hash[UNIT_HASH_
  * -EPERM if the server sends no such files to this client. */
 int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag);
 
-/* --- A client that shows a cluster of one machine: the one that answers, as it knows itself
- * without the store. */
+/* --- Without the store, a client can show a cluster of one machine: the machine that answers, from its
+ * own memory. */
 
-/* Might this failure of a call be due to the store, while the machine could still answer for itself? */
+/* Could this error come from the store alone, so that client_go_local() might still work? */
 bool client_may_lack_store(int error);
 
 /* Has client_go_local() succeeded? */
@@ -249,7 +247,7 @@ static inline bool client_is_local(const Client *client) {
  * -EOPNOTSUPP if the server is too old. */
 int client_go_local(Client *client, Diag *diag);
 
-/* --- history.c: reads the events that last (GET /fleet/v1/history). */
+/* --- history.c: reads the events that the leader has recorded (GET /fleet/v1/history). */
 
 /* Read all events that match, as of one revision, and sort them by `at_ms`, oldest first. The query's
  * lists may have any length. The caller calls history_page_done(), even after an error. Also returns
@@ -263,7 +261,7 @@ void history_name_machines(HistoryPage *page, const Page *known);
 /* --- selection.c: reads some units of a large cluster (GET /fleet/v1/selection), or a small part of a
  * list. */
 
-/* Documented outcomes. */
+/* Positive result of client_select(). */
 enum {
         _SELECTION_E_OK,
         SELECTION_E_WHOLE, /* a small cluster, older daemons, or too much: list all units instead */
@@ -271,11 +269,11 @@ enum {
 
 /* What to read. Borrowed; each member may be NULL. */
 typedef struct Selection {
-        const StrList *prefixes; /* of unit names */
-        const char *set;         /* also its members */
-        bool wants_globals;      /* also the states of global units: a read for each machine */
-        /* Instead: what is assigned to the machines with these IDs. Of states there are only the names
-         * and machines, for global units. */
+        const StrList *prefixes; /* select the units whose names begin with one of these */
+        const char *set;         /* also select the units of this set */
+        bool wants_globals;      /* also the states of global units; costs a read per machine */
+        /* In place of the above: select the units assigned to the machines with these IDs. States come
+         * only for global units, and have only the name and the machine. */
         const StrList *machines;
 } Selection;
 
@@ -286,27 +284,26 @@ int client_select(Client *client, Selection selection, Page *units, Page *states
 /* Each of the following calls makes one request. The caller calls page_done(), even after an error.
  * A page has `next_page_token` if more pages follow. States come with their facts. */
 
-/* The state of a unit on the machine with this ID, if there is one. With NULL, the first states of the
- * unit, or of the instances of a template. */
+/* Read a unit's state on the machine with this ID, if it has one. If `machine` is NULL, read the first
+ * page of the states of the unit, or of the instances of a template. */
 int client_get_state_on(Client *client, const char *unit, const char *machine, Page *ret_page,
                         Diag *diag);
 
-/* The first instances of a template. */
+/* Read the first page of the instances of a template. */
 int client_get_first_instances(Client *client, const char *template, Page *ret_page, Diag *diag);
 
 /* --- sets.c: the record of a set's last apply, its releases, the stored updates, and the services
- * (docs/api.md). Also -EOPNOTSUPP if the server or other members are too old for such records; the
- * message says what to upgrade. */
+ * (docs/api.md). These also return -EOPNOTSUPP if the server or other members are too old for such
+ * records; the message says what to upgrade. */
 
 /* Read the record of the last apply; after 0, the caller calls set_record_done(). Also returns
  * -ENOENT if there is none. */
 int sets_get(Client *client, const char *set, SetRecord *ret_record, Diag *diag);
 
-/* Write it, replacing the previous one. The server sets `at_s`; without a `by`, the name of the caller
- * is sent. */
+/* Replace the record of the last apply. The server sets `at_s`; `by` defaults to client_author(). */
 int sets_put(Client *client, const char *set, const SetRecord *record, Diag *diag);
 
-/* Remove it; one that does not exist is not an error. */
+/* Remove the record of the last apply. It is not an error if there is none. */
 int sets_delete(Client *client, const char *set, Diag *diag);
 
 /* Read the set's releases, of which there may be none. Unless `number` is 0, also read the contents
@@ -314,8 +311,8 @@ int sets_delete(Client *client, const char *set, Diag *diag);
 int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecord *ret_record,
                  Diag *diag);
 
-/* Write them. Also returns -ESTALE unless the stored ones have the serial before, and -EPERM if the
- * caller's role does not allow it. */
+/* Write the set's releases. Also returns -ESTALE unless the stored serial is `record->serial` - 1, and
+ * -EPERM if the caller's role does not allow it. */
 int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag);
 
 /* Read the stored updates. The caller calls update_list_done(). */
@@ -325,7 +322,7 @@ int updates_list(Client *client, UpdateList *ret_list, Diag *diag);
  * one, and the client owns it. Also returns -EPERM if the caller's role does not allow it. */
 int updates_begin(Client *client, UpdateRecord *record, Diag *diag);
 
-/* Write an update. Also returns -ECANCELED if its term has ended. */
+/* Write an update. Also returns -ECANCELED if it has had another owner since `record->term`. */
 int updates_put(Client *client, const UpdateRecord *record, Diag *diag);
 
 /* Read all services. The caller calls service_list_done(). */

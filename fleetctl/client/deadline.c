@@ -7,7 +7,7 @@
 
 #include "lib/base/env.h"
 
-enum { PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 1000, PAUSE_SHARE = 10 /* of the time so far */ };
+enum { PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 1000, PAUSE_SHARE = 10 /* a tenth of the time so far */ };
 
 static uint64_t passed_ms(const Deadline *deadline) {
         return (env_system_us() - deadline->begin_us) / US_PER_MS;
@@ -34,7 +34,7 @@ bool deadline_pause(const Deadline *deadline) {
         return true;
 }
 
-/* A machine that reboots can cut a TLS handshake short, or leave a proxy to answer: hence -EPROTO. */
+/* -EPROTO counts too: while a machine reboots, a TLS handshake may break off, or a proxy may answer. */
 bool is_transient(int result) {
         return result == -EHOSTUNREACH || result == -ETIME || result == -EAGAIN ||
                result == -EPROTO;

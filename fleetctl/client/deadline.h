@@ -23,7 +23,7 @@ void sleep_ms(unsigned ms);
 /* Pause for a moment, unless the time is up: then return false. */
 bool deadline_pause(const Deadline *deadline);
 
-/* Is this result of a client call an error that may go away by itself? All retry loops ask this. */
+/* Is this result of a client call an error that may go away by itself? Retry loops decide by this. */
 bool is_transient(int result);
 
 /* Should a client call with this result be retried? If so, pause first, as deadline_pause() does. */

@@ -59,7 +59,7 @@ static int reply_check(const HttpRequest *request, Diag *diag) {
 
         if (request->status == HTTP_STATUS_NOT_FOUND)
                 return feature_unsupported(FEATURE_EVENTS, diag);
-        /* The message may have to fit one line of top, and no script of fleet 1.0 reads it. */
+        /* Omit the "googleapi:" prefix of fleet 1.0: the message may have to fit on one line of top. */
         if (*refusal.message)
                 (void)diag_set(diag, r, "%s%s", refusal.message, refusal.advice);
         return request->status == HTTP_STATUS_GONE ? -ESTALE : r;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The server sends the latest events first. A list that does not fit into a request is left out of it,
- * and applied here. */
+/* The server sends the latest events first. A list of units, machines or authors that is too long for a
+ * request is left out of it, and the events are filtered here instead. */
 
 #include <inttypes.h>
 #include <strings.h>
@@ -13,11 +13,11 @@
 #include "lib/model/machine-name.h"
 
 enum {
-        ATTEMPTS = 3, /* if the store is compacted between two pages */
+        ATTEMPTS = 3, /* start over if the store is compacted between two pages */
         LIST_MAX_BYTES = PATH_MAX_BYTES / 4,
 };
 
-/* Returns false if the list is left out. */
+/* Appends the list as query parameters. Returns false, and appends nothing, if it is too long. */
 static bool append_list(Buf *text, const char *name, const StrList *list) {
         _cleanup_(buf_done) Buf part = xbuf_make();
 
@@ -125,7 +125,7 @@ int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_p
         return r;
 }
 
-/* A machine with a host name. Borrows. */
+/* A machine with a host name. Both strings are borrowed. */
 typedef struct Named {
         const char *hostname, *id;
 } Named;

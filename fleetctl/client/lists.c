@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads lists page by page, with a query for each prefix of the scope (docs/api.md). The 2.0.0
- * preview ignores prefixes, and answers each query with everything; the first such answer is
- * enough. */
+/* Reads lists page by page, with a query for each prefix of the scope (docs/api.md). The 2.0.0 preview
+ * ignores prefixes and sends everything, so its first answer is enough. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
@@ -12,7 +11,7 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        QUERIES_MAX = 64, /* more are replaced by their common prefix */
+        QUERIES_MAX = 64, /* more prefixes than this are replaced by their common prefix */
         /* Listing states by unit costs the server one read each, also as part of a list of units. If
          * more than this many match, it is cheaper to have it scan all states. */
         STATES_BY_UNIT_MAX = 1000,
@@ -31,11 +30,11 @@ typedef struct Query {
         Client *client;
         const char *collection; /* with its fixed parameters */
         const char *parameter;  /* "NAME=" of an extra parameter */
-        const char *value;      /* its value; empty = leave it out */
+        const char *value;      /* that parameter's value; empty = leave it out */
         size_t n_entries_max;   /* stop after the page that reaches this count; 0 = never */
         bool is_stateless;      /* ask for units without their current states */
-        bool wants_facts;       /* of states */
-        const StrList *hosts;   /* of machines; or NULL */
+        bool wants_facts;       /* ask for states with their facts */
+        const StrList *hosts;   /* list only the machines with these names; NULL = all */
 } Query;
 
 /* --- pages --- */
@@ -112,7 +111,7 @@ static void page_append(Page *all, Page *page) {
 
 /* --- a local client: the machine that answers, as it knows itself without the store --- */
 
-/* A store that hangs leaves a request unanswered until fleetd has noticed. */
+/* -ETIME counts too: if the store hangs, fleetd does not answer until it has noticed that. */
 bool client_may_lack_store(int error) {
         return error == -EAGAIN || error == -ETIME;
 }
@@ -140,7 +139,7 @@ int client_go_local(Client *client, Diag *diag) {
         return 0;
 }
 
-/* With a `unit`, only its states. */
+/* Copies a list from `local`. If `unit` is not NULL, only that unit's states are copied. */
 static void local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page) {
         if (kind == LIST_MACHINES || kind == LIST_MACHINES_AND_FACTS) {
                 must(schema_copy(&machine_schema, local->machines,
@@ -171,7 +170,7 @@ void local_get_units(const Page *local, const StrList *names, Unit *ret_units) {
 typedef struct Paging {
         HttpRequest request;
         Buf held;          /* a page that is not decoded yet */
-        const char *token; /* owned: of the next page; NULL before the first and after the last */
+        const char *token; /* owned; next page's token; NULL at the start and at the end */
         Page *all;         /* borrowed */
         Diag *diag;        /* borrowed */
 } Paging;
@@ -238,7 +237,7 @@ static int read_next_page(const Query *query, Paging *paging) {
         return r ?: api_reply_check(&paging->request, paging->diag) ?: take_reply(query, paging);
 }
 
-/* If it stops early, `page` has the token of the rest, from which another call continues. */
+/* If this stops early, `page` keeps the next page's token, from which another call continues. */
 static int read_pages(const Query *query, Page *page, Diag *diag) {
         _cleanup_(paging_done) Paging paging = { .all = page, .diag = diag };
         int r;
@@ -273,7 +272,7 @@ static bool lacks_state(const Unit *unit) {
         return unit->machine_id && !unit->current_state;
 }
 
-/* The 2.0.0 preview always sends the states. */
+/* Does a placed unit lack its state? Never with the 2.0.0 preview, which ignores states=false. */
 static bool current_is_missing(const Page *units) {
         for (size_t i = 0; i < units->n_units; i++)
                 if (lacks_state(&units->units[i]))
@@ -281,7 +280,7 @@ static bool current_is_missing(const Page *units) {
         return false;
 }
 
-/* A copy on another machine than the unit's own says nothing about the unit. */
+/* Moves the state into its unit, unless it comes from a machine that the unit is not placed on. */
 static int take_state(Page *units, UnitState *state, Diag *diag) {
         Unit *unit = page_find_unit(units, state->name);
 
@@ -325,7 +324,8 @@ static size_t count_copies(const Page *page, size_t first) {
         return end - first;
 }
 
-/* `units` are those with several states, in their order. */
+/* Of a unit with several states, keeps only the one from the machine that it is placed on. `units` has
+ * those units, in the order of their states. */
 static void keep_placed(Page *page, const Unit *units) {
         size_t n_kept = 0;
 
@@ -428,8 +428,8 @@ static int read_states_of_units(const Query *query, Page *ret_page, Diag *diag) 
         return read_pages(query, ret_page, diag);
 }
 
-/* Once the list turns out to be long, the rest is read without states, and those are read by
- * machine. */
+/* Reads units with their states. If the list turns out to be long, the rest is read without states, and
+ * the states are then listed by machine, which is cheaper for the server. */
 static int read_units(const Query *query, Page *ret_page, Diag *diag) {
         _cleanup_(page_done) Page states = { 0 };
         Query first = *query, rest = *query, by_machine = *query;
@@ -450,7 +450,7 @@ static int read_units(const Query *query, Page *ret_page, Diag *diag) {
         return r < 0 ? r : current_fill_in(ret_page, &states, diag);
 }
 
-/* Do they fit into a request? */
+/* Are the host names few and short enough to fit into a request? */
 static bool are_few(const StrList *hosts) {
         for (size_t i = 0; hosts && i < hosts->n_items; i++)
                 if (i == LIST_HOSTS_MAX || strlen(hosts->items[i]) > MACHINE_HOSTNAME_MAX)

@@ -18,11 +18,11 @@
 #define LOGIN_REFRESHED "refreshed" /* when the last attempt began, in seconds since the epoch */
 
 enum {
-        INTERVAL_S = 60,     /* between two refreshes... */
-        DUE_INTERVAL_S = 10, /* ...and while the certificate is due */
+        INTERVAL_S = 60,     /* minimum time between two refreshes */
+        DUE_INTERVAL_S = 10, /* the same, while the certificate is due for renewal */
         AWAIT_MS = 250,
         ATTEMPT_US = 5 * US_PER_S,
-        LIMIT_S = 60, /* of the whole process */
+        LIMIT_S = 60, /* time limit of the background process */
         DONE_FD = 3,
 };
 
@@ -60,7 +60,7 @@ static bool is_usable(const char *api) {
                strlen("https://") + strspn(api + strlen("https://"), allowed) == strlen(api);
 }
 
-/* Endpoints that the login has already come first, so that the list changes only when machines do. */
+/* Prefers endpoints that the login already has, so that the list changes only when machines do. */
 static void choose_endpoints(const Login *login, const Page *machines, StrList *chosen) {
         xstrlist_add(chosen, login->endpoints.items[0]);
         for (int pass = 0; pass < 2; pass++)
@@ -73,7 +73,8 @@ static void choose_endpoints(const Login *login, const Page *machines, StrList *
                 }
 }
 
-/* Every member of a replicated store renews certificates. An older server does not know the route. */
+/* Saves the members of a replicated store as authorities, since each can renew certificates. Errors are
+ * ignored: an older server lacks the route. */
 static void learn_authorities(const Login *login, Client *client) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(strlist_done) StrList authorities = { 0 };
@@ -134,7 +135,7 @@ static bool is_due(const Login *login) {
         return env_system_wall_s() >= pki_certificate_due_s(&login->certificate);
 }
 
-/* A time in the future, as after the clock was set back, does not count. */
+/* Is a refresh due? Also true if the last one is in the future, as after the clock was set back. */
 static bool is_time(const Login *login) {
         _cleanup_(freep) char *text = NULL;
 
@@ -183,7 +184,7 @@ static int detach(int done_fd) {
         return 0;
 }
 
-/* Forks twice, so that no command finds a child that it does not know. */
+/* Forks twice, so that commands that wait for their own children do not meet this one. */
 static void start(const Options *options) {
         Login *login = options->login;
         int ends[2];

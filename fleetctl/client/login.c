@@ -187,7 +187,7 @@ char *login_to_line(const char *const parts[LOGIN_PARTS]) {
         return line;
 }
 
-/* Returns a path for libcurl, which stays valid until the process ends; or NULL. */
+/* Puts PEM text into a memfd. Returns a path for libcurl, valid until the process ends; or NULL. */
 static char *keep_in_memory(const char *text) {
         const int fd = text && strstr(text, "-----END ") ? memfd_create("login", MFD_CLOEXEC) : -1;
 

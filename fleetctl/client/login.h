@@ -4,7 +4,7 @@
 /* What `fleetctl login` keeps on a workstation, below ~/.config/fleet:
  *
  *   clusters/NAME/    a login: the files named below
- *   default-cluster   the name of the one that counts without --cluster
+ *   default-cluster   the name of the cluster to use without --cluster
  *   pending/ID.key    the key for a token that has not been answered yet
  *
  * Each file is replaced in one step, so readers need no lock. */
@@ -21,27 +21,27 @@
 #define LOGIN_KEY         "user.key"
 #define LOGIN_CERTIFICATE "user.pem"
 #define LOGIN_CA          "machines-ca.pem"
-#define LOGIN_AUTHORITIES "authorities" /* where to renew; one a line */
-#define LOGIN_ENDPOINTS   "endpoints"   /* one a line; the first is that of the login, and stays */
+#define LOGIN_AUTHORITIES "authorities" /* where to renew the certificate; one per line */
+#define LOGIN_ENDPOINTS   "endpoints"   /* one per line; the first, used to log in, is kept */
 #define LOGIN_LAST        "last"        /* the endpoint that answered last */
-#define LOGIN_TOKEN       "token-id"    /* of the invitation, to recognise a repeated login */
+#define LOGIN_TOKEN       "token-id"    /* the invitation's ID, to recognise a repeated login */
 
 enum { LOGIN_ENDPOINTS_MAX = 8 /* if none answers, each costs a timeout */ };
 
-/* A login. All is owned. */
+/* A login. All members are owned. */
 typedef struct Login {
         char *name;      /* of the cluster */
-        char *directory; /* NULL if it is from FLEETCTL_LOGIN */
+        char *directory; /* NULL if the login comes from FLEETCTL_LOGIN */
         char *ca_file, *cert_file, *key_file;
         StrList endpoints;
-        char *endpoint_list; /* the same with commas; first the one that answered last */
+        char *endpoint_list; /* `endpoints` with commas, the one that answered last first */
         char *last;
         PkiCertificate certificate;
         char pin[PKI_DIGEST_BYTES];
-        bool is_ours;          /* not another user's, as under sudo: we may write to it */
+        bool is_ours;          /* we own the folder (not so under sudo), and may write to it */
         uint64_t next_check_s; /* for login_refresh() */
-        int refresh_fd;        /* ends when the last refresh has; -1 = there was none */
-        pid_t pid; /* that has read it; a forked worker has other descriptors, and does not refresh */
+        int refresh_fd;        /* pipe, at EOF once the last refresh ends; -1 = none started */
+        pid_t pid; /* the process that loaded the login; its forked workers do not refresh it */
 } Login;
 
 /* Takes NULL; returns NULL. */
@@ -63,7 +63,7 @@ int login_load(const char *name, Login **ret_login, Diag *diag);
 enum { LOGIN_PARTS = 4 };
 char *login_to_line(const char *const parts[LOGIN_PARTS]);
 
-/* Read such a line. The login's files are in memory. Returns 0, or a negative errno with a message. */
+/* Parse a line of login_to_line(), writing no files. Returns 0, or a negative errno with a message. */
 int login_from_line(const char *line, Login **ret_login, Diag *diag);
 
 /* Append the names of all logins, sorted. Returns 0, or a negative errno with a message. */
@@ -73,13 +73,13 @@ int login_list(StrList *names, Diag *diag);
 int login_forget(const char *name, Diag *diag);
 
 /* The name of the default cluster, which the caller frees. NULL if there is none, or if another user
- * has chosen it: `sudo fleetctl` means the socket. */
+ * has chosen it, so that `sudo fleetctl` uses the local socket. */
 char *login_default(void);
 
 /* Choose the default cluster; NULL = none. Returns 0, or a negative errno with a message. */
 int login_set_default(const char *name, Diag *diag);
 
-/* Read a file of one item a line, or write one. Both return 0, or a negative errno with a message. */
+/* Read or write a file with one item per line. Both return 0, or a negative errno with a message. */
 int login_read_lines(const char *directory, const char *file, StrList *lines, Diag *diag);
 int login_write_lines(const char *directory, const char *file, const StrList *lines, Diag *diag);
 
@@ -93,10 +93,10 @@ void login_note_answer(Login *login, const char *endpoint);
  * due, and learns the endpoints of the machines. A process in the background does the work, so a
  * slow or absent authority neither delays nor fails a command. */
 
-/* Start that process for `options->login`, if it is time to. Cheap enough to call all the time. */
+/* Start the background refresh of `options->login`, if one is due. Cheap enough to call often. */
 void login_refresh(const Options *options);
 
-/* Give it a moment to finish: in a container, it would end with the command. Takes NULL. */
+/* Wait briefly for the refresh: in a container, it is killed when fleetctl exits. Takes NULL. */
 void login_refresh_await(const Login *login);
 
 /* Learn the endpoints and the authorities now. Errors as client_list(). */

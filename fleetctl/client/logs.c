@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A followed journal outlasts a restart of fleetd if it is read as JSON, the only format in which
- * each line has its cursor: only whole entries are passed on, and another request continues after
- * the last one. */
+/* A followed journal outlasts a restart of fleetd only in JSON, where each line has its cursor. Only
+ * whole entries are passed on, and another request continues after the last one. */
 
 #include "fleetctl/client/logs.h"
 
@@ -20,24 +19,24 @@ enum {
         LINE_MAX_BYTES = 1024 * 1024,
         ENTRY_MAX_BYTES = HTTP_REPLY_MAX_BYTES,
         RESUME_FACTOR = 10, /* times --request-timeout, as for a wait */
-        FETCH_ENDED = 1,    /* ends the stream */
+        FETCH_ENDED = 1,    /* result of on_line() that ends the stream */
 };
 
 typedef struct Fetch {
         HttpStream stream;
         Http *http;          /* owned */
         const char *machine; /* borrowed */
-        bool is_local;       /* the machine is not to ask the store */
-        LogsRequest logs;    /* of the current request */
-        long status;         /* of its reply */
-        Buf line;            /* of its reply */
+        bool is_local;       /* the machine must answer without asking the store */
+        LogsRequest logs;    /* parameters of the current request */
+        long status;         /* HTTP status of the current reply */
+        Buf line;            /* the part of the current line received so far */
         bool has_begun;      /* a reply has begun */
         int exit_code;
-        bool has_entries;   /* the output is taken entry by entry... */
-        bool is_seeking;    /* ...and not shown */
+        bool has_entries;   /* the output is split into journal entries */
+        bool is_seeking;    /* entries are read for their cursor, and not printed */
         bool is_broken;     /* a break has been reported, but not the recovery */
-        Buf entry;          /* the part received so far */
-        const char *cursor; /* owned: of the last entry, or NULL */
+        Buf entry;          /* the part of the current entry received so far */
+        const char *cursor; /* owned; the last entry's cursor, or NULL */
         Diag *diag;         /* borrowed */
 } Fetch;
 
@@ -152,7 +151,7 @@ static int ask(Fetch *fetch) {
         return r;
 }
 
-/* Finds where the journal ends, in case the reply breaks off before its first entry. */
+/* Reads the cursor of the last entry, to resume from if the reply breaks off before any entry. */
 static int seek_end(Fetch *fetch) {
         const LogsRequest wanted = fetch->logs;
         int r;
@@ -167,7 +166,7 @@ static int seek_end(Fetch *fetch) {
         return r;
 }
 
-/* A reply that went silent has no status: its machine is assumed dead. */
+/* A reply that went silent has status 0, and is not resumed: its machine is assumed dead. */
 static bool may_resume(const Fetch *fetch, int r) {
         return (fetch->is_broken || fetch->status == HTTP_STATUS_OK) && is_transient(r);
 }

@@ -23,7 +23,8 @@ size_t machine_word_id_bytes(const char *word) {
         return word[n] == '\0' || word[n] == '/' || begins_with(word + n, "...") ? n : 0;
 }
 
-/* Such a word is never taken for a name, so no machine can call itself by the ID of another. */
+/* Is it a full ID, or one as lists shorten it? This is never matched against host names, so that no
+ * machine can pose as another. */
 static bool is_listed_id(const char *word) {
         size_t n = machine_word_id_bytes(word);
 

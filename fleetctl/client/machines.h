@@ -14,13 +14,13 @@ bool machine_is_local(const char *id);
 /* The length of the ID prefix if `word` looks like one, otherwise 0. */
 size_t machine_word_id_bytes(const char *word);
 
-/* Append the IDs of the machines that have this name or address, or else the word as an ID prefix.
+/* Append the IDs of the machines whose name or address is `word`, or else the word as an ID prefix.
  * Pure. Returns 0, or -ENXIO with a message if the word is none of these. */
 int machines_resolve(const Page *machines, const char *word, StrList *prefixes, Diag *diag);
 
-/* Find the one machine that the word means, by the same rules. A prefix of an ID needs `min_digits`,
- * since a mistyped name such as "db" may be one. Returns 0, or with a message -ENXIO for none
- * and -ENOTUNIQ for several. */
+/* Find the one machine that the word means, as machines_resolve() does. An ID prefix needs
+ * `min_digits`, since a mistyped name such as "db" is also hexadecimal. Returns 0, or with a message
+ * -ENXIO for none and -ENOTUNIQ for several. */
 int machines_find_one(const Page *machines, const char *word, size_t min_digits,
                       const Machine **ret_machine, Diag *diag);
 
@@ -30,28 +30,28 @@ bool machines_include(const StrList *prefixes, const char *id);
 /* Move the machines of `more` that the sorted list lacks into it, and zero them in `more`. */
 void machines_take(Page *machines, Machine *more, size_t n_more);
 
-/* Add the missing machines that keep their units to a list of machines. Errors as client_list(). */
+/* Add the lost machines that keep their units during an eviction pause. Errors as client_list(). */
 int machines_add_missing(Client *client, Page *machines, Diag *diag);
 
-/* List all machines with their facts, including those missing ones. Errors as client_list(). */
+/* List all machines with their facts, plus those of machines_add_missing(). Errors as client_list(). */
 int machines_read_all(Client *client, Page *machines, Diag *diag);
 
-/* The same, but of the present ones maybe only those within the scope. */
+/* As machines_read_all(), but present machines outside `scope` may be left out. */
 int machines_read(Client *client, ListScope scope, Page *machines, Diag *diag);
 
-/* A scope that has every machine that one of these words can mean. It borrows them. */
+/* A scope with every machine that one of these words can mean. The scope borrows `words`. */
 ListScope machines_scope_of(const StrList *words);
 
-/* Replace the words with their results from machines_resolve(). IDs as lists show them
- * need no request. Errors as machines_resolve() and client_list(). */
+/* Replace the words with their results from machines_resolve(). No request is made if all are IDs as
+ * lists show them. Errors as machines_resolve() and client_list(). */
 int machines_look_up(Client *client, StrList *words, Diag *diag);
 
-/* The names of machines for messages. The list is read when the first is needed, so a command that has
- * nothing to say makes no request. Zeroed but for the client is empty. */
+/* The names of machines for messages. The list is read when the first name is needed, so a command that
+ * prints none makes no request. Set `client`, and zero the rest. */
 typedef struct MachineNames {
         Client *client; /* borrowed */
         Page machines;
-        bool is_read; /* or that has failed: a message is no reason to fail */
+        bool is_read; /* also after a failed read, which is ignored */
 } MachineNames;
 
 /* Free the members. */

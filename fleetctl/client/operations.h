@@ -21,7 +21,7 @@ typedef struct OperationSpec {
         OperationVerb verb;
         const char *machine; /* borrowed; for OPERATION_DRAIN only */
         uint64_t n_parallel; /* 0 = default */
-        bool is_for_reboot;  /* leaves a manual drain in place */
+        bool is_for_reboot;  /* never replace or cancel a drain that a user asked for */
 } OperationSpec;
 
 /* Outcomes of operations_progress(). */
@@ -37,11 +37,11 @@ int operations_request(const OperationsClient *operations, const OperationSpec *
 int operations_cancel(const OperationsClient *operations, const OperationSpec *operation,
                       Diag *diag);
 
-/* Read the leader's answer; after 0, the caller calls progress_record_done(). */
+/* Read the progress that the leader reports; after 0, the caller calls progress_record_done(). */
 int operations_progress(const OperationsClient *operations, const OperationSpec *operation,
                         ProgressRecord *ret_progress, Diag *diag);
 
-/* List the machines, present or not, that have "drains" or "reboots". The caller calls page_done(). */
+/* List the machines, even absent ones, under `route`: "drains" or "reboots". Free with page_done(). */
 int operations_list(const OperationsClient *operations, const char *route, Page *ret_machines,
                     Diag *diag);
 

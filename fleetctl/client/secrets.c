@@ -58,7 +58,7 @@ int secrets_remove(Client *client, const char *name, Diag *diag) {
         return call_run(client, &(ClientCall){ "DELETE", "secrets", name, .is_slow = true }, diag);
 }
 
-/* One secret that cannot be decrypted does not keep the others on the old key. */
+/* Continues after a secret that cannot be decrypted, so that the others still get the new key. */
 int secrets_reencrypt(Client *client, Diag *diag) {
         _cleanup_(secret_list_done) SecretList list = { 0 };
         int r = secrets_list(client, &list, diag);
@@ -78,7 +78,7 @@ void pins_done(Pins *pins) {
         secret_list_done(&pins->list);
 }
 
-/* An older cluster has no secrets; a container's are podman's there. */
+/* An older cluster has no secrets. That is no error for a container, which then uses podman's. */
 static int pins_read(Pins *pins, const UnitFile *file, Diag *diag) {
         Diag why = { 0 };
         int r;
@@ -93,10 +93,9 @@ static int pins_read(Pins *pins, const UnitFile *file, Diag *diag) {
         return diag_set(diag, r, "%s", diag_cause(&why, r));
 }
 
-/* What a secret's version is chosen from. */
 typedef struct Choice {
         const SecretList *list;
-        const UnitFile *file; /* with the pins to keep; or NULL */
+        const UnitFile *file; /* the file whose pins are kept, or NULL */
         StrList *gone;        /* for find_kept() */
 } Choice;
 

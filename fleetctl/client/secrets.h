@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The cluster's secrets. Calls return as those of client.h, and -EOPNOTSUPP if the server is too
- * old. */
+/* The cluster's secrets. Errors as in client.h, and -EOPNOTSUPP if the server is too old. */
 
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/secret.h"
@@ -12,7 +11,7 @@ enum { SECRET_VALUE_MAX_BYTES = 64 * 1024 /* the server's limit (docs/api.md) */
 /* Read the list, sorted by name. The caller calls secret_list_done(). */
 int secrets_list(Client *client, SecretList *ret_list, Diag *diag);
 
-/* Give a secret a value; `by` NULL = the user. The caller calls secret_entry_done(). */
+/* Give a secret a value. `by` NULL = client_author(). The caller calls secret_entry_done(). */
 int secrets_set(Client *client, const char *name, const Buf *value, const char *by,
                 SecretEntry *ret_entry, Diag *diag);
 
@@ -25,8 +24,8 @@ int secrets_remove(Client *client, const char *name, Diag *diag);
 /* Encrypt all versions of all secrets with the first key of the machine that answers. */
 int secrets_reencrypt(Client *client, Diag *diag);
 
-/* Pins versions in unit files. It reads the list when the first file names a secret, so that other
- * units cost no request. Set `client`, and zero the rest. */
+/* Writes the versions of secrets (pins) into unit files. The list of secrets is read only when a file
+ * names one, so that other units cost no request. Set `client`, and zero the rest. */
 typedef struct Pins {
         Client *client; /* borrowed */
         SecretList list;
@@ -39,13 +38,13 @@ void pins_done(Pins *pins);
 /* Pin the current versions. A secret that the cluster lacks gets no pin. */
 int pins_set(Pins *pins, UnitFile *file, Diag *diag);
 
-/* The same, but what `present` pins, which may be NULL, takes precedence. */
+/* As pins_set(), but keep the versions that `present` pins. `present` may be NULL. */
 int pins_keep(Pins *pins, UnitFile *file, const UnitFile *present, Diag *diag);
 
-/* The same, but keep the pins of versions that the cluster still has. The names of the others are added
- * to `ret_gone`. */
+/* Keep the pins of versions that the cluster still has, and replace the others as pins_set() does. The
+ * names of the secrets with replaced pins are added to `ret_gone`. */
 int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag);
 
-/* Does the file have a pin for each secret that it needs? Returns 0, -ENOMEM, or -EINVAL with the names
- * of the others. */
+/* Does the file have a pin for each secret that it needs? Returns 0, -ENOMEM, or -EINVAL with a message
+ * that names the missing secrets. */
 int pins_check(const UnitFile *file, Diag *diag);

@@ -8,11 +8,11 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        TERMS_MAX = 256,                         /* of one request (docs/api.md) */
-        QUERY_BYTES = PATH_MAX_BYTES - 2 * 1024, /* after which no term is added */
+        TERMS_MAX = 256,                         /* prefixes or IDs per request (docs/api.md) */
+        QUERY_BYTES = PATH_MAX_BYTES - 2 * 1024, /* a query this long gets no more terms */
 };
 
-/* Moves the entries that the lists lack. */
+/* Moves the entries of `page` that `units` and `states` lack into those lists, and sorts them. */
 static void take_page(Page *page, Page *units, Page *states) {
         const size_t n_units = units->n_units, n_states = states->n_states;
 
@@ -68,8 +68,8 @@ int client_select(Client *client, Selection selection, Page *units, Page *states
         return r;
 }
 
-/* A prefix also selects the template itself and instances of other types, and the 2.0.0 preview ignores
- * it. */
+/* Is `name` the wanted unit, or an instance of the wanted template? The server sends more: a prefix
+ * also selects the template and instances of other types, and the 2.0.0 preview ignores it. */
 static bool is_meant(const char *wanted, const char *name) {
         if (!name || !unit_name_is_template(wanted))
                 return streq_optional(wanted, name);

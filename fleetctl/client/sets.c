@@ -68,7 +68,7 @@ int updates_list(Client *client, UpdateList *ret_list, Diag *diag) {
         return call_run(client, &call, FEATURE_UPDATES, diag);
 }
 
-/* The record itself names the term, so these are sent without the query. */
+/* Sends an update's record. It has the owner's term in it, so the call does not set `is_owned`. */
 static int update_send(Client *client, ClientCall *call, Diag *diag) {
         const int r = call_run(client, call, call->feature ?: FEATURE_UPDATES, diag);
 
@@ -93,7 +93,7 @@ int updates_begin(Client *client, UpdateRecord *record, Diag *diag) {
                 call.feature = FEATURE_DEPLOY;
                 call.sends.schema = &deployment_schema;
         }
-        /* The writes of unrelated updates may get in the way. A repeated request joins the first. */
+        /* Writes of other updates may cause a 503. Retrying is safe: it joins the same update. */
         do
                 r = update_send(client, &call, diag);
         while (call.status == HTTP_STATUS_UNAVAILABLE && deadline_pause(&deadline));

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Waits over the HTTP API: one request, whose reply has a line of JSON for each outcome
- * (docs/api.md).
+/* Waits over the HTTP API: one request, whose reply has a line of JSON for each outcome (docs/api.md).
  *
- * A wait may last for hours, longer than a connection or a daemon. Waiting changes nothing, so it
- * is safe to ask again: if the reply breaks off, another request asks for the units without a final
- * outcome. This is repeated for a limited time, because a daemon that restarts or has lost its
- * store is usually back within seconds. The connection counts as recovered once a final outcome
- * arrives or a reply has lasted longer than that time limit. With other outcomes, which every reply
- * repeats, a tenth of it is enough. */
+ * A wait may last for hours, longer than a connection or a daemon. Waiting changes nothing, so if the
+ * reply breaks off, another request asks for the units without a final outcome. This is repeated for
+ * `resume_ms`, because a daemon that restarts or has lost its store is usually back within seconds.
+ * That time starts anew once a final outcome arrives or a reply has lasted longer than `resume_ms`. If
+ * the reply had outcomes that are not final, which every reply repeats, a tenth of `resume_ms` is
+ * enough. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
@@ -27,7 +26,7 @@ typedef struct ApiWait {
         Client *client;             /* borrowed */
         const WaitRequest *request; /* borrowed */
         ClientWaiter *waiter;       /* borrowed */
-        Unit *open; /* owned array of units without a final outcome; the request borrows it */
+        Unit *open; /* owned; the units without a final outcome, as shallow copies */
         size_t n_open;
         Buf line;           /* the part of the current line received so far */
         uint64_t begin_us;  /* start of the wait */
@@ -91,8 +90,7 @@ static int wait_on_tick(HttpStream *stream) {
         return client_waits(wait->client, wait->diag) ?: wait->waiter->on_tick(wait->waiter);
 }
 
-/* The rest of the time limit given to the server. It is never 0 if there is a limit, because 0
- * means no limit. */
+/* The time left of the request's timeout. At least 1 if there is a timeout, because 0 means none. */
 static uint64_t wait_left_ms(const ApiWait *wait) {
         uint64_t passed_ms = (wait->asked_us - wait->begin_us) / US_PER_MS;
 
@@ -101,7 +99,6 @@ static uint64_t wait_left_ms(const ApiWait *wait) {
         return passed_ms < wait->request->timeout_ms ? wait->request->timeout_ms - passed_ms : 1;
 }
 
-/* Asks for the open units and reads the reply. */
 static int wait_ask(ApiWait *wait) {
         _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
         HttpRequest http_request = { .method = "POST", .path = "/fleet/v1/wait" };

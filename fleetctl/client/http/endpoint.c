@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Parses endpoints. It checks only what would otherwise fail late with an obscure error: the
- * scheme, and the slash that people forget after "unix://", which would turn the first directory
- * into a host name. */
+/* Checks only what would otherwise fail late with an obscure error: the scheme, and the slash that
+ * people forget after "unix://", which would turn the first directory into a host name. */
 
 #include "fleetctl/client/http/endpoint.h"
 

@@ -6,7 +6,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
 
-/* An endpoint. Strings are owned; a zeroed one is empty. */
+/* An endpoint. Strings are owned; a zeroed Endpoint is empty. */
 typedef struct Endpoint {
         char *text;        /* as the user gave it, for messages */
         char *socket_path; /* absolute path of a unix socket; NULL for TCP */
@@ -32,11 +32,11 @@ typedef struct EndpointQueue {
         size_t n_items;
 } EndpointQueue;
 
-/* Parse a list, separated by commas or blanks: its first endpoint, and the others. Returns as
- * endpoint_parse(); the caller frees both, also after an error. */
+/* Parse a list, separated by commas or blanks, into `first` and `others`. Returns as endpoint_parse();
+ * the caller frees both, even after an error. */
 int endpoint_parse_list(const char *text, Endpoint *first, EndpointQueue *others, Diag *diag);
 
-/* Put `current` at the end of a queue that is not empty, and replace it by the head. */
+/* Put `current` at the end of the queue, which must not be empty, and replace it with the head. */
 void endpoint_queue_rotate(EndpointQueue *queue, Endpoint *current);
 
 /* Free the members and zero them. */

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Explains failures with a table: the first row that matches gives the cause and the remedy. An errno
- * from the connection or a verification result from the TLS library says more than libcurl's code, so
- * rows with those come first. If neither is known, parts of libcurl's message tell the cases apart. If
- * a later version words its messages differently, the user sees that message with a less specific
- * remedy. */
+/* The first row of the table that matches a failure gives the cause and the remedy. An errno or a TLS
+ * verification result says more than libcurl's code, so rows with those come first. If neither is
+ * known, parts of libcurl's message tell the cases apart. If a later libcurl words a message
+ * differently, the user sees that message with a less specific remedy. */
 
 #include "fleetctl/client/http/explain.h"
 
@@ -33,10 +32,9 @@ typedef enum Kind {
         KIND_TLS,
 } Kind;
 
-/* What to do. */
 typedef struct Remedy {
         const char *text;
-        const char *for_login; /* instead, for a user who has set no flags; NULL = the same */
+        const char *for_login; /* replaces `text` if a login set the endpoint; or NULL */
 } Remedy;
 #define REMEDY(...) (&(const Remedy){ __VA_ARGS__ })
 
@@ -47,7 +45,7 @@ typedef struct Explanation {
         int error;
         long verify_result;
         const char *words; /* part of libcurl's message */
-        bool is_transient; /* may it succeed a moment later? */
+        bool is_transient; /* may the request succeed a moment later? */
         const char *cause; /* NULL = the text of the errno or, without one, libcurl's message */
         const Remedy *remedy;
 } Explanation;
@@ -148,8 +146,7 @@ static const Explanation explanations[] = {
           .words = "match",
           .cause = "its certificate is for another name",
           .remedy = REMEDY("write the endpoint with a name that the certificate has") },
-        /* The server's certificate was accepted: libcurl uses this message if the server found ours
-         * expired. */
+        /* Despite the code, libcurl says this when the server finds our certificate expired. */
         { .code = CURLE_PEER_FAILED_VERIFICATION,
           .words = "SSL certificate verification failed",
           .cause = "the certificate of fleetctl has expired",
@@ -294,7 +291,7 @@ static Remedy remedy_of(const HttpFailure *failure) {
                 };
         if (failure->code == CURLE_OPERATION_TIMEDOUT)
                 return check_there;
-        /* The endpoint is right, and so is the certificate. */
+        /* The endpoint and certificate are known to be right, so do not advise checking them. */
         if (http_failure_is_transient(failure) && failure->code != CURLE_COULDNT_CONNECT &&
             (failure->is_streaming || endpoint_is(failure->endpoint, KIND_FLEET_SOCKET)))
                 return (Remedy){

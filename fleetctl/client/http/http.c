@@ -3,17 +3,16 @@
 /* Runs requests side by side, and decides when to retry, fail over and give up. libcurl carries them.
  *
  * A slot is a transfer with the request that it carries. Connections stay open between requests.
- * Requests go into free slots in order, so 1,000 of them take 32 connections
- * and no thread. A stream uses one slot and passes its bytes to its reader. The requests of one
- * call form a batch; the reader of a stream may start another batch from its callback.
+ * Requests go into free slots in order, so 1,000 of them take 32 connections and no thread. A stream
+ * uses one slot and passes its bytes to its reader. The requests of one call form a batch; the reader
+ * of a stream may start another batch from its callback.
  *
- * There is no limit on total time, because lists and uploads may be long; the limit is on silence.
- * Each batch has a timer that restarts whenever the API shows a sign of life on any of its
- * requests. Until the timer expires, reads are retried if the API cannot be reached (the socket
- * refuses connections while fleetd restarts) or answers 503 (the store is electing a leader). A
- * change is retried only if the first attempt certainly did nothing. fleetd may have to wait for
- * its store before it can report how a change went, so changes get a longer limit, and the user is
- * told about the wait. */
+ * Lists and uploads may be long, so the limit is on silence, not on total time. Each batch has a timer
+ * that restarts whenever the API shows a sign of life on any of its requests. Until it expires, reads
+ * are retried if the API cannot be reached (the socket refuses connections while fleetd restarts) or
+ * answers 503 (the store is electing a leader). A change is retried only if the first attempt certainly
+ * did nothing. fleetd may have to wait for its store before it can report how a change went, so changes
+ * get a longer limit, and the user is told about the wait. */
 
 #include "fleetctl/client/http/http.h"
 
@@ -33,19 +32,18 @@
 enum {
         URL_MAX_BYTES = 16 * 1024,
         RETRY_FIRST_MS = 50,
-        UNAVAILABLE_TURNS = 2, /* other endpoints of a login that are asked after a 503 */
+        UNAVAILABLE_TURNS = 2, /* how many other endpoints of a login to try after a 503 */
 };
 
 /* The requests of one call. */
 typedef struct Batch {
-        size_t n_open;     /* requests in slots, not settled yet */
+        size_t n_open;     /* requests in slots that have not ended yet */
         uint64_t life_us;  /* time of the API's last sign of life */
-        int result;        /* of the first request that failed, or of a stream's callback */
+        int result;        /* the first error, or the result of a stream's callback */
         Diag *diag;        /* borrowed */
         bool has_reported; /* the user has been told about the wait */
 } Batch;
 
-/* A transfer and the request it currently carries. */
 typedef struct Slot {
         Http *http; /* borrowed */
         CURL *easy; /* owned; NULL until first used */
@@ -55,8 +53,8 @@ typedef struct Slot {
         Batch *batch;         /* borrowed */
         curl_off_t n_moved;   /* bytes of bodies transferred, both ways */
         unsigned n_tries;
-        unsigned n_rotations;        /* Http.n_rotations when it was last sent... */
-        unsigned n_first_rotations;  /* ...and first */
+        unsigned n_rotations;        /* Http.n_rotations at the latest attempt */
+        unsigned n_first_rotations;  /* Http.n_rotations at the first attempt */
         uint64_t cut_us;             /* when a reply first broke off; 0 = none has */
         uint64_t retry_us;           /* when to retry; 0 = the request is in progress */
         Buf refusal;                 /* body of the last 503, kept during retries */
@@ -98,7 +96,7 @@ void http_add_header(Http *http, const char *header) {
         http->headers = must_have(curl_slist_append(http->headers, header));
 }
 
-/* A tunnel always accepts the connection, so only the first endpoint counts. */
+/* With a tunnel, only the first endpoint is used: connecting always succeeds, so nothing fails over. */
 static int http_take_endpoints(Http *http, const Options *options, const HttpTunnel *relay,
                                Diag *diag) {
         int r = options->endpoint == options->remembered_endpoint
@@ -298,8 +296,7 @@ static HttpFailure slot_failure(const Slot *slot, CURLcode code) {
         (void)curl_easy_getinfo(slot->easy, CURLINFO_SSL_VERIFYRESULT, &verify_result);
         (void)curl_easy_getinfo(slot->easy, CURLINFO_CONNECT_TIME_T, &connect_us);
         (void)curl_easy_getinfo(slot->easy, CURLINFO_REQUEST_SIZE, &n_sent);
-        /* Until the TLS handshake is done, only the local port shows that the connection is
-         * established. */
+        /* During the TLS handshake, only the local port shows that there is a connection. */
         (void)curl_easy_getinfo(slot->easy, CURLINFO_LOCAL_PORT, &port);
 
         return (HttpFailure){
@@ -316,7 +313,7 @@ static HttpFailure slot_failure(const Slot *slot, CURLcode code) {
         };
 }
 
-/* The login whose endpoints these are, or NULL. */
+/* The login that supplied the endpoints, or NULL. */
 static Login *http_login(const Http *http) {
         Login *login = http->options->login;
 
@@ -362,8 +359,8 @@ static bool slot_may_retry(const Slot *slot, const HttpFailure *failure, uint64_
 
         if (slot->stream || batch_silence_us(slot->batch) + delay_us > slot->http->timeout_us)
                 return false;
-        /* Each part of a reply is a sign of life, so the limit on silence would never end this.
-         * Half of the time is left for the last attempt. */
+        /* A reply that keeps breaking off resets the silence timer, so limit those retries here, to
+         * half of the timeout. The other half is left for the last attempt. */
         if (failure && slot->request->status > 0 &&
             env_system_us() - slot->cut_us + delay_us > slot->http->timeout_us / 2)
                 return false;
@@ -439,7 +436,7 @@ static bool slot_settle_as_refused(Slot *slot) {
         return true;
 }
 
-/* A machine that is cut off, or was removed, answers 503 for good, and a login must not cling to it. */
+/* Tries a login's next endpoint after a 503: a cut-off or removed machine answers 503 forever. */
 static bool slot_ask_another(Slot *slot) {
         Http *http = slot->http;
         unsigned n_turns = slot->n_rotations - slot->n_first_rotations;
@@ -497,8 +494,8 @@ static void slot_finish(Slot *slot, CURLcode code) {
         }
 }
 
-/* Ends a request after too much silence. If the API answered 503 earlier, that reply says more than
- * a timeout does, unless it says that nothing was done and the change has been sent again since. */
+/* Ends a request after too much silence. An earlier 503 is reported in place of the timeout, unless
+ * that 503 said that nothing was done and the change has been sent again since. */
 static void slot_give_up(Slot *slot, uint64_t limit_us) {
         HttpFailure failure = slot_failure(slot, CURLE_OPERATION_TIMEDOUT);
         const bool is_outdated = failure.is_change && failure.is_sent &&
@@ -590,7 +587,7 @@ static int http_turn(Http *http, Diag *diag) {
         return r;
 }
 
-/* With a `stream`, there is one request. */
+/* If `stream` is not NULL, there must be exactly one request. */
 static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, HttpStream *stream,
                           Diag *diag) {
         Batch batch = { .life_us = env_system_us(), .diag = diag };

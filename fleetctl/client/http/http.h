@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* HTTP requests to one endpoint: several at a time, or one whose reply is a stream. The only
- * implementation is http.c. */
+/* HTTP requests to one endpoint: several at a time, or one whose reply is a stream. */
 
 #include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/options/options.h"
@@ -62,12 +61,12 @@ struct HttpRequest {
         const char *body;   /* JSON, borrowed; NULL for none */
         size_t n_body_bytes;
         bool is_slow; /* the server works before it replies: allow HTTP_CHANGE_S of silence */
-        /* For a request that runs alone: called once while the server works on it, for other work; or
-         * NULL. A negative errno ends the request. */
+        /* Called once while the server works on the request, to do other work; or NULL. A negative
+         * errno ends the request. Only for a request that runs alone. */
         int (*meanwhile)(HttpRequest *request);
-        /* Called when `reply` has grown, from which it may remove what it has read; or NULL. */
+        /* Called when `reply` has grown; it may remove the bytes that it has handled. Or NULL. */
         void (*on_reply)(Buf *reply);
-        /* For a request that runs alone: as in HttpStream; or NULL. */
+        /* As HttpStream.on_tick, only for a request that runs alone; or NULL. */
         int (*on_tick)(void *userdata);
         void *userdata;
 
@@ -84,9 +83,9 @@ struct HttpStream {
         int (*on_tick)(HttpStream *stream); /* at least every HTTP_TICK_MS; or NULL */
 };
 
-/* Prepare to talk to the endpoint in `options`; this does not connect yet. `options` and its
- * strings must outlive the Http, and so must `relay`, which carries the connections; NULL = connect
- * directly. Returns 0, -ENOMEM, or with a message -EINVAL for a bad endpoint. */
+/* Prepare to talk to the endpoint in `options`; this does not connect yet. Connections go through
+ * `relay`, unless it is NULL. `relay`, `options` and its strings must outlive the Http. Returns 0,
+ * -ENOMEM, or -EINVAL with a message for a bad endpoint. */
 int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag);
 
 /* Send this line, "Name: value", with every DELETE and every request with a body. */

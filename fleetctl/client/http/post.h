@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Sends JSON to a server that is not fleet's. So none of the cluster's certificates is used, and the
- * usual variables for proxies apply. */
+/* Sends JSON to a server that is not fleet's: without the cluster's certificates, and through the proxy
+ * that the usual environment variables name. */
 
 #include <stdint.h>
 
@@ -10,7 +10,7 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 
-/* A request. All is borrowed. */
+/* A request. All members are borrowed. */
 typedef struct Post {
         const char *url;                            /* http or https */
         const StrList *headers;                     /* "NAME: VALUE" */
@@ -19,7 +19,7 @@ typedef struct Post {
         const Buf *body;
 } Post;
 
-/* Send it. As OTLP/HTTP demands, it is sent again after a lost connection and after the statuses 429,
- * 502, 503 and 504: when Retry-After says, or else after growing pauses. `answer`, which must be empty,
- * gets the first 64 KiB of the last body. Returns 0 if the status is 2xx, or -EIO with a message. */
+/* Send the request. As OTLP/HTTP demands, it is retried after a lost connection and after status 429,
+ * 502, 503 or 504: when Retry-After says, or else after growing pauses. `answer`, which must be empty,
+ * gets the first 64 KiB of the last body. Returns 0 for a 2xx status, or -EIO with a message. */
 int post_json(const Post *post, Buf *answer, Diag *diag);

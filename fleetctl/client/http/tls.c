@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The endpoint's certificate is always verified: against the authorities in --ca-file alone or,
- * without that flag, against those of the system (section 2.5 of tests/compatibility.md, as fleet
- * 1.0 intended). */
+/* The endpoint's certificate is always verified: against the authorities in --ca-file alone or, without
+ * that flag, the system's (section 2.5 of tests/compatibility.md, as fleet 1.0 intended). */
 
 #include "fleetctl/client/http/tls.h"
 
@@ -80,7 +79,7 @@ int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag)
 }
 
 int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {
-        static bool has_warned; /* a command may talk to many machines */
+        static bool has_warned; /* warn once, even if a command talks to many machines */
         _cleanup_(freep) char *text = NULL;
         char date[32] = "";
         struct tm utc;

@@ -10,9 +10,9 @@
 #include "lib/base/diag.h"
 #include "lib/pki/crl-check.h"
 
-/* Check the files that `options` name before connecting, so that the message can name one that
- * cannot be read. Without TLS they have no effect; for http:// that is logged as a warning. Returns
- * 0, or a negative errno with a message. */
+/* Check the TLS files of `options` before connecting, so that the message can name one that cannot be
+ * read. Without TLS they have no effect; for http:// that is logged as a warning. Returns 0, or a
+ * negative errno with a message. */
 int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag);
 
 /* Read the CRLs of --ca-file into a zeroed `crls`, and warn if one has expired. Returns 0, or a
@@ -25,8 +25,8 @@ typedef struct TlsCheck {
         const Crls *crls;
 } TlsCheck;
 
-/* Configure `check->easy` to use these files and always to verify the server. `check` must outlive the
- * transfer, which ends with CURLE_ABORTED_BY_CALLBACK, unsent, if the server is revoked. */
+/* Configure `check->easy` to use the TLS files of `options` and to verify the server. `check` must
+ * outlive the transfer, which ends unsent with CURLE_ABORTED_BY_CALLBACK if the server is revoked. */
 void http_tls_apply(TlsCheck *check, const Options *options);
 
 /* Have the handle trust the system's certificate authorities, wherever the distribution keeps them. */
