@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* submit, load and start: create units that the cluster does not have yet, and set their desired
- * state.
+/* submit, load and start: create the units that the cluster lacks, and set their desired state.
  *
  * Makes a plan, then a Change per unit for the rollout. The desired state is sent even if the unit
  * already has it, because that starts a unit that has died. */
@@ -68,7 +67,6 @@ static void print_findings(const Plan *plan) {
                 (void)puts(plan->notes.items[i]);
 }
 
-/* One invocation of a command. */
 typedef struct Work {
         const Cli *cli;     /* borrowed */
         const BringUp *how; /* borrowed */
@@ -83,7 +81,7 @@ static void work_done(Work *work) {
         plan_done(&work->plan);
 }
 
-/* Does the command set this entry's desired state? Not for a template that it replaces. */
+/* Does the command set this entry's desired state? Not for an existing template with --replace. */
 static bool is_brought_up(const Work *work, const PlanEntry *entry) {
         bool is_swapped = entry->is_template && entry->current.name && work->cli->options.replace;
 
@@ -93,16 +91,15 @@ static bool is_brought_up(const Work *work, const PlanEntry *entry) {
 static ChangeKind kind_of(const PlanEntry *entry, JobState desired) {
         if (entry->action != PLAN_KEEP)
                 return entry->action == PLAN_CREATE ? CHANGE_CREATE : CHANGE_CONTENT;
-        /* If it is loaded already and nothing is wrong with it, a request would only stop it if its
-         * timer or socket has started it. */
+        /* Only wait for a unit that is already loaded and has no problem. Requesting "loaded" again
+         * would stop it if its timer or socket has started it. */
         return desired == JOB_STATE_LOADED && unit_desired(&entry->current) == desired &&
                                !entry->current.why
                        ? CHANGE_AWAIT
                        : CHANGE_STATE;
 }
 
-/* A unit that is replaced but not brought up (by submit, or as a template) was inactive, and stays
- * so. */
+/* A unit that is replaced but not brought up (by submit, or as a template) stays inactive. */
 static void add_entry(Work *work, const PlanEntry *entry) {
         const bool is_up = is_brought_up(work, entry);
         const JobState desired = is_up ? job_state_from_string(work->how->target)
@@ -123,7 +120,6 @@ static void add_entry(Work *work, const PlanEntry *entry) {
                 });
 }
 
-/* Instances keep the desired states that they have. */
 static void add_instance(Work *work, const PlanInstance *instance) {
         changes_add(&work->changes, &(Change){
                                             .name = instance->unit->name,

@@ -26,7 +26,7 @@ enum { CHANGES_MAX_BYTES = 256 }; /* of the column that says what a version chan
 
 /* --- the history of a unit --- */
 
-/* A row of the table; borrowed. */
+/* A row of the table. Its pointers are borrowed. */
 typedef struct Row {
         uint64_t number; /* 0 = the present content */
         UnitVersion version;
@@ -129,7 +129,7 @@ static void append_values(Cell *cell, const void *row) {
         cell_append(cell, *values ? values : NULL);
 }
 
-/* The last one is left out for a set without variables. */
+/* The last column is left out for a set without variables. */
 static const Column release_columns[] = {
         { "release", COLUMN_NUMBER(Release, number) },
         { "when", COLUMN_TIME(Release, at_s) },
@@ -205,7 +205,7 @@ static const Flag diff_rows[] = {
         TO_FLAG("Compare with this version of 'fleetctl history'"),
 };
 
-/* Reads an attached file from the disk if it was named there, or else from the cluster. */
+/* Reads an attached file from the disk if the option has a local path, or else from the cluster. */
 static int read_attached(Client *client, const UnitOption *option, const char *hash,
                          char **ret_text, Diag *diag) {
         _cleanup_(buf_done) Buf content = { 0 };
@@ -224,8 +224,8 @@ static int read_attached(Client *client, const UnitOption *option, const char *h
         return strlen(*ret_text) == n_bytes ? 0 : diag_set(diag, -EILSEQ, "it is not text");
 }
 
-/* If the two lines are File= of one name, appends what has changed in that file. Not every role may
- * read it, so the hashes must do after an error. */
+/* If both options are File= with the same name, appends what has changed in that file. Not every role
+ * may read files, so an error is only a warning, and the user sees just the hashes. */
 static void append_attached(Client *client, const UnitOption *before, const UnitOption *after,
                             Buf *out) {
         _cleanup_(freep) char *name = NULL, *old_text = NULL, *new_text = NULL;
@@ -264,7 +264,6 @@ static void print_difference(Client *client, const UnitFile *old_file, const Uni
                 (void)puts("The same lines in another order");
 }
 
-/* Compares the cluster's content with a file's. */
 static int compare_file(Client *client, const char *name, const UnitFile *present, const char *path,
                         Diag *diag) {
         _cleanup_(pins_done) Pins pins = { .client = client };

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* doctor: reports whether the cluster is healthy and, if not, what to do. The server runs
- * the checks (GET /fleet/v1/doctor); this prints a line for each check, followed by its
- * findings. */
+/* doctor: reports whether the cluster is healthy and, if not, what to do. The server runs the checks
+ * (GET /fleet/v1/doctor); this prints a line for each check, followed by its findings. */
 
 #include <stdio.h>
 #include <unistd.h>
@@ -55,9 +54,9 @@ static int print_all(const DoctorOutcome *outcome, bool is_json) {
         return is_healthy ? EXIT_OK : EXIT_FAILED;
 }
 
-/* Renewal begins after a third of the lifetime, and is overdue after two. It fails silently, and
- * the server cannot see that. The files are read again, since this command may just have renewed
- * them. */
+/* Warns once two thirds of the certificate's lifetime have passed. Renewal begins after one third, and
+ * neither the user nor the server sees it fail. The login is read again, since this command may just
+ * have renewed it. */
 static void warn_if_overdue(const Login *used) {
         _cleanup_(login_freep) Login *login = NULL;
         uint64_t due_s;
@@ -75,8 +74,8 @@ static void warn_if_overdue(const Login *used) {
                 login->directory);
 }
 
-/* A closed port shows only to whoever connects to it. On a machine of the cluster, fleet-admin
- * knows the ports that this one needs. */
+/* Adds a check of the ports that this machine must reach, which the server cannot test for it. This
+ * needs root on a machine of the cluster, where fleet-admin knows those ports. */
 static void check_ports(DoctorOutcome *outcome) {
         const char *const words[] = { FLEET_ADMIN, "ports", outcome->machine, NULL };
         _cleanup_(buf_done) Buf out = xbuf_make();

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* events: prints what has happened in the cluster, and what happens. The past comes from the
- * history that the leader writes. The store's latest revisions add what it has not recorded yet,
- * and take its place where there is none. */
+/* events: prints past and current events of the cluster. Past events come from the history that the
+ * leader writes. The store's latest revisions add those that the leader has not recorded yet, and
+ * replace the history where there is none. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,11 +29,11 @@ typedef struct Printer {
         Feed feed;
         Filter filter;
         Picture picture;
-        HistoryQuery query; /* borrows the lists */
+        HistoryQuery query; /* borrows `globs`, `machines` and `authors` */
         StrList globs, machines, authors;
-        StrList held;     /* lines of the past, until it is known which are the last */
+        StrList held;     /* lines of past events, held back until the last ones are known */
         size_t n_last;    /* how many of them to print; 0 = none are held */
-        bool has_history; /* `query` takes the place of `filter` */
+        bool has_history; /* select events by `query` instead of `filter` */
         bool is_json;
         bool has_reported_lost;
 } Printer;
@@ -152,7 +152,7 @@ static int read_times(HistoryQuery *query, const Options *options, Diag *diag) {
         if (read_time("since", options->since, &query->since_ms, diag) < 0 ||
             read_time("until", options->until, &query->until_ms, diag) < 0)
                 return -EINVAL;
-        /* Lines show whole seconds, so the last one counts as a whole. */
+        /* Lines show whole seconds, so --until includes all of its last second. */
         if (options->until && query->until_ms % 1000 == 0)
                 query->until_ms += 999;
         if (query->since_ms <= (options->until ? query->until_ms : date_now_ms()))
@@ -204,7 +204,7 @@ static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
                         options->after);
 
         printer->has_history = options->since || options->until || options->machine || options->by;
-        /* Without -n, scripts get the API's lines as they always did. */
+        /* With -o json or a query of the history, limit the number of lines only if -n is given. */
         if (!options->after &&
             (options->back.is_given || !(printer->has_history || printer->is_json)))
                 printer->n_last = options->back.value;
@@ -218,8 +218,8 @@ static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
                        : query_init(printer, options, diag);
 }
 
-/* The history knows a machine by ID and host name, even if it is gone. Only the list of machines
- * knows what an address or a few digits stand for. */
+/* Adds `word`, and the IDs of the machines that it matches in `known`. The history matches IDs and host
+ * names even of machines that are gone, but cannot resolve an address or a few digits. */
 static void add_machine(const Page *known, const char *word, StrList *words) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         const size_t n_digits = machine_word_id_bytes(word);
@@ -231,8 +231,8 @@ static void add_machine(const Page *known, const char *word, StrList *words) {
                         xstrlist_add_once(words, known->machines[i].id);
 }
 
-/* Does it continue the start or stop that the unit's previous event has shown? Those take several
- * steps that read alike. */
+/* Does event `i` only continue the start or stop in the unit's previous event? A start or stop takes
+ * several steps, whose lines would look alike. */
 static bool is_further_step(const Event *events, size_t i) {
         const Event *event = &events[i];
 
@@ -283,8 +283,8 @@ static void print_warning(const char *warning) {
         (void)fprintf(stderr, "WARNING: %s\n", line.data);
 }
 
-/* Continues where the history ends, a moment ago. If that revision is compacted, then the cluster
- * has been quiet since, or the history lacks something; `instead` says where to begin then. */
+/* Continues with the store's events after `recorded`, the revision at which the history ends. If that
+ * revision is compacted (the cluster has been quiet, or the history lags), runs the query `instead`. */
 static int continue_history(Printer *printer, Client *client, uint64_t recorded,
                             EventsQuery instead) {
         Feed *feed = &printer->feed;
@@ -302,7 +302,7 @@ static int continue_history(Printer *printer, Client *client, uint64_t recorded,
         return feed_run(feed, client);
 }
 
-/* The last events, up to this moment. An old or disabled leader has not recorded them. */
+/* Prints the latest events: from the store alone if the leader is too old or has history disabled. */
 static int run_latest(Printer *printer, Client *client) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         _cleanup_(page_done) Page known = { 0 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* exec: runs a command as a service would. It sends exec.sh to the unit's machine by SSH. */
+/* exec: runs a command in the environment of a service, by sending exec.sh to its machine over SSH. */
 
 #include <unistd.h>
 

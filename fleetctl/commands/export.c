@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* export: writes the cluster as a folder. It is put together in a hidden directory and moved into
- * place as a whole, so that a failure leaves no half of a folder for --prune to act on. */
+/* export: writes the cluster as a folder. It is put together in a hidden directory and moved into place
+ * as a whole, so that a failure leaves no partial folder for --prune to act on. */
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -27,10 +27,9 @@ static const Flag rows[] = {
 /* The units of one set, or of none. */
 typedef struct Part {
         const char *set; /* borrowed; empty = none */
-        size_t n_units;  /* in the cluster; once they are written, in the folder */
+        size_t n_units;  /* counted in the cluster; after writing, in the folder */
 } Part;
 
-/* One run of the command. */
 typedef struct Run {
         const char *folder; /* borrowed */
         Snapshot cluster;
@@ -79,12 +78,12 @@ static int find_parts(Run *run, const char *only, Diag *diag) {
         return 0;
 }
 
-/* A folder is one set, and hidden subfolders are no part of it. */
+/* A folder holds one set, so further sets go into a hidden subfolder, which apply does not read. */
 static char *path_of(const Run *run, const char *top, size_t i) {
         return i == 0 ? xstrdup(top) : xformat("%s/.sets/%s", top, run->parts[i].set);
 }
 
-/* What is there already would become part of the exported folder. */
+/* Refuses a folder that already has units or a fleet.set, since they would mix with the export. */
 static int check_target(const char *path, Diag *diag) {
         _cleanup_(strlist_done) StrList faults = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
@@ -117,7 +116,7 @@ static int write_parts(Run *run, Diag *diag) {
                 r = export_set(&run->export, &run->cluster, run->parts[i].set, path,
                                &run->parts[i].n_units, diag);
                 if (r == 0)
-                        *diag = (Diag){ 0 }; /* why a unit was left out */
+                        *diag = (Diag){ 0 }; /* clear the reason why a unit was left out */
         }
         if (r == 0)
                 r = disk_move_all(hidden, run->folder, diag);
@@ -153,8 +152,8 @@ static void note_scaled(Run *run, const Unit *template) {
                         n_left == 1 ? "is" : "are", template->name, n_all);
 }
 
-/* Notes units that run but that a restored store lacks. Also with --set, since their sets are
- * unknown. */
+/* Adds a note for each running unit that a restored store lacks, or has in an earlier version. This
+ * ignores --set, since the sets of such units are unknown. */
 static void note_lacking(Run *run) {
         const Page *states = &run->cluster.states;
         const char *last = NULL;

@@ -17,8 +17,7 @@
 
 enum { CHUNK_BYTES = 64 * 1024 };
 
-/* Forwards the data that is available. Returns the number of bytes, 0 at the end, or a negative
- * errno. */
+/* Forwards the available data. Returns the number of bytes, 0 at the end, or a negative errno. */
 static ssize_t forward(int from, int to) {
         static char chunk[CHUNK_BYTES];
         const ssize_t n = TEMP_FAILURE_RETRY(read(from, chunk, sizeof(chunk)));
