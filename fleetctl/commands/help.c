@@ -13,7 +13,7 @@
 #include "lib/base/macro.h"
 
 enum {
-        LINE_COLUMNS = 80, /* the narrowest terminals */
+        LINE_COLUMNS = 80, /* the width of the narrowest terminals */
         INDENT = 4,
 };
 
@@ -57,7 +57,7 @@ static void print_wrapped(int column, int indent, const char *text) {
         (void)putchar('\n');
 }
 
-/* What a flag does, its default, and the environment variable that also sets it. */
+/* Formats a flag's help text, its default, and the environment variable that also sets it. */
 static void describe_flag(const Flag *flag, char *text, size_t n_bytes) {
         char variable[FLAG_ENVIRONMENT_BYTES] = "";
 
@@ -93,7 +93,6 @@ static void print_flags(const char *title, const FlagTable *table) {
         }
 }
 
-/* Lists only the names of the global flags. */
 static void print_global_names(void) {
         char name[128], text[1024];
         size_t n = 0;

@@ -28,13 +28,12 @@ static const Flag restart_rows[] = {
         TRACE_FLAG,
 };
 
-/* One invocation of the command. */
 typedef struct Work {
         const Cli *cli; /* borrowed */
         Found found;
-        Snapshot snapshot; /* shows where the copies of global units are */
-        Page neighbours;   /* all states of the machines that have several of the units */
-        StrList machines;  /* what --machine means */
+        Snapshot snapshot; /* shows which machines have copies of the global units */
+        Page neighbours;   /* all unit states on machines that have several of the units */
+        StrList machines;  /* IDs of the machines that --machine selects */
         Changes changes;
         size_t n_refused;
 } Work;
@@ -117,7 +116,8 @@ static int read_snapshot(Work *work, Diag *diag) {
         return r;
 }
 
-/* Two units may depend on each other through a third that is not restarted. */
+/* Reads the states of all units on the machines where several units are to be restarted: two of them
+ * may depend on each other through a third unit that is not restarted. */
 static int read_neighbours(Work *work, Diag *diag) {
         _cleanup_(strlist_done) StrList seen = { 0 }, shared = { 0 };
         bool has_relations = false;

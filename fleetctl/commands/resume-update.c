@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* resume-update: continues a stored update for the leader (engine/failure/takeover.h). */
+/* resume-update: continues an update that the leader has taken over (engine/failure/takeover.h). */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/update.h"
 #include "lib/unit/options/secret.h"
 
-/* One of the standard streams, whose lines also go into the record of a deployment. */
+/* Wraps stdout or stderr, and copies each line into the log in a deployment's record. */
 typedef struct Tee {
         FILE *stream;
         UpdateRecord *record;
@@ -36,7 +36,7 @@ static FILE *tee_open(Tee *tee) {
         return stream;
 }
 
-/* The client of a deployment sees only the record. */
+/* Copies all output into the update's record, since the client of a deployment sees nothing else. */
 static int deploy(Update *update, Intent *intent) {
         Tee out = { stdout, &update->record }, err = { stderr, &update->record };
         int code;
@@ -81,7 +81,7 @@ static int run(Cli *cli) {
         r = update_load(&update, (uint32_t)number, term, &intent, &diag);
         if (r == 0)
                 return update_end(&update, carry_out(&update, &intent));
-        /* The update stays as it is, so that the leader tries again. */
+        /* With number 0, update_end() leaves the stored update alone, so the leader tries again. */
         update.record.number = 0;
         return update_end(&update, cli_fail_because("Cannot continue the update", r, &diag));
 }

@@ -54,8 +54,8 @@ static int check_flags(const Cli *cli, Diag *diag) {
         return rollout_check_flags(options, diag);
 }
 
-/* Each unit keeps the values of its secrets. Only --to=N brings back the former ones, as far as the
- * cluster still has them. */
+/* Chooses the versions of the secrets. Each unit keeps its current versions, except with --to=N, which
+ * brings back the earlier ones if the cluster still has them. */
 static int pin_secrets(const Cli *cli, Intent *intent, Diag *diag) {
         _cleanup_(pins_done) Pins pins = { .client = cli->client };
         _cleanup_(strlist_done) StrList gone = { 0 };
@@ -82,7 +82,8 @@ static int pin_secrets(const Cli *cli, Intent *intent, Diag *diag) {
         return r;
 }
 
-/* The releases and versions that were made after a backup are missing from the restored store. */
+/* Refuses a rollback without --to or --release if a unit is newer than a restored store. Such a store
+ * lacks the releases and versions that were made after its backup. */
 static int check_newer(const Cli *cli, const Intent *intent, Diag *diag) {
         const Page *states = &intent->cluster.states;
         const bool is_named = cli->options.to.is_given || cli->options.release.is_given;
@@ -113,8 +114,8 @@ static int lacks_metadata(Client *client, const Requirements *wanted, const char
         return metadata_unmet_key(&merged, wanted) != NULL;
 }
 
-/* Returns 1 if the earlier content does not fit the machine with the unit's data, 0, or a negative
- * errno. */
+/* Returns 1 if the earlier content would not fit the machine that has the unit's local data, otherwise
+ * 0, or a negative errno. */
 static int leaves_data(Client *client, const Change *change, Diag *diag) {
         _cleanup_(requirements_freep) Requirements *present = NULL, *earlier = NULL;
         const char *machine = change->current->machine_id;
@@ -128,8 +129,8 @@ static int leaves_data(Client *client, const Change *change, Diag *diag) {
         if (machine || !earlier->machine_id || change->desired != JOB_STATE_INACTIVE)
                 return 0;
 
-        /* The API does not say where the data of an inactive unit is. Either ID may be the short
-         * form. */
+        /* The API does not say where an inactive unit's data is, so compare the MachineID= of both
+         * versions. Compare both ways, because either ID may be abbreviated. */
         if (present->machine_id)
                 return !requirements_allow_machine(earlier, present->machine_id) &&
                        !requirements_allow_machine(present, earlier->machine_id);
@@ -138,7 +139,7 @@ static int leaves_data(Client *client, const Change *change, Diag *diag) {
         return 0;
 }
 
-/* A rollback brings back contents, but not the data that has moved since. */
+/* Refuses a rollback that would separate a unit from its local data, which cannot move with it. */
 static int check_data(Client *client, const Changes *changes, Diag *diag) {
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 const int r = newer_has_data(change) ? leaves_data(client, change, diag) : 0;
@@ -154,8 +155,7 @@ static int check_data(Client *client, const Changes *changes, Diag *diag) {
         return 0;
 }
 
-/* Returns a unit of the release that no longer exists, although the content to return to needs it;
- * or NULL. */
+/* Returns a unit that the earlier content needs but that has been destroyed since, or NULL. */
 static const char *find_lost_need(const Intent *intent, const Change *change) {
         _cleanup_(strlist_done) StrList needed = { 0 };
 
@@ -170,7 +170,7 @@ static const char *remedy(const Intent *intent) {
         return intent->needs_exact ? "add --exact" : "apply the earlier folder with --prune";
 }
 
-/* A rollback stops nothing that it cannot start again. */
+/* Refuses a rollback that would stop a running unit whose earlier version then could not start. */
 static int check_starts(Client *client, Intent *intent, Diag *diag) {
         forecast_placement(client, &intent->changes, &intent->cluster);
         FOREACH_IN_ARRAY (const Change, change, intent->changes.items, intent->changes.n_items) {
@@ -221,7 +221,7 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
         return r ?: check_reached(cli, intent, diag);
 }
 
-/* `rollback shop` is a likely mistake. */
+/* Reports an unknown unit. Suggests --set if the word names a set, which is a likely mistake. */
 static int fail_unknown(const Cli *cli) {
         _cleanup_(set_record_done) SetRecord record = { 0 };
         const char *word = cli->args.items[0];

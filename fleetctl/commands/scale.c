@@ -23,11 +23,10 @@ static const Flag rows[] = {
         TRACE_FLAG,
 };
 
-/* One invocation. */
 typedef struct Scale {
         StrList templates;
-        StrList prefixes; /* of their instances' names */
-        size_t *counts;   /* owned array, parallel to the templates */
+        StrList prefixes; /* for each template, how its instances' names begin: "web@" */
+        size_t *counts;   /* owned array; the wanted number of instances of each template */
         Intent intent;
 } Scale;
 
@@ -65,7 +64,7 @@ static int read_word(Scale *scale, const char *word, Diag *diag) {
         return 0;
 }
 
-/* An instance that exists keeps its content. */
+/* Adds the instances 1 to `count` (existing ones keep their content), and lists higher ones as gone. */
 static int want_instances(Intent *intent, const char *name, size_t count, Diag *diag) {
         const Unit *template = snapshot_unit(&intent->cluster, name);
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -91,7 +90,7 @@ static int want_instances(Intent *intent, const char *name, size_t count, Diag *
         return 0;
 }
 
-/* As in a folder, what a timer, socket or path starts is only loaded. */
+/* As with apply, a unit that a timer, socket or path unit activates is loaded but not started. */
 static void load_activated(Intent *intent) {
         Folder *folder = &intent->folder;
 
@@ -103,8 +102,7 @@ static void load_activated(Intent *intent) {
                         folder_load_activated(folder, unit->name, unit->options);
 }
 
-/* Reads the templates and their instances, and the units that these are After=, since some may be
- * jobs. */
+/* Reads the templates, their instances, and the units in their After=, which may be jobs. */
 static int read_cluster(Client *client, Scale *scale, Diag *diag) {
         Snapshot *cluster = &scale->intent.cluster;
         _cleanup_(strlist_done) StrList after = { 0 };
@@ -119,7 +117,7 @@ static int read_cluster(Client *client, Scale *scale, Diag *diag) {
                 return 0;
 
         for (size_t i = 0; i < after.n_items; i++) {
-                /* Without the type, since a container is named as a service. */
+                /* Drop the suffix: After=db.service may refer to the unit db.container. */
                 after.items[i][strcspn(after.items[i], "@.")] = '\0';
                 if (after.items[i][0])
                         xstrlist_add_once(&scale->prefixes, after.items[i]);
@@ -143,14 +141,14 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
                 intent,
                 (ChangesOptions){ .gone = &intent->gone, .has_gates = true, .starts_ended = true },
                 diag);
-        /* An instance that is newer than a restored store would be restarted with older content. */
+        /* Skip instances newer than a restored store: they would restart with older content. */
         FOREACH_IN_ARRAY (Change, change, intent->changes.items, intent->changes.n_items)
                 if (change->differs && change->kind != CHANGE_PRUNE)
                         change->kind = CHANGE_NONE;
         return r ?: newer_check(client, &intent->changes, &intent->cluster, diag);
 }
 
-/* An update that is in progress does not reach instances that were created after it began. */
+/* Warns if the template is being updated: that update misses instances created after it began. */
 static void note_update(Client *client, const Unit *template) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
 

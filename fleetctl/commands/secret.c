@@ -25,7 +25,7 @@ static const Flag rows[] = { UPDATE_FLAGS, LISTING_NO_LEGEND_FLAG, OUTPUT_FLAG(O
 
 /* --- set --- */
 
-/* Reads to the end, or with `is_line` one line; one byte more than a value may have at most. */
+/* Reads to the end, or one line with `is_line`. Stops one byte past the maximum size of a value. */
 static int read_bytes(int fd, bool is_line, Buf *value) {
         while (value->n_bytes <= SECRET_VALUE_MAX_BYTES) {
                 const ssize_t n = read(fd, value->data + value->n_bytes,
@@ -42,7 +42,7 @@ static int read_bytes(int fd, bool is_line, Buf *value) {
         return 0;
 }
 
-/* It only interrupts the read, so that the echo is turned on again. */
+/* The signal only has to interrupt read(), so that read_terminal() can turn the echo on again. */
 static void on_signal(int number) {
         (void)number;
 }
@@ -68,7 +68,7 @@ static int read_terminal(int fd, const char *name, Buf *value, Diag *diag) {
                 (void)fputc('\n', stderr);
         }
 
-        /* Of a pasted key, the first line alone must not become the value. */
+        /* Refuse if more input is waiting: the first line of a pasted key must not become the value. */
         hidden.c_lflag &= ~(tcflag_t)ICANON;
         hidden.c_cc[VMIN] = 0;
         hidden.c_cc[VTIME] = 1;
@@ -116,7 +116,7 @@ static int run_set(Cli *cli) {
         Diag diag = { 0 };
         int r, code = EXIT_FAILED;
 
-        /* The server refuses that, too, but only after the value has crossed the network. */
+        /* The server refuses plain HTTP, too, but only after the value has crossed the network. */
         if (cli->options.endpoint && strcasestr(cli->options.endpoint, "http://"))
                 return cli_fail(
                         "A secret is not sent over plain HTTP: use the socket, on a machine or with --tunnel, or an https:// endpoint");
@@ -148,7 +148,7 @@ static const Column columns[] = {
         { "units", COLUMN_OF(cell_of_list, StrList, SecretEntry, units) },
 };
 
-/* Reads the secrets with their units, and notes each unit that is behind. */
+/* Lists the secrets with their units. `ret_behind` names the units that pin another version. */
 static int read_list(Client *client, SecretList *list, StrList *ret_behind, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
         int r = secrets_list(client, list, diag);
@@ -244,7 +244,7 @@ static const char usage_message[] =
 static int run(Cli *cli) {
         static const struct {
                 const char *word;
-                size_t n_min, n_max; /* arguments, with the word */
+                size_t n_min, n_max; /* number of arguments, including `word` */
                 int (*run)(Cli *cli);
         } verbs[] = { { "set", 2, 3, run_set },
                       { "list", 1, 1, run_list },

@@ -20,7 +20,7 @@
 
 enum { PARALLEL = 32 };
 
-/* One subcommand, on all machines. */
+/* One run of a `fleetd secrets-key` subcommand on all machines. */
 typedef struct Round {
         Fan fan;
         Cli *cli;
@@ -39,7 +39,7 @@ static Place place_of(const Round *round, size_t job) {
         return places_get(&round->places, round->places.machines.machines[job].id);
 }
 
-/* Makes the keys our stdin. The text fits into any pipe, so the write does not block. */
+/* Replaces stdin with a pipe that holds the keys. They fit into any pipe, so write() cannot block. */
 static int set_input(const Keyring *keyring) {
         char text[KEYRING_TEXT_BYTES];
         const size_t n_bytes = keyring_print(keyring, text);
@@ -79,7 +79,8 @@ static int on_err(Fan *fan, size_t job, const Buf *line) {
         return 0;
 }
 
-/* Other lines are those of a shell's start-up files. None is printed: it might be part of a key. */
+/* Collects the keys that "export" prints. Other lines, such as those from a shell's start-up files, are
+ * dropped and never printed, because they might contain part of a key. */
 static int on_out(Fan *fan, size_t job, const Buf *line) {
         Round *round = container_of(fan, Round, fan);
         _cleanup_(keyring_done) Keyring one = { 0 };
@@ -134,8 +135,8 @@ static int compare_newest_first(const void *a, const void *b) {
         return strcmp(((const KeyringKey *)b)->id, ((const KeyringKey *)a)->id);
 }
 
-/* A machine that did not answer may have the only key, or a newer one. So then nothing is added or
- * removed, but the others still get what was found. */
+/* Collects the keys of all machines, and makes a new one if needed. A machine that fails may have the
+ * only key, or a newer one, so then "install" at most distributes the keys that were found. */
 static int collect(Round *round, const char *verb) {
         Keyring *keyring = &round->keyring;
         Diag diag = { 0 };
@@ -155,7 +156,8 @@ static int collect(Round *round, const char *verb) {
         return EXIT_OK;
 }
 
-/* Every machine encrypts with the newest key by now, so the answer stays true. */
+/* Fails if a secret still needs an old key. This cannot change later, because all machines encrypt with
+ * the newest key by now. */
 static int check_unused(const Round *round) {
         _cleanup_(secret_list_done) SecretList list = { 0 };
         Diag diag = { 0 };

@@ -21,7 +21,7 @@ static bool is_for_all(const Cli *cli) {
         return cli->options.all || cli->options.metadata;
 }
 
-/* The command is in the arguments, after the first `n_skipped`. */
+/* Connects to the machine. The arguments after the first `n_skipped` are the command to run. */
 static int connect_to(Cli *cli, const Place *place, size_t n_skipped) {
         const size_t n_words = cli->args.n_items - n_skipped;
         const StrList words = { n_words > 0 ? cli->args.items + n_skipped : NULL, n_words };
@@ -185,7 +185,7 @@ static int fail_to_proceed(const char *cause) {
         return cli_fail("Unable to proceed: %s", cause);
 }
 
-/* For a target that is missing or unknown. */
+/* Reports that no machine or unit was named, or that the name is unknown. */
 static int fail_to_find(const char *cause) {
         (void)fail_to_proceed(cause);
         return cli_fail(
@@ -207,7 +207,6 @@ static int read_unit(Cli *cli, const char *word, Unit *ret_unit) {
         return r;
 }
 
-/* Finds the machine of a unit. Returns EXIT_OK, or an exit code after printing an error. */
 static int choose_by_unit(Cli *cli, const Unit *unit, Places *places, Place *ret_place) {
         if (found_is_global(unit))
                 return fail_to_proceed("global units unsupported, name a machine");

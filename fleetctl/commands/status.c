@@ -24,7 +24,7 @@ typedef struct Status {
         const Cli *cli; /* borrowed */
         Resolved resolved;
         Page states;
-        StrList machines; /* what --machine means */
+        StrList machines; /* IDs of the machines that --machine selects */
         int code;
 } Status;
 
@@ -88,9 +88,8 @@ static void append_all(Status *status, Buf *out) {
         xbuf_append_string(out, "]\n");
 }
 
-/* Print a JSON array with an object for each unit that the command's arguments mean: the API's
- * unit, without its file, and its states. Returns the exit code: 3 if a unit is not active
- * anywhere, as for systemctl, or 1 if a unit does not exist. */
+/* Prints a JSON array with an object for each requested unit: the unit without its file, and its
+ * states. Returns the exit code: 3 if a unit is not active anywhere, 1 if one does not exist. */
 static int status_print_json(Cli *cli) {
         _cleanup_(status_done) Status status = { .cli = cli };
         _cleanup_(buf_done) Buf out = xbuf_make();

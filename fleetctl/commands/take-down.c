@@ -23,17 +23,17 @@ typedef struct TakeDown {
         const char *verb;      /* "stop" */
         const char *done;      /* "stopped" */
         const char *target;    /* desired state to set and to wait for */
-        bool may_run_anyway;   /* can something else have started a unit that is in that state? */
+        bool may_run_anyway;   /* can a unit be running although it is already in that state? */
         bool refuse_inactive;  /* is it an error if a unit is already meant to be inactive? */
-        bool unplaced_is_done; /* see WaitSpec */
+        bool unplaced_is_done; /* a unit that no machine takes counts as finished */
         bool wait_for_globals; /* wait until no machine runs a global unit */
 } TakeDown;
 
-/* The units of one command, sorted by what to do. Arrays are owned, units borrowed. */
+/* The units of one command, grouped by what to do with them. Arrays are owned, units borrowed. */
 typedef struct Sorted {
-        Unit *changed; /* with the desired state to set */
+        Unit *changed; /* the units to send, with their new desired state */
         size_t n_changed;
-        Unit *awaited; /* names only */
+        Unit *awaited; /* the units to wait for; only their names are set */
         size_t n_awaited;
         size_t n_refused;
         Buf triggered; /* the lines to print once the changes are sent */
@@ -45,7 +45,7 @@ static void sorted_done(Sorted *sorted) {
         buf_done(&sorted->triggered);
 }
 
-/* A unit that only a pattern selected is skipped where a named one would be refused. */
+/* Adds a unit to `sorted`. A refused unit is no error if only a pattern selected it (`is_match`). */
 static void sort_one(const Unit *unit, bool is_match, bool no_block, const TakeDown *how,
                      Sorted *sorted) {
         const char *inactive = job_state_to_string(JOB_STATE_INACTIVE);
@@ -144,7 +144,7 @@ static int run_stop(Cli *cli) {
                 .verb = "stop",
                 .done = "stopped",
                 .target = "loaded",
-                .may_run_anyway = true, /* its timer or socket, or an operator */
+                .may_run_anyway = true, /* its timer or socket, or an operator, may start it */
                 .refuse_inactive = true,
                 .unplaced_is_done = true,
         };

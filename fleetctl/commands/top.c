@@ -12,10 +12,10 @@
 #include "lib/base/env.h"
 
 enum {
-        PRINTED_COLUMNS = 512, /* without a terminal */
+        PRINTED_COLUMNS = 512, /* width of the output if there is no terminal */
         LOST_PACE_US = US_PER_S,
-        LOOK_MS = 10 * 60 * 1000, /* memory and CPU are measured for this long after a key */
-        CLOSED = 1,               /* ends the feed */
+        LOOK_MS = 10 * 60 * 1000, /* how long after a key press memory and CPU are measured */
+        CLOSED = 1,               /* result of on_tick() that ends the feed when the user quits */
 };
 
 typedef struct Top {
@@ -25,7 +25,7 @@ typedef struct Top {
         Terminal terminal;
         uint64_t drawn_us;
         uint64_t n_drawn_changes;
-        bool was_current; /* when it was last drawn */
+        bool was_current; /* the feed was current when the screen was last drawn */
         bool was_store_full;
 } Top;
 
@@ -34,7 +34,7 @@ static void top_draw(Top *top) {
 
         frame_draw(&top->live, &top->view, &lines);
 
-        /* While the connection is in trouble, the ssh of a tunnel may say so on our screen. */
+        /* While disconnected, a tunnel's ssh may print errors on the screen, so redraw every line. */
         if (!top->was_current)
                 terminal_forget(&top->terminal);
         terminal_show(&top->terminal, &lines);
@@ -59,7 +59,8 @@ static int top_act(Top *top) {
         View *view = &top->view;
         const Action action = view->action;
 
-        /* Otherwise the action is for the row that the user saw, not for what is there now. */
+        /* Redraw only if keys have moved the selection. Otherwise the action must apply to the row that
+         * the user saw, even if the cluster has changed since. */
         if (view->must_seek)
                 top_draw(top);
         if (action == ACTION_JOURNAL) {
@@ -78,7 +79,7 @@ static int top_press(Top *top, const char *keys) {
                 keys = view_press(&top->view, keys);
                 if (top->view.action != ACTION_NONE)
                         r = top_act(top);
-                /* What was typed or pasted before a question does not answer it. */
+                /* Drop the remaining keys: what was typed before a question must not answer it. */
                 if (top->view.mode == VIEW_CONFIRMING)
                         break;
         }

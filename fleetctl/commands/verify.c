@@ -21,15 +21,15 @@
 /* ---- Folders. Instances of a template have mostly the same faults, and each fault is reported
  * once. */
 
-/* What was found. The lists have the lines that are not printed yet. */
+/* The results of the checks. The two lists hold the lines that are not printed yet. */
 typedef struct Report {
         const Options *options;
         StrList findings;
-        StrList warnings;     /* no reason to fail */
-        bool has_findings;    /* some were printed */
-        Folder files;         /* those that were given one by one */
+        StrList warnings;     /* unlike findings, these do not fail the command */
+        bool has_findings;    /* a finding has been printed, so the command fails */
+        Folder files;         /* the unit files that were named directly, not as a folder */
         bool lacks_systemd;   /* systemd-analyze is missing, so its checks were skipped */
-        bool lacks_generator; /* the same for podman's generator */
+        bool lacks_generator; /* likewise, podman's Quadlet generator is missing */
 } Report;
 
 enum { FOLDER_OUTPUT_MAX_BYTES = 1024 * 1024 }; /* output of systemd-analyze */
@@ -59,11 +59,11 @@ static void add_lines(char *text, const Services *services, const Folder *folder
                                                                  : &report->findings);
 }
 
-/* Only the checks by podman and systemd, for a folder that has been read. */
+/* Runs the checks of podman and systemd, but not fleet's own, on a folder that has been read. */
 static void verify_services(const char *path, const Folder *folder, Report *report) {
         _cleanup_(buf_done) Buf text = buf_make(FOLDER_OUTPUT_MAX_BYTES);
         _cleanup_(services_done) Services services = { 0 };
-        /* Then the files and their drop-ins are not what systemd will get. */
+        /* With variables, the files and drop-ins on disk differ from what systemd will get. */
         const bool has_variables = folder->variables.values.n_items > 0;
         Diag diag = { 0 };
         int r;
@@ -95,7 +95,7 @@ static void verify_services(const char *path, const Folder *folder, Report *repo
                 add_lines(text.data, &services, folder, report);
 }
 
-/* Units may share a name in DNS on purpose, as in a change from a service to containers. */
+/* Only warns of a shared DNS name: it may be intended, as while a container replaces a service. */
 static void check_shared_names(const Folder *folder, StrList *ret_warnings) {
         _cleanup_(strlist_done) StrList seen = { 0 };
 
@@ -137,8 +137,7 @@ static void check_deployed_as_root(const Folder *folder, StrList *ret_warnings) 
         }
 }
 
-/* Add everything that is wrong in the folder at `path`. Missing programs and units are not
- * reported, because the cluster's machines may have them. */
+/* Adds all that is wrong in a folder, except missing programs and units, which the cluster may have. */
 static void verify_folder(const char *path, Report *report) {
         StrList *ret_findings = &report->findings, *ret_warnings = &report->warnings;
         _cleanup_(folder_done) Folder folder = { 0 };
@@ -197,7 +196,7 @@ static int load(const char *name, const char *path, char **ret_path, UnitFile **
         return r == SOURCE_E_NO_FILE ? diag_set(diag, -ENOENT, "there is no such file") : r;
 }
 
-/* Reports fleet's own findings. */
+/* Reports the findings of fleet's own checks, as opposed to those of systemd and podman. */
 static void check_file(const char *name, const char *path, const UnitFile *file, Report *report) {
         _cleanup_(strlist_done) StrList findings = { 0 }, warnings = { 0 };
 
@@ -242,7 +241,7 @@ static void add_named(const char *name, const char *path, Folder *folder, Report
         folder_add(folder, name, real_path, file, JOB_STATE_INACTIVE);
 }
 
-/* A Quadlet file has a service only together with the files that it names. */
+/* Checks a Quadlet file. podman's generator also needs the files that it names, so they are added. */
 static void ask_podman(const char *name, const char *path, const UnitFile *file, Report *report) {
         _cleanup_(strlist_done) StrList named = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
@@ -286,7 +285,7 @@ static void verify(const char *name, const char *path, Report *report) {
                 ask_systemd(real_path, report);
 }
 
-/* Does the word mean a folder? "web" means web.service if there is such a file, too. */
+/* Does the argument name a folder? If both web/ and web.service exist, "web" means the file. */
 static bool is_folder(const char *word) {
         _cleanup_(freep) char *name = NULL, *path = NULL;
         struct stat status;

@@ -27,7 +27,7 @@ static void print_block(const char *text) {
         }
 }
 
-/* It comes last and cannot fail the command, since its machine may be the problem. */
+/* Comes last and cannot fail the command, because the unit's machine may be the problem. */
 static void print_journal(Cli *cli, const Why *why) {
         _cleanup_(buf_done) Buf text = xbuf_make();
         const uint64_t n_lines = cli->options.lines.is_given ? cli->options.lines.value
@@ -68,7 +68,7 @@ static int explain_service(Cli *cli, const char *word, Why *why, Diag *diag) {
         return template ? why_unit(cli, template, NULL, why, diag) : -ENOENT;
 }
 
-/* A unit goes before a machine with the same name, and that before a service with instances. */
+/* Tries the argument as a unit first, then as a machine, and then as a template with instances. */
 static int explain(Cli *cli, Why *why, Diag *diag) {
         const char *machine = cli->options.machine, *word;
         _cleanup_(freep) char *name = NULL;

@@ -2,9 +2,9 @@
 
 /* The logins of this workstation (fleetctl/client/login.h).
  *
- * login exchanges an invitation for a certificate, and keeps it. An invitation works for one key.
- * So the key is on disk before the authority is asked, and a repeated command finds it again: among
- * the pending keys, or in the login that the token has made. */
+ * login exchanges an invitation for a certificate, and saves it. An invitation works for one key only,
+ * so the key is written to disk before the authority is asked. A repeated command finds that key again:
+ * among the pending keys, or in the login that was made with the same token. */
 
 #include <pwd.h>
 #include <stdio.h>
@@ -23,19 +23,19 @@
 
 enum {
         API_PORT = 4443,
-        HOST_NAME_BYTES = 100, /* of the host, in the name of a cluster */
-        RETRY_FACTOR = 3,      /* times --request-timeout */
+        HOST_NAME_BYTES = 100, /* how much of the host's name goes into a login's name */
+        RETRY_FACTOR = 3,      /* retry for this many times --request-timeout */
 };
 
-/* One invocation. All is owned. */
+/* The state of one login command. All members are owned. */
 typedef struct Attempt {
         PkiToken token;
         char *host;    /* as the user gave it */
-        char *pending; /* the folder of pending keys */
+        char *pending; /* the folder for keys that have no certificate yet */
         char key_name[PKI_TOKEN_ID_BYTES + sizeof(".key")];
         char *key;
         PkiGrant grant;
-        char *name; /* of the cluster */
+        char *name; /* the name under which the login is saved, for --cluster */
         Diag diag;
 } Attempt;
 
@@ -97,7 +97,7 @@ static bool is_same(const Login *login, const Attempt *attempt) {
                streq(login->certificate.name, attempt->grant.issued.name);
 }
 
-/* The key of another login is never overwritten unasked: it cannot be made again. */
+/* Uses the name in --cluster. Replacing another login needs --force, since its key would be lost. */
 static int take_given_name(Attempt *attempt, const Options *options) {
         _cleanup_(login_freep) Login *login = NULL;
 
@@ -130,7 +130,7 @@ static int choose_name(Attempt *attempt, const StrList *names) {
         return login_name_check(attempt->name, &attempt->diag);
 }
 
-/* The token's ID comes last: from then on a repeated command takes the key from here. */
+/* The token's ID is written last: once it exists, a repeated command takes its key from this login. */
 static int write_files(Attempt *attempt, const char *directory) {
         const PkiGrant *grant = &attempt->grant;
         _cleanup_(freep) char *endpoint = xformat("https://%s\n",
@@ -148,7 +148,7 @@ static int write_files(Attempt *attempt, const char *directory) {
         return r;
 }
 
-/* The API hears of the new key a moment after the authority, and refuses it until then. */
+/* Retries until the API accepts the new key, which it learns of a moment after the authority. */
 static void await_admission(const Login *login, const Options *options) {
         const Deadline deadline = deadline_begin(options->request_timeout_ms);
         Diag why = { 0 };
@@ -199,7 +199,7 @@ static int redeem(Attempt *attempt, const Cli *cli) {
                            &attempt->grant, &attempt->diag);
 }
 
-/* Such a login never learns other endpoints, so it gets those of the machines with the authority. */
+/* --print: such a login never learns endpoints later, so it lists every machine with the authority. */
 static int print_line(Attempt *attempt, const Cli *cli) {
         _cleanup_(strlist_done) StrList endpoints = { 0 };
         _cleanup_(pki_secret_freep) char *line = NULL;
@@ -250,8 +250,8 @@ static int log_in(Attempt *attempt, const Cli *cli) {
         return r;
 }
 
-/* Root's scripts on a machine rely on the socket. With another home directory, they are not
- * affected. */
+/* Is this root, with its usual home directory, on a machine of the cluster? Its scripts rely on the
+ * socket, so a login must not become its default. */
 static bool is_root_on_machine(void) {
         const struct passwd *root = geteuid() == 0 ? getpwuid(0) : NULL;
 
@@ -335,9 +335,9 @@ const Command cmd_login = {
         .run = run_login,
 };
 
-/* ---- list-clusters, use-cluster, logout. They ask no cluster. */
+/* ---- list-clusters, use-cluster, logout. They do not contact any cluster. */
 
-/* A row of list-clusters; borrowed. */
+/* A row of list-clusters. The strings are borrowed. */
 typedef struct Row {
         const char *name, *is_default, *user, *endpoint, *expires;
 } Row;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Who may use the cluster. whoami, list-users, set-role and revoke concern people and their keys;
- * invite, create-token, list-tokens and revoke-token the tokens with which people and machines get
- * a key. */
+/* The commands that control access. whoami, list-users, set-role and revoke manage people and their
+ * keys. invite, create-token, list-tokens and revoke-token manage the tokens with which people and
+ * machines get a key. */
 
 #include <stdio.h>
 
@@ -18,8 +18,8 @@
 #include "lib/unit/options/exclusive.h"
 
 enum {
-        KEY_SHORT = 12,     /* digits of a fingerprint that are shown... */
-        KEY_PREFIX_MIN = 8, /* ...and that must be given */
+        KEY_SHORT = 12,     /* how many digits of a fingerprint are shown */
+        KEY_PREFIX_MIN = 8, /* how many digits --key needs at least */
         FILE_MAX_BYTES = 64 * 1024,
 };
 
@@ -120,7 +120,7 @@ static const Column key_columns[] = {
         { "state", append_state },
 };
 
-/* People by name, then machines. */
+/* Sorts people before machines, and each group by name. */
 static int compare_keys(const void *a, const void *b) {
         const KeyEntry *x = a, *y = b;
         int order = (x->key.kind == HOLDER_MACHINE) - (y->key.kind == HOLDER_MACHINE);
@@ -225,8 +225,8 @@ static int read_fingerprint(const char *path, char ret_fingerprint[static FINGER
         return 0;
 }
 
-/* A whole fingerprint need not be known to the cluster: it may be that of a key from
- * fleet-certs. */
+/* Resolves --key to a whole fingerprint. If it is given in full, the cluster need not know the key,
+ * which may have been made by fleet-certs. */
 static int find_key(const Cli *cli, char ret_fingerprint[static FINGERPRINT_BYTES], Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         const char *word = cli->options.key;
@@ -338,7 +338,7 @@ static int parse_expires(const char *text, uint64_t *ret_s, Diag *diag) {
         return 0;
 }
 
-/* The secret is made here; the cluster gets only its hash. */
+/* The token's secret is generated here; the cluster gets only its hash. */
 static int create_token(Client *client, TokenRequest request, PkiToken *ret_token,
                         TokenEntry *ret_entry, Diag *diag) {
         char hash[PKI_DIGEST_BYTES];

@@ -14,7 +14,7 @@
 
 #define DEFAULT_FIELDS "name,unit,address,ports"
 
-/* Its address tells that --fields was not given. */
+/* If options.fields still points to this array, --fields was not given. */
 static const char default_fields[] = DEFAULT_FIELDS;
 
 static void append_name(Cell *cell, const void *row) {
@@ -26,7 +26,7 @@ static void append_machine(Cell *cell, const void *row) {
                         ((const Options *)cell->context)->full);
 }
 
-/* As in Port=. */
+/* Appends the ports in the syntax of Port=. */
 static void append_ports(Cell *cell, const void *row) {
         const EndpointRecord *record = &((const EndpointEntry *)row)->record;
 
@@ -93,7 +93,7 @@ static void print(const Cli *cli, const Filter *filter, const EndpointList *list
         table_print(table, !cli->options.no_legend, stdout);
 }
 
-/* Gives each entry the domains of its unit. Returns how many the cluster has, or a negative errno. */
+/* Gives each entry its unit's domains. Returns how many the cluster has, or a negative errno. */
 static int add_domains(Client *client, EndpointList *list, Diag *diag) {
         _cleanup_(domains_record_done) DomainsRecord all = { 0 };
         const int r = client_domains(client, &all, diag);

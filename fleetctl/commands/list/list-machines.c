@@ -11,7 +11,7 @@
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/foreach.h"
 
-/* "missing since 2026-02-03 04:05:06", in local time. */
+/* Appends "missing since 2026-02-03 04:05:06", in local time. */
 static void append_since(Buf *out, uint64_t seconds) {
         char text[DATE_BYTES];
 
@@ -69,8 +69,7 @@ static void append_memory(Cell *cell, const void *row) {
                 cell_printf(cell, "%s%s", mib, mib[strspn(mib, "0123456789")] ? "" : "M");
 }
 
-/* Since when the machine is missing, or the first of "leaving", "drained" and "unhealthy" that
- * applies. */
+/* Appends the first that applies of "missing since ...", "leaving", "drained" and "unhealthy". */
 static void append_state(Cell *cell, const void *row) {
         const Machine *machine = row;
 
@@ -84,7 +83,7 @@ static void append_state(Cell *cell, const void *row) {
                 cell_append(cell, machine->unhealthy ? "unhealthy" : NULL);
 }
 
-/* The machine's part in a replicated store. */
+/* Appends the machine's role or health as a member of the replicated store, if it is one. */
 static void append_store(Cell *cell, const void *row) {
         const QuorumMember *member = quorum_find(&((const ListContext *)cell->context)->quorum,
                                                  ((const Machine *)row)->id ?: "");
@@ -117,8 +116,8 @@ static const Column columns[] = {
         { "version", COLUMN_TEXT(Machine, version), NEEDS_MACHINE_FACTS },
 };
 
-/* Users and old scripts take every machine in the table to be present, so missing ones are reported
- * separately, on stderr. */
+/* Reports the missing machines that keep their units. They go to stderr, because users and old scripts
+ * assume that every machine in the table is present. */
 static void print_retained(Cli *cli) {
         _cleanup_(pause_record_done) PauseRecord retained = { 0 };
         _cleanup_(buf_done) Buf text = xbuf_make();

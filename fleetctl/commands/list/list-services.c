@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* list-services: a row for each service. The server adds them up. */
+/* list-services: a row for each service. The server counts the copies. */
 
 #include <inttypes.h>
 
@@ -10,7 +10,7 @@
 #include "fleetctl/commands/list/listing.h"
 #include "lib/base/collections/foreach.h"
 
-/* "732c82e", or with their copies: "732c82e(2),ed34813(1)". */
+/* Appends "732c82e", or for several versions also their numbers of copies: "732c82e(2),ed34813(1)". */
 static void append_versions(Cell *cell, const void *row) {
         const ServiceEntry *entry = row;
         const int n_digits = ((const Options *)cell->context)->full ? UNIT_HASH_BYTES
@@ -42,7 +42,8 @@ static const Column columns[] = {
         { "wanted", COLUMN_NUMBER(ServiceEntry, n_wanted) },
 };
 
-/* "web" means web@.service and web.container, too; an instance means its service. */
+/* Does the filter select this service? "web" also selects web@.service and web.container, and an
+ * instance selects the service of its template. */
 static bool is_named(const Filter *filter, const char *name) {
         const char *end = strchr(name, '@') ?: strrchr(name, '.');
         const size_t n_stem = end ? (size_t)(end - name) : 0;

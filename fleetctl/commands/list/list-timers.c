@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* list-timers: lists the timers of all machines. A row is the state of a timer, which says when it
- * fires, with the end of the last run from the state of its service on the same machine. */
+/* list-timers: lists the timers of all machines. Each row combines the state of a timer, which says
+ * when it fires, with the result of the last run of its service on the same machine. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/rollout/snapshot.h"
 #include "lib/unit/activation.h"
 
-/* A success with a reason is from take_remaining(). */
+/* Is a run in progress? take_remaining() marks a finished run with a success and a `why`. */
 static bool is_running(const UnitState *timer) {
         return streq_optional(timer->sub, "running") &&
                !(timer->facts.result == UNIT_RESULT_SUCCESS && timer->why);
@@ -65,8 +65,7 @@ static void keep_timers(Page *page) {
         page->n_states = n_kept;
 }
 
-/* Adds the service of each timer, in their order; an empty name if the timer's content is not
- * known. */
+/* Appends to `services` the unit that each timer activates, or "" if its content is unknown. */
 static int read_services(Client *client, const StrList *timers, StrList *services, Diag *diag) {
         _cleanup_(freep) Unit *units = xcalloc(timers->n_items, sizeof(*units));
         int r = client_get_units(client, timers, units, diag);
@@ -82,8 +81,8 @@ static int read_services(Client *client, const StrList *timers, StrList *service
         return r == -ENODATA ? 0 : r;
 }
 
-/* With RemainAfterExit=, systemd calls the timer running for as long as its service stays
- * active. */
+/* Marks the run as finished although systemd calls the timer "running", which it does for as long as a
+ * service with RemainAfterExit= stays active. */
 static void take_remaining(UnitState *timer, const UnitState *service) {
         timer->facts.result = UNIT_RESULT_SUCCESS;
         timer->facts.ended_s = service->facts.since_s;

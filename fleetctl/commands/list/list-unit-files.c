@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* list-unit-files: lists the units in the cluster, with their desired state, current state and
- * machine. */
+/* list-unit-files: lists the cluster's units with their desired state, current state and machine. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/commands/list/listing.h"
@@ -106,7 +105,7 @@ static void explain_copies(Unit *unit, const Page *page) {
                                     health_why_differs);
 }
 
-/* The server's reason comes from the state on the unit's machine, and a global unit names none. */
+/* Adds the reasons of global units. The server gives none, because they have no single machine. */
 static int explain_globals(Client *client, Page *page, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page states = { 0 };

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* list-units: lists the states that each machine's systemd reports, a row for each unit on each
- * machine. */
+/* list-units: a row for each unit on each machine, with the state that systemd reports there. */
 
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"

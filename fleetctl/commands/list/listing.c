@@ -21,8 +21,8 @@
 #include "lib/unit/unit-file.h"
 
 enum {
-        REASONS_MAX = 10, /* reasons printed after a table */
-        FEW_MACHINES = 4, /* worth a request each */
+        REASONS_MAX = 10, /* at most this many reasons are printed after a table */
+        FEW_MACHINES = 4, /* up to this many machines are read one by one */
 };
 
 /* --- columns --- */
@@ -149,7 +149,7 @@ void listing_append_exit(Cell *cell, const void *row) {
                 cell_printf(cell, "%" PRIu32, facts.exit_status);
 }
 
-/* A state without a time is from a daemon that does not count. */
+/* Shows nothing if the state has no time either: its daemon is too old to count restarts. */
 void listing_append_restarts(Cell *cell, const void *row) {
         const UnitFacts facts = facts_of(row, cell->context);
 
@@ -187,8 +187,8 @@ static void explain_unit(Unit *unit, const Page *page) {
         add_reason(&unit->why, counted);
 }
 
-/* Adds to the `why` of each row how the unit has stopped unexpectedly. A list of units takes that from
- * `states`, which is sorted. */
+/* If a unit has stopped unexpectedly, adds the cause to the `why` of its row. For a list of units, the
+ * cause comes from `states`, which must be sorted. */
 static void explain_failures(Page *page, const Page *states) {
         for (size_t i = 0; i < page->n_states; i++)
                 add_reason(&page->states[i].why, page->states[i].fell);
@@ -204,7 +204,7 @@ static void encode_unit(const Unit *unit, const Page *page, Buf *out) {
         own.states = (UnitState *)states_of_unit(page, unit->name, &own.n_states);
         xbuf_append_string(out, "{\"states\":");
         must(page_encode_array(&own, out));
-        /* It has at least a name. */
+        /* Append the unit's members without the '{'. The comma is safe: there is always a name. */
         xbuf_printf(out, ",%s", object.data + 1);
 }
 
@@ -245,7 +245,6 @@ static bool row_matches(ListKind kind, const Filter *filter, const void *row) {
                                    : filter_keeps_machine(filter, row);
 }
 
-/* Drops the rows that do not match the filter. */
 static void page_select(ListKind kind, const Filter *filter, Page *page) {
         const Rows rows = page_rows(page, kind);
         size_t n_kept = 0;
@@ -261,13 +260,12 @@ static void page_select(ListKind kind, const Filter *filter, Page *page) {
         *rows.n_rows = n_kept;
 }
 
-/* One invocation of a list command. */
 typedef struct ListRun {
         const Cli *cli;         /* borrowed */
         const Listing *listing; /* borrowed */
         Filter filter;
         bool is_complete; /* also show rows that the server's list lacks */
-        bool has_reasons; /* they are shown: in JSON, in a column, or after the table */
+        bool has_reasons; /* `why` is shown: in JSON, in a column, or after the table */
         bool has_facts;   /* a column shows facts of states */
         Table table;
         ListContext context;
@@ -286,7 +284,7 @@ static ListScope run_scope(const ListRun *run) {
         return (ListScope){ .units = &run->filter.prefixes, .machines = &run->filter.machines };
 }
 
-/* The listing's kind, or that with sets or facts. */
+/* Returns the listing's kind, or its variant with sets or machine facts if those are needed. */
 static ListKind kind_to_fetch(const ListRun *run) {
         ListKind kind = run->listing->kind;
 
@@ -361,7 +359,7 @@ static void print_reasons(const Page *page) {
                              page->n_machines > 0 ? "machine,state" : "unit,why");
 }
 
-/* Reads the machines that the rows name, or all if these are many. */
+/* Reads the machines that the rows name, or all machines if the rows name more than FEW_MACHINES. */
 static int fetch_machines(const ListRun *run, ListKind kind, const Page *page, Page *machines,
                           Diag *diag) {
         _cleanup_(strlist_done) StrList ids = { 0 };
@@ -404,7 +402,7 @@ static int fetch_context(ListRun *run, const Page *page, Diag *diag) {
 }
 
 static int print_table(ListRun *run, Diag *diag) {
-        static Page page; /* left to exit(): freeing 150,000 rows takes as long as sorting them */
+        static Page page; /* never freed: for 150,000 rows, that takes as long as sorting them */
         const bool legend = !run->cli->options.no_legend;
         int r = fetch(run, &page, diag) ?: fetch_context(run, &page, diag);
         const Rows rows = page_rows(&page, run->listing->kind);
@@ -439,7 +437,7 @@ static int report_error(const ListRun *run, int error, const Diag *diag) {
         }
         (void)cli_fail("Error retrieving list of active machines from fleet API (%s)",
                        diag_cause(diag, error));
-        /* fleet 1.0 adds these lines to every error, but they apply only to this one. */
+        /* fleet 1.0 adds these lines to every error; here, only if the store is unreachable. */
         if (!client_lacks_store(run->cli->client))
                 return EXIT_FAILED;
         return cli_fail("Possible issues:\n"

@@ -9,7 +9,7 @@
 #include "lib/model/entity/entity.h"
 #include "lib/model/quorum.h"
 
-/* The rows of flags that several lists have. */
+/* Entries for the flag tables of the list commands. */
 #define LISTING_FIELDS_FLAG(fallback_text, names)                                 \
         {                                                                         \
                 .name = "fields", .metavar = "LIST", .fallback = (fallback_text), \
@@ -25,15 +25,15 @@
 /* Column.needs: what has to be read for a column. */
 enum {
         NEEDS_MACHINES = 1 << 0,      /* the machines that the rows name */
-        NEEDS_MACHINE_FACTS = 1 << 1, /* machines with their facts */
+        NEEDS_MACHINE_FACTS = 1 << 1, /* include the facts that machines report */
         NEEDS_STATES = 1 << 2,
-        NEEDS_FACTS = 1 << 3, /* of states */
+        NEEDS_FACTS = 1 << 3, /* include the units' results, times and restart counts */
         NEEDS_SETS = 1 << 4,
         NEEDS_USAGES = 1 << 5,
         NEEDS_QUORUM = 1 << 6,
 };
 
-/* The context of a cell. What no column needs is empty. */
+/* The data that columns need besides their row. Members that no column needs stay empty. */
 typedef struct ListContext {
         ListKind kind; /* of the rows */
         bool full;     /* do not shorten IDs and hashes */
@@ -49,22 +49,21 @@ typedef struct Listing {
         const Column *columns;
         size_t n_columns;
         int (*init_filter)(Filter *filter, const Options *options, const StrList *words,
-                           Diag *diag); /* of fleetctl/units/filter.h */
+                           Diag *diag); /* one of those in filter.h, or a wrapper */
         /* Add rows that the server's list lacks. Called only where the user can tell them apart: in
          * JSON, and if the column "state" is shown. May be NULL. */
         int (*complete)(Client *client, Page *page, Diag *diag);
-        /* Select rows, and add to their facts from other lists. May be NULL. */
+        /* Drop rows, and complete the remaining ones with data from other lists. May be NULL. */
         int (*join)(Client *client, Page *page, Diag *diag);
         /* Add reasons that the server's rows lack. Called only if reasons are shown. May be NULL. */
         int (*explain)(Client *client, Page *page, Diag *diag);
-        /* Prints on stderr what a table with a legend, but without "state", does not show. May be
-         * NULL. */
+        /* Print notes on stderr, after a table that has a header but no column "state". May be NULL. */
         void (*remark)(Client *client, const Page *page, bool full);
-        bool has_local; /* the command has --local, which is suggested if the store is away */
+        bool has_local; /* the command has --local; suggest it if the store is unreachable */
 } Listing;
 
-/* Read the list and print it as --output says. Returns the exit code. At a terminal, the table is
- * followed by the reasons that rows have, unless a column shows them. */
+/* Read the list and print it as --output says. Returns the exit code. On a terminal, the `why` of each
+ * row is printed below the table, unless a column shows it. */
 int listing_run(Cli *cli, const Listing *listing);
 
 /* Append a machine's label, with its address if known (section 2.4 of tests/compatibility.md). NULL

@@ -134,7 +134,7 @@ static int rebalance(Maintenance *maintenance) {
 
         if (r == 0)
                 r = moves_follow(maintenance, &operation, moves_deadline(maintenance), &moves);
-        /* Otherwise a later leader would carry it out unexpectedly. */
+        /* No leader answered. Cancel, or a later leader would act on the request unexpectedly. */
         if (r == -ENOMSG)
                 (void)operations_cancel(&maintenance->operations, &operation, &(Diag){ 0 });
         if (r < 0)

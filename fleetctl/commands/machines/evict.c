@@ -19,8 +19,8 @@ static MachineName name_of(const Page *machines, const char *id) {
         return machine_name_among(machines->machines, machines->n_machines, id);
 }
 
-/* Appends the ID that a word means. A whole ID is left for the server to check. An eviction cannot
- * be undone, so a word that begins like a host name is a prefix of an ID only if it is long. */
+/* Appends the ID of the machine that `word` names; an unknown whole ID is left for the server to check.
+ * An eviction cannot be undone, so an ID prefix that begins with a letter must be long. */
 static int choose_machine(const Page *machines, const char *word, StrList *ids, Diag *diag) {
         const size_t min_digits = isdigit((unsigned char)*word) ? 1 : LABEL_ID_SHORT;
         const Machine *machine;

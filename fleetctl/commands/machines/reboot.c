@@ -7,7 +7,8 @@
 #include "fleetctl/maintenance/maintenance.h"
 #include "fleetctl/rollout/policy.h"
 
-/* A reboot in progress comes first, so that two machines are never down at once. */
+/* The order of reboots: one in progress first, so that two machines are never down at once; then the
+ * other machines; then the local one; and last the machine with the store. */
 static int rank(const RebootTurn *turn) {
         if (turn->record.stage >= REBOOT_DUE)
                 return 0;
@@ -32,8 +33,7 @@ static int give_up(Maintenance *maintenance, const RebootTurn *turns, size_t n_t
         return cli_fail("No machine was rebooted");
 }
 
-/* Reports every machine that cannot take part. If there is one, removes the requests not yet
- * begun. */
+/* Asks each machine whether it can reboot. If any cannot, reports them all and calls give_up(). */
 static int ask_all(Maintenance *maintenance, RebootTurn *turns, size_t n_turns) {
         int code = EXIT_OK;
 
@@ -51,7 +51,7 @@ static int ask_all(Maintenance *maintenance, RebootTurn *turns, size_t n_turns) 
 static int take_turns(Maintenance *maintenance, RebootTurn *turns, size_t n_turns) {
         bool has_begun = false;
 
-        /* The machine that answers our requests, or has the store, may be among them. */
+        /* Retry requests for --timeout: the machine with our API or the store may reboot, too. */
         if (maintenance->operations.timeout_ms < maintenance->options->timeout_ms)
                 maintenance->operations.timeout_ms = maintenance->options->timeout_ms;
 
@@ -62,7 +62,7 @@ static int take_turns(Maintenance *maintenance, RebootTurn *turns, size_t n_turn
                 has_begun |= turns[i].record.stage >= REBOOT_DUE;
                 if (r < 0) {
                         (void)maintenance_fail(maintenance, "rebooting", turns[i].id, r);
-                        /* Refused, as for the quorum: there is nothing to continue. */
+                        /* The first reboot was refused, as for the quorum: nothing to resume. */
                         if (!has_begun && (r == -EDOM || r == -EPERM))
                                 return give_up(maintenance, turns, n_turns);
                         return cli_fail(

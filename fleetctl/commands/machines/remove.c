@@ -5,13 +5,13 @@
  *   check --> drain, if it is present --> take it out of the replicated store --> revoke its keys
  *         --> wait until its lease has expired --> evict it --> delete its drain and metadata
  *
- * A member whose etcd is down is taken out as soon as the drain has begun: that may take minutes,
- * and no other member can be added while one is missing. So is one that etcd has dropped after a
- * lost quorum; the API then ends its lease (api/maintenance/members.c).
+ * If the machine's etcd is down, it is taken out of the store as soon as the drain has begun: a drain
+ * may take minutes, and no member can be added while one is missing. The same goes for a member that
+ * etcd has dropped after a lost quorum; the API then ends its lease (api/maintenance/members.c).
  *
- * Each step can be repeated, and the command keeps no state. The drain stays until the machine is
- * gone, so that it gets no unit meanwhile. Its locks are never removed: the time that they take to
- * end is what keeps an Exclusive unit from running twice. */
+ * Each step can be repeated, and the command keeps no state. The drain stays until the machine is gone,
+ * so that it gets no unit meanwhile. Its locks are never removed: waiting for them to end is what keeps
+ * an Exclusive unit from running twice. */
 
 #include <inttypes.h>
 
@@ -25,19 +25,18 @@
 
 enum { ID_BYTES = 32, LEAVE_MS = 45000, RESTART_MS = 60000, TAKE_OUT_ATTEMPTS = 5 };
 
-/* One invocation. */
 typedef struct Remove {
         Maintenance maintenance;
         Client *client; /* borrowed */
-        KeyList keys;   /* of the whole cluster, at the start */
+        KeyList keys;   /* all keys of the cluster when the command began */
         char *id, *name;
-        size_t n_keys, n_valid_keys; /* of this machine, at the start */
+        size_t n_keys, n_valid_keys; /* how many of `keys` belong to this machine */
         Removal removal;
         bool was_in_store; /* it was a member of the replicated store */
-        bool is_taken_out; /* of that store */
-        bool keeps_units;  /* the drain has left some, and --force continues */
+        bool is_taken_out; /* it has been taken out of the replicated store */
+        bool keeps_units;  /* some units could not move, but --force was given */
         bool has_left;     /* it left the cluster by itself when it was taken out of the store */
-        Page units;        /* that it kept while it was missing */
+        Page units;        /* the units that were still assigned to it before its eviction */
 } Remove;
 
 static void remove_done(Remove *self) {
@@ -49,7 +48,7 @@ static void remove_done(Remove *self) {
         page_done(&self->units);
 }
 
-/* ---- which machine */
+/* ---- finding the machine */
 
 static void add_known(Remove *self, const char *id, const char *hostname) {
         _cleanup_(machine_done) Machine machine = { .id = xstrdup(id) };
@@ -58,7 +57,7 @@ static void add_known(Remove *self, const char *id, const char *hostname) {
         machines_take(&self->maintenance.machines, &machine, 1);
 }
 
-/* An older fleetd has no such record. */
+/* Adds the members of the replicated store. Errors are ignored: an older fleetd cannot list them. */
 static void add_store_members(Remove *self) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
 
@@ -94,8 +93,8 @@ static int find_among_known(Remove *self, const char *word) {
         return 0;
 }
 
-/* Several may have one name. The machines of the cluster count first, then those that only have a
- * key, as after a join that was refused, and then those that were removed. */
+/* Finds the machine. Several may share a name, so search in this order: the cluster's machines, the
+ * store's members, holders of a valid key (as after a refused join), and holders of a revoked key. */
 static int find(Remove *self, const char *word) {
         Maintenance *maintenance = &self->maintenance;
         int r = client_list_keys(self->client, &self->keys, &maintenance->diag)
@@ -131,9 +130,9 @@ static int find(Remove *self, const char *word) {
         return 0;
 }
 
-/* ---- whether it may go */
+/* ---- checking that it may be removed */
 
-/* The members of a replicated store restart because of this very command. */
+/* Allows extra time with a replicated store, whose members restart because of the removal. */
 static Deadline answer_deadline(const Remove *self) {
         return deadline_begin(self->maintenance.answer_ms +
                               (self->removal.is_store_replicated ? RESTART_MS : 0));
@@ -155,12 +154,13 @@ static bool is_store_ours(const Remove *self) {
         return self->removal.is_store_built_in || self->removal.is_store_replicated;
 }
 
-/* Does the revocation cut it off from the store? */
+/* Does revoking its keys cut the machine off from the store? */
 static bool loses_store(const Remove *self) {
         return is_store_ours(self) && self->n_keys > 0;
 }
 
-/* The API of the machine that is being removed would fail halfway. */
+/* Switches to another endpoint if fleetctl talks to the machine that is being removed, whose API would
+ * fail halfway. */
 static int ask_another_machine(Remove *self) {
         int r = 0;
 
@@ -211,14 +211,14 @@ static int await_quorum(Remove *self) {
         if (!self->removal.is_store_replicated)
                 return 0;
         r = quorum_await_safe(&self->maintenance, self->id, QUORUM_REMOVE);
-        /* After a lost quorum, only the record still has the member. */
+        /* After a lost quorum, etcd may have dropped a member that the cluster record still lists. */
         if (r == 0 && client_get_cluster(self->client, &cluster, &(Diag){ 0 }) == 0)
                 r = cluster_record_member(&cluster, self->id) != NULL;
         self->was_in_store |= r > 0;
         return r < 0 ? r : 0;
 }
 
-/* The API refuses if another member has gone away since we looked. */
+/* Retries, because the API refuses if another member has gone down since await_quorum() checked. */
 static int request_take_out(Remove *self) {
         for (int i = 1;; i++) {
                 int r = await_quorum(self);
@@ -303,7 +303,7 @@ static int drain(Remove *self) {
         MoveTally moves = { 0 };
         int r = operations_request(&maintenance->operations, &spec, &maintenance->diag);
 
-        /* It may just have vanished. */
+        /* The API refuses the drain if the machine has just left the cluster. That is no error. */
         if (r == -EREMOTEIO) {
                 Diag refusal = maintenance->diag;
 
@@ -319,7 +319,7 @@ static int drain(Remove *self) {
         if (r < 0 || !self->removal.is_member)
                 return r;
         r = moves_follow(maintenance, &spec, moves_deadline(maintenance), &moves);
-        /* A member that is down may have been the leader, and then leads until its lease ends. */
+        /* No leader answers: the removed member may be down and still lead until its lease ends. */
         if (r == -ENOMSG && self->was_in_store && self->is_taken_out)
                 r = await_departure(self);
         if (r == 0)
@@ -333,9 +333,9 @@ static int drain(Remove *self) {
         return r;
 }
 
-/* A member that was taken out leaves the cluster by itself, once it is drained. If it has left
- * before its key is revoked, two remaining members need not restart, which would pause the
- * store. */
+/* Takes the machine out of the store, and waits for it to leave the cluster, which it does by itself
+ * once it is drained. If it leaves before its key is revoked, two remaining members need not restart,
+ * which would pause the store. */
 static int take_out(Remove *self) {
         const bool was_drained = self->removal.is_member;
         int r = self->is_taken_out ? 0 : take_out_of_store(self);
@@ -379,7 +379,7 @@ static int evict_and_forget(Remove *self) {
         return r;
 }
 
-/* The machine is removed whatever comes of this. Each unit that does not start is reported. */
+/* Waits for the evicted units to start elsewhere. One that does not is reported, but is no error. */
 static int await_units(Remove *self) {
         const WaitSpec spec = { .state = "launched",
                                 .done = "launched",
@@ -396,7 +396,7 @@ static int await_units(Remove *self) {
         return r == WAIT_E_UNITS ? 0 : r;
 }
 
-/* ---- what holds afterwards */
+/* ---- reporting the result */
 
 static void report_access(const Remove *self) {
         if (self->n_keys == 0)
@@ -426,7 +426,7 @@ static int report_still_present(Remove *self) {
                                            "it has no key to revoke, and its fleetd still runs");
 }
 
-/* Stopping fleet there is not enough: without the store, it touches no unit. */
+/* Advises a reboot, because stopping fleet is not enough: without the store, it stops no unit. */
 static void report_removed(const Remove *self) {
         text_print_line(stdout, "Machine %s is removed", self->name);
         text_print_line(
@@ -465,7 +465,7 @@ static int carry_out(Remove *self) {
         report_removed(self);
         if (self->removal.n_awaited == 0)
                 return await_units(self);
-        /* The wait would keep the admin from the command that ends it. */
+        /* Do not wait for the units: they may start only after the admin has run another command. */
         text_print_line(
                 stdout,
                 "Exclusive units still wait for other machines to follow the restore, or to be removed. 'fleetctl doctor' names them");
@@ -474,7 +474,7 @@ static int carry_out(Remove *self) {
 
 static int run(Cli *cli) {
         _cleanup_(remove_done) Remove self = { 0 };
-        /* maintenance_begin() would look the word up among fewer machines. */
+        /* Hide the argument from maintenance_begin(), which knows fewer machines than find(). */
         _cleanup_(strlist_done) StrList words = cli->args;
         int r;
 
@@ -483,7 +483,7 @@ static int run(Cli *cli) {
         if (r != EXIT_OK)
                 return r;
         self.client = cli->client;
-        /* The removal of another machine may just have restarted the store. */
+        /* Retry, because the removal of another machine may just have restarted the store. */
         for (const Deadline deadline = answer_deadline(&self);
              (r = find(&self, words.items[0])) == -EAGAIN && deadline_pause(&deadline);)
                 key_list_done(&self.keys);
