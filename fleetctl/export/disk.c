@@ -18,7 +18,7 @@ static int cannot_write(const char *name, int error, Diag *diag) {
         return diag_set(diag, error, "cannot write %.300s: %s", name, strerror(-error));
 }
 
-/* Whether one could not be made shows when the file is opened. */
+/* Errors are ignored: opening the file will report a directory that is missing. */
 static void make_parents(char *path) {
         for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
                 *slash = '\0';
@@ -69,7 +69,7 @@ static int move(const char *from, const char *to, const char *name) {
         if (errno != EINVAL && errno != ENOSYS)
                 return -errno;
 
-        /* NFS, for one, does not know the flag. */
+        /* Some file systems, such as NFS, do not support RENAME_NOREPLACE. */
         if (lstat(new_path, &status) == 0)
                 return -EEXIST;
         return rename(old_path, new_path) < 0 ? -errno : 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Makes files without ever replacing one. Errors are a negative errno with a message. */
+/* Creates files without ever replacing one. Errors are a negative errno with a message. */
 
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
@@ -12,8 +12,7 @@ typedef enum DiskMode {
         DISK_PUBLIC = 0666,
 } DiskMode;
 
-/* Create the file at the relative path `name` in `folder`, and the directories above it. Returns
- * -EEXIST if there is one. */
+/* Create the file `folder`/`name` and its parent directories. Returns -EEXIST if the file exists. */
 int disk_create(const char *folder, const char *name, const Buf *content, DiskMode mode,
                 Diag *diag);
 

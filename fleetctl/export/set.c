@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* An instance with its template's content becomes part of Instances= or a link, so that it follows
- * changes of the template's file. The rules for what is started are not repeated here: the folder is
- * read, and fleet.states gets the units for which it says something else than the cluster. */
+/* An instance with its template's content is written as part of Instances= or as a link, so that it
+ * follows changes of the template's file. To find the desired states that need a line in fleet.states,
+ * the written folder is read back and compared with the cluster. */
 
 #include "fleetctl/export/set.h"
 
@@ -26,7 +26,7 @@ typedef struct Writer {
         Diag *diag;
 } Writer;
 
-/* The template whose content this unit has, or NULL. */
+/* If the unit is an instance with the same content as its template, returns the template; else NULL. */
 static const Unit *find_original(const Snapshot *cluster, const Unit *unit) {
         const Unit *template;
 
@@ -58,7 +58,7 @@ static bool *is_written(const Writer *writer, const Unit *unit) {
         return &writer->is_written[unit - writer->cluster->units.units];
 }
 
-/* Does the file of a template in this folder give the unit its content? */
+/* Is the unit an instance with its template's content, and are both in the set being written? */
 static bool is_copy(const Writer *writer, const Unit *unit) {
         return is_member(writer, unit) && unit_name_check(unit->name, NULL) == 0 &&
                is_member(writer, find_original(writer->cluster, unit));
@@ -76,7 +76,7 @@ static int write_own_file(Writer *writer, const Unit *unit) {
         return 0;
 }
 
-/* How many instances, from 1 on, does the folder have without a gap? */
+/* Returns the largest N such that the folder will have all of the template's instances 1 to N. */
 static size_t count_instances(const Writer *writer, const char *template) {
         const Page *units = &writer->cluster->units;
         bool has[INSTANCES_MAX + 2] = { false };
@@ -101,7 +101,7 @@ static int write_template(Writer *writer, const Unit *template) {
         int r = export_unit(writer->export, template, n_counted, writer->folder, &subfolder,
                             writer->diag);
 
-        /* Its instances then get files of their own. */
+        /* Try again without Instances=. The instances then get files of their own. */
         if (r == EXPORT_E_NO_FORM)
                 return write_own_file(writer, template);
         *is_written(writer, template) = r == 0;
@@ -140,7 +140,7 @@ static int write_units(Writer *writer) {
         return r;
 }
 
-/* Faults of the folder are reported later, with what plan finds. */
+/* Writes fleet.states. Faults in the folder are ignored here; the command reports them later. */
 static int write_states(const Writer *writer) {
         _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(strlist_done) StrList faults = { 0 };

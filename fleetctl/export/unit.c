@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reading a file changes it in many small ways, and the API accepts contents that no file gives. So
- * whatever is written is read again by the code that reads folders, and compared. */
+/* Reading a unit file normalises it, and the API accepts contents that no file can produce. So each
+ * file that is written is read back by the code that reads folders, and compared with the unit. */
 
 #include "fleetctl/export/set.h"
 
@@ -29,14 +29,14 @@ void export_done(Export *export) {
         strlist_done(&export->losses);
 }
 
-/* --- File= from the cluster's names and hashes back to paths ---
+/* --- turning the stored names and hashes in File= back into paths ---
  *
- * A single file loses its folder on the way into the cluster, and a directory keeps it. So names with a
- * slash are written as the largest directories that give them in this order. */
+ * File=conf/a is stored under the name "a", but File=conf/ stores it as "conf/a". So names with a slash
+ * are written as the largest directories that produce the same names in the same order. */
 
 enum { NAME_BYTES = ATTACHED_NAME_MAX_BYTES + 1 };
 
-/* Would the reader of a folder take this file, or a directory above it, for something of its own? */
+/* Would apply take this file, or a directory above it, for a unit, drop-ins, fleet.set or the like? */
 static bool has_meaning(const char *name) {
         char copy[NAME_BYTES], *rest = copy;
         const char *part;
@@ -53,17 +53,17 @@ static char *place_of(const char *name) {
         return xformat("%s%s", has_meaning(name) ? ".attached/" : "", name);
 }
 
-/* The order in which a directory is read: by the names at each level. */
+/* Is path `a` read before `b`? Directories are read in the byte order of the names at each level. */
 static bool is_read_before(const char *a, const char *b) {
         for (; *a && *a == *b; a++)
                 b++;
         return *a != *b && (*a == '/' || (*b != '/' && *a < *b));
 }
 
-/* How many names, from `first` on, does the directory of its first `n_bytes` give? 0 if it has other
- * files, too. */
+/* The first `n_bytes` of the name at index `first` are a directory. Returns how many names, starting at
+ * `first`, a File= for that directory would cover, or 0 if it would also attach other files. */
 static size_t count_directory(const StrList *names, size_t first, size_t n_bytes) {
-        StrList run = { .items = names->items + first, .n_items = 1 }; /* borrows */
+        StrList run = { .items = names->items + first, .n_items = 1 }; /* borrowed */
 
         while (first + run.n_items < names->n_items &&
                strncmp(run.items[run.n_items], run.items[0], n_bytes) == 0 &&
@@ -76,7 +76,7 @@ static size_t count_directory(const StrList *names, size_t first, size_t n_bytes
         return run.n_items;
 }
 
-/* Adds the File= for the name `first`. Returns the number of names that it stands for. */
+/* Adds a File= for the name at index `first`. Returns how many names that option covers. */
 static size_t add_path(UnitFile *file, const StrList *names, size_t first) {
         const char *name = names->items[first], *slash = name;
         _cleanup_(freep) char *path = NULL;
@@ -107,8 +107,8 @@ static int read_names(const UnitFile *stored, StrList *ret_names, Diag *diag) {
         return r;
 }
 
-/* Copy a content, with paths in File= that attach the same files in the same order, if each is at
- * place_of(). Returns 0, or -EINVAL with the reason. */
+/* Copies `stored`, with paths in File= in place of names and hashes. The paths attach the same files in
+ * the same order, if each is written to place_of(). Returns 0, or -EINVAL with the reason. */
 static int paths_restore(const UnitFile *stored, UnitFile **ret_file, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
         size_t n_seen = 0, n_covered = 0;
@@ -144,7 +144,7 @@ static int compare_with_file(const char *path, const Unit *unit, const UnitFile 
         return 0;
 }
 
-/* Writes `file`, and takes it away again unless it is read as `wanted`. */
+/* Writes `file`, and deletes it again if reading it back does not give `wanted`. */
 static int write_checked(const char *folder, const Unit *unit, const UnitFile *file,
                          size_t n_instances, const UnitFile *wanted, Diag *diag) {
         _cleanup_(buf_done) Buf text = xbuf_make();
@@ -224,7 +224,7 @@ static int check_unit(const Unit *unit, Diag *diag) {
         return 0;
 }
 
-/* A name that has no room for the suffix is replaced by its hash. */
+/* Returns "FOLDER/NAME.files", with the hash of the name instead if that would be too long. */
 static char *subfolder_of(const char *folder, const char *name) {
         char hash[UNIT_HASH_BYTES];
 

@@ -10,7 +10,7 @@
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 
-/* Reads the drop-ins of these owners from the folder of `path`. The first fault ends up in `diag`. */
+/* Reads each OWNER.d/ in the directory of `path`. The first fault ends up in `diag`. */
 static int read_drop_ins(const char *path, const StrList *owners, DropIns *ret_drop_ins,
                          Diag *diag) {
         _cleanup_(strlist_done) StrList faults = { 0 };

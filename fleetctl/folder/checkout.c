@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Git is not asked: a CI job often has a copy of the files without the repository. */
+/* Placeholders are recognised without git: a CI job often has the files but not the repository. */
 
 #include "fleetctl/folder/source.h"
 
@@ -21,7 +21,7 @@ enum {
         MODULES_MAX_BYTES = 1024 * 1024,
 };
 
-/* What a text is, taken as a link. */
+/* What a file's text points to, if it is taken as the target of a symbolic link. */
 typedef enum Link {
         LINK_NONE,
         LINK_TO_FILE,
@@ -40,8 +40,8 @@ static bool is_one_path(const char *text, size_t n_bytes) {
         return n_bytes > 0 && n_bytes < PATH_MAX && strcspn(text, "\r\n") == n_bytes;
 }
 
-/* A password has no newline either, so more is needed: the target exists, or the text begins with
- * "../". An absolute path is more likely a setting than a link in a repository. */
+/* Is the file a link checked out as text? A password lacks the newline, too, so the target must also
+ * exist or begin with "../". An absolute path is more likely a setting than a link. */
 static Link link_of(const char *path, const char *text, size_t n_bytes) {
         const char *name = basename(path);
         char target[2 * PATH_MAX];
@@ -91,14 +91,14 @@ int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *di
         if (is_named_like_drop_ins && is_one_path(text, n_bytes))
                 return refuse_link(diag);
 
-        /* This folder is read in any case, and so is one below it that is not hidden. */
+        /* Accept a link to this folder, or to a subfolder that is not hidden: both are read anyway. */
         if (streq(text, ".") || (*text != '.' && !strstr(text, "/.")))
                 return 0;
         link = link_of(path, text, n_bytes);
         return link == LINK_TO_FOLDER || link == LINK_TO_NOWHERE ? refuse_link(diag) : 0;
 }
 
-/* Has the text of a .gitmodules, which is modified, the line "path = FOLDER"? */
+/* Does the text of a .gitmodules have the line "path = FOLDER"? Modifies `text`. */
 static bool lists_module(char *text, const char *folder) {
         char *line;
 

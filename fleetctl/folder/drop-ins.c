@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A unit with its drop-ins is one file with the options of all: systemd reads them in the same way,
- * one after the other. So nothing here knows which of its options are lists.
+/* Drop-ins are merged by appending their options to the unit file, which is the order in which systemd
+ * would read them. So this code need not know which of systemd's options are lists.
  *
- * fleet reads [X-Fleet] itself, and daemons of all versions add up the values of a list. What a
- * drop-in overrides there is therefore taken out. */
+ * [X-Fleet] is different: fleet reads it, and daemons of all versions add up the values of a list. So
+ * the values that a drop-in overrides there are removed from the file. */
 
 #include "fleetctl/folder/drop-ins.h"
 
@@ -77,7 +77,7 @@ static void add_option(UnitFile *file, const UnitOption *option) {
                 must(unit_file_add_option(file, option));
 }
 
-/* A drop-in that applies, with the rank of its owner. */
+/* A drop-in that applies to a unit. `rank` is the index of its owner; 0 is the most specific. */
 typedef struct Candidate {
         DropIn *drop_in;
         size_t rank;

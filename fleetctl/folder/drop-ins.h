@@ -8,18 +8,18 @@
 
 /* One drop-in. */
 typedef struct DropIn {
-        char *owner;      /* owned; name of its folder without ".d" */
+        char *owner;      /* owned; its folder's name without ".d", such as "web.service" */
         char *path;       /* owned */
         const char *name; /* last part of `path` */
         UnitFile *file;   /* owned; without options if it only masks others of its name */
         bool is_claimed;  /* is there a unit to which it applies? */
 } DropIn;
 
-/* A set of them. A zeroed one is empty. */
+/* A list of drop-ins. A zeroed one is empty. */
 typedef struct DropIns {
         DropIn *items; /* owned array */
         size_t n_items;
-        size_t n_bytes; /* of their text (unit_file_bytes()) */
+        size_t n_bytes; /* total size of their files, by unit_file_bytes() */
 } DropIns;
 
 /* Append the names of the folders, without ".d", whose drop-ins apply to the unit `name`, the most
@@ -30,7 +30,7 @@ int drop_in_owners(const char *name, StrList *ret_owners);
 /* Free everything and zero the struct. */
 void drop_ins_done(DropIns *drop_ins);
 
-/* Add a drop-in, which takes `*file` over and sets it to NULL. */
+/* Add a drop-in. Takes ownership of `*file`, and sets it to NULL. */
 void drop_ins_add(DropIns *drop_ins, const char *owner, const char *path, UnitFile **file);
 
 /* Sort by owner, name and path, after the last one was added. The functions below rely on it. */
@@ -39,11 +39,12 @@ void drop_ins_sort(DropIns *drop_ins);
 /* Mark the drop-ins of these owners as applying to a unit. */
 void drop_ins_claim(DropIns *drop_ins, const StrList *owners);
 
-/* Append to `file` what the drop-ins of these owners say, in order of their names. Of several with
- * one name, only that of the first owner counts. An empty value in [X-Fleet] removes the earlier
- * ones; elsewhere systemd does that. */
+/* Append the options of these owners' drop-ins to `file`, in the order of the drop-ins' names. Of
+ * several with one name, only the first owner's is used. An empty value in [X-Fleet] removes the
+ * option's earlier values; in other sections that is left to systemd. */
 void drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *file);
 
-/* The owners from `n_own` on are not the unit's. Append the drop-ins that would apply if they were. */
+/* Only the first `n_own` owners apply to the unit. Append the paths of the drop-ins that would take
+ * effect if the remaining owners applied, too. */
 void drop_ins_missed(const DropIns *drop_ins, const StrList *owners, size_t n_own,
                      StrList *ret_paths);

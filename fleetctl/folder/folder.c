@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* From the files of a folder to its units, in steps. Each reports the faults that it finds and
- * continues with the rest, so that all are reported at once:
+/* Turns the files of a folder into units, in these steps. Each step notes the faults that it finds and
+ * continues, so that all faults are reported at once:
  *
  *     files -> one file for each name -> units with their drop-ins -> instances of templates
  *           -> what timers, paths and sockets activate -> what Quadlet files name -> fleet.states
  *
- * To systemd, the folder with all folders in it would be its search path. A file's location within it
- * makes no difference. */
+ * Subfolders are like the directories of systemd's search path: a file may be in any of them. */
 
 #include "fleetctl/folder/folder.h"
 
@@ -29,7 +28,7 @@ typedef struct Builder {
         Tree tree;        /* owned */
         Folder *folder;   /* borrowed, like the faults */
         StrList *faults;
-        size_t n_bytes; /* content of the units so far */
+        size_t n_bytes; /* total size of the units added so far */
 } Builder;
 
 void folder_done(Folder *folder) {
@@ -94,8 +93,8 @@ static const char *finish_file(UnitFile *file, const char *name) {
         return NULL;
 }
 
-/* On one machine, systemd gives a Quadlet file's service the drop-ins of services. Merging them would
- * change the hashes of units that run. Appends to `owners`. */
+/* Warns of service drop-ins that systemd alone would apply to a Quadlet file's service. fleet does not
+ * merge them, since that would change the hashes of running units. Appends to `owners`. */
 static void warn_missed(Builder *builder, const char *name, StrList *owners) {
         _cleanup_(strlist_done) StrList paths = { 0 };
         const size_t n_own = owners->n_items;
@@ -119,7 +118,7 @@ static int add_unit(Builder *builder, const char *name, TreeFile *source, JobSta
         const char *fault;
         int r;
 
-        (void)drop_in_owners(name, &owners); /* the name is valid */
+        (void)drop_in_owners(name, &owners); /* cannot fail: the name is valid */
         drop_ins_claim(&builder->tree.drop_ins, &owners);
         if (!source->file)
                 return 0;
@@ -177,12 +176,12 @@ static int add_units(Builder *builder) {
 
 /* --- what timers, paths and sockets activate --- */
 
-/* Could the unit be made from a template? */
+/* Is `name` a valid instance of one of the folder's templates? */
 static bool is_possible(const Tree *tree, const char *name) {
         return tree_find_template(tree, name) && unit_name_check(name, NULL) == 0;
 }
 
-/* The Quadlet file of the folder that makes this service, or else the name itself. */
+/* Returns the name of the folder's Quadlet file that generates the service `name`, or else `name`. */
 static const char *name_in_folder(const Builder *builder, const char *name, QuadletName *room) {
         const char *other_name;
 
@@ -209,8 +208,8 @@ void folder_load_activated(Folder *folder, const char *name, const UnitFile *fil
                 unit->desired = JOB_STATE_LOADED;
 }
 
-/* Marks the units that others activate. Those that systemd would make from a template at that
- * moment are added: a machine of the cluster has no templates. */
+/* Sets the units that a timer, path or socket activates to loaded. Also adds the instances that systemd
+ * would create from a template on activation, because the cluster's machines lack the template. */
 static int add_activated(Builder *builder) {
         _cleanup_(strlist_done) StrList missing = { 0 };
         Folder *folder = builder->folder;
@@ -290,7 +289,7 @@ void states_apply(const char *text, const char *path, Folder *folder, StrList *r
         }
 }
 
-/* A limit ends it early, and is among the faults. */
+/* Stops early if a limit is reached; that is then one of the faults. */
 static void build(Builder *builder) {
         _cleanup_(freep) char *states_path = source_join(builder->path, "fleet.states");
         Folder *folder = builder->folder;
@@ -310,7 +309,7 @@ static void build(Builder *builder) {
                         unit->desired = JOB_STATE_INACTIVE;
                 check_name_conflicts(builder, unit);
         }
-        /* A unit with a fault is not in the folder, and its line would seem to be wrong, too. */
+        /* Skip fleet.states after a fault: a faulty unit's line would seem to be wrong, too. */
         if (builder->tree.states && builder->faults->n_items == 0)
                 states_apply(builder->tree.states, states_path, folder, builder->faults);
         tree_check_drop_ins(&builder->tree, builder->faults);

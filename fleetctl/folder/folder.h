@@ -18,14 +18,16 @@ enum {
 
 /* One unit that the folder describes. */
 typedef struct FolderUnit {
-        char *name;     /* owned; of a plain unit, a template or an instance; valid and unique */
-        char *path;     /* owned; its file, or for an instance without one the template's, with the
-                             folder's path as given in front */
+        char *name; /* owned; of a plain unit, a template or an instance; valid and unique */
+        /* Owned; its file (the template's, for an instance without one), beginning with the folder's
+         * path as given. */
+        char *path;
         UnitFile *file; /* owned; with drop-ins, without Instances= */
-        JobState desired; /* launched; loaded if another unit of the folder activates it; inactive
-                             for a template, and for what is installed with containers */
-        bool is_state_given; /* by fleet.states */
-        bool keeps_set;      /* it is only updated with the folder, and does not join its set */
+        /* Launched; loaded if another unit of the folder activates it; inactive for a template, and a
+         * network, volume or image without [X-Fleet]. */
+        JobState desired;
+        bool is_state_given; /* `desired` comes from fleet.states */
+        bool keeps_set;      /* it is updated with the folder, but does not join the folder's set */
 } FolderUnit;
 
 /* The folder's content. A zeroed one is empty. */
@@ -37,7 +39,7 @@ typedef struct Folder {
         StrList counted;        /* the templates that have Instances= */
         StrList warnings;       /* problems that do not block the folder, each as "PATH: ..." */
         Variables variables;
-        StrList given; /* "NAME=VALUE" for those that have their values from flags */
+        StrList given; /* "NAME=VALUE" for each variable set by --var or --var-file */
 } Folder;
 
 /* Read the folder at `path`. Returns 0, or FOLDER_E_FAULTS with everything that is wrong
@@ -46,7 +48,7 @@ typedef struct Folder {
  * folder_done(), even after an error. */
 int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults);
 
-/* The same, with the values of --var-file and --var. In both cases, variables_finish() must follow. */
+/* As folder_read(), with --var-file and --var. After either function, call variables_finish(). */
 int folder_read_with(const char *path, const StrList *files, const StrList *assignments,
                      Folder *ret_folder, StrList *ret_faults);
 
@@ -61,15 +63,15 @@ FolderUnit *folder_find(const Folder *folder, const char *name);
 void folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
                 JobState desired);
 
-/* If the unit `name` with this file activates one of the sorted folder, have that loaded instead of
- * launched. */
+/* If the unit `name`, with the content `file`, activates a unit of the folder, set that unit's desired
+ * state to loaded. The folder must be sorted. */
 void folder_load_activated(Folder *folder, const char *name, const UnitFile *file);
 
 /* Sort the units by name. */
 void folder_sort(Folder *folder);
 
-/* --- The file fleet.states: the units of a folder whose desired state is not the one that the folder's
- * rules give them. Each line is "UNIT STATE"; those that begin with '#' are comments. */
+/* --- The file fleet.states overrides the desired states that the folder's rules give its units. Each
+ * line is "UNIT STATE", or a comment that begins with '#'. */
 
 enum { STATES_MAX_BYTES = 2 * 1024 * 1024 }; /* room for a line for every unit of a folder */
 
@@ -80,27 +82,27 @@ void states_apply(const char *text, const char *path, Folder *folder, StrList *r
 /* --- variables.c: {{NAME}} in the values of units. Functions with a Diag return 0, or a negative
  * errno with a message. */
 
-/* Read the declarations in the fleet.set at `path`, which may be NULL, and then the given values. */
+/* Read the declarations in the fleet.set at `path` (may be NULL), then --var-file, then --var. */
 int variables_read(const char *path, const StrList *files, const StrList *assignments,
                    Folder *folder, Diag *diag);
 
-/* Give the deployable variables these values, apart from those in `except`. */
+/* Assign these "NAME=VALUE" entries, but only to deployable variables that are not in `except`. */
 void variables_take(Variables *variables, const StrList *values, const StrList *except);
 
-/* The next NAME that stands in double braces, declared or not; or NULL. */
+/* Find the next {{NAME}} in the text, declared or not. Returns a pointer to NAME, or NULL. */
 const char *variables_next_use(const char *text);
 
-/* The text with these values, apart from those in `except`. The caller frees it. */
+/* Replace each {{NAME}} that is in `values` but not in `except`. The caller frees the result. */
 char *variables_expand(const char *text, const StrList *values, const StrList *except);
 
-/* In a file that has just been parsed, substitute all but the deployable variables, and check where
- * those stand. */
+/* Substitute all but the deployable variables in a file that has just been parsed. Fails if a
+ * deployable variable is used where it is not allowed. */
 int variables_substitute(const Variables *variables, UnitFile *file, Diag *diag);
 
 /* Check and substitute the deployable variables, and note their uses. */
 void variables_finish(Folder *folder, StrList *ret_faults);
 
-/* --- faults.c: what is wrong with a folder: everything at once, so that it can be fixed in one go. */
+/* --- faults.c: collects everything that is wrong with a folder, so that it can be fixed in one go. */
 
 /* Append "PATH: what is wrong". Control characters are escaped: file names are untrusted. */
 void faults_add(StrList *faults, const char *path, const char *format, ...)

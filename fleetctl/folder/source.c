@@ -36,21 +36,21 @@ static int fail(int error, Diag *diag) {
 /* --- File=: from the path of a file to its name and the hash of its content, as the cluster has it
  * (lib/unit/options/attached.h) --- */
 
-/* The unit file with its options rewritten, under construction. */
+/* A copy of a unit file under construction, in which File= has names and hashes instead of paths. */
 typedef struct Naming {
         UnitFile *file;
         size_t n_files, n_bytes;
         Diag *diag;
 } Naming;
 
-/* The path of a file that is named relative to the folder of `path`. */
+/* Resolves `value`, unless it is absolute, relative to the directory of `path`. */
 static int join_beside(const char *path, const char *value, char ret_source[PATH_MAX]) {
         int n_folder = *value == '/' ? 0 : (int)(basename(path) - path);
 
         return path_format(ret_source, "%.*s%s", n_folder, path, value);
 }
 
-/* For podman, "beside a linked file" means beside the link. Beside its target comes second. */
+/* If the unit file is a link, looks beside the link first, as podman does, then beside its target. */
 static int find_source(const char *path, const char *value, char ret_source[PATH_MAX]) {
         char target[PATH_MAX], other[PATH_MAX];
         struct stat status;
@@ -100,7 +100,7 @@ static int is_content(const struct dirent *entry) {
         return !STREQ_ANY(entry->d_name, ".", "..", ".git");
 }
 
-/* Not by the locale: the order is part of the unit's hash. */
+/* Compares bytes and ignores the locale, because the order of the files affects the unit's hash. */
 static int compare_entries(const struct dirent **a, const struct dirent **b) {
         return strcmp((*a)->d_name, (*b)->d_name);
 }
@@ -183,10 +183,9 @@ static int add_option(Naming *naming, const UnitFile *file, const UnitOption *op
         return r;
 }
 
-/* Read the files and directories that `file`, from `path`, names relative to its folder, and rewrite
- * the options. Those that have a hash already, from `fleetctl cat` for instance, stay. The options'
- * `source` says where the contents are. Returns 0, or a negative errno with what is wrong with which
- * file. */
+/* Replaces each path in File= by the names and hashes of its files, with their paths in the options'
+ * `source`. Paths are relative to the unit file at `path`. An option that has a hash already, as from
+ * `fleetctl cat`, is kept. Returns 0, or a negative errno with a message that names the file. */
 static int attached_name(UnitFile *file, const char *path, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *named = NULL;
         Naming naming = { .diag = diag };
@@ -199,7 +198,7 @@ static int attached_name(UnitFile *file, const char *path, Diag *diag) {
                 AttachedFile attached;
                 int r;
 
-                /* An empty value resets the list, in a drop-in. */
+                /* Keep an empty value, with which a drop-in resets the list. */
                 if (!attached_is_option(option) || !*option->value ||
                     attached_read(option, &attached, NULL) == 0)
                         must(unit_file_add_option(named, option));
@@ -217,8 +216,8 @@ static int attached_name(UnitFile *file, const char *path, Diag *diag) {
 
 /* --- unit files and drop-ins --- */
 
-/* The caller closes the descriptor, even after an error. A link to /dev/null, by which people blank a
- * file out, gives an empty one. */
+/* The caller closes the descriptor, even after an error. A link to /dev/null, the usual way to mask a
+ * file, is accepted as an empty file. */
 static int open_file(const char *path, int *ret_fd, Diag *diag) {
         const dev_t null_device = makedev(1, 3);
         struct stat status;
@@ -245,7 +244,7 @@ static bool has_section(const char *text) {
         return false;
 }
 
-/* systemd would ignore such a file, and run the unit without what it was meant to say. */
+/* Refuses a file with text but no section: systemd would ignore it, and run the unit without it. */
 static int refuse_stray_text(const char *path, const Buf *text, unsigned line, Diag *diag) {
         int r = checkout_check_file(path, text->data, text->n_bytes, diag);
 
@@ -298,7 +297,7 @@ int source_read_unit(const char *path, const Variables *variables, UnitFile **re
         if (r != 0)
                 return r;
 
-        /* For podman, a bare "[Volume]" is a whole file; the cluster stores only options. */
+        /* podman accepts a bare "[Volume]", but the cluster stores only options, so add one. */
         if (kind != QUADLET_NONE && !unit_file_has_section(file, quadlet_section(kind))) {
                 const size_t last = file->n_options - 1;
 
@@ -349,7 +348,7 @@ static int read_drop_in(const char *path, const char *owner, const Variables *va
         Diag diag = { 0 };
         int r;
 
-        /* The owner is a unit, or only a type. */
+        /* The owner is a unit's name, or just a type such as "container". */
         r = read_file(path, quadlet_kind(owner) ?: quadlet_kind_of_suffix(owner), variables, &file,
                       &diag);
         if (r != 0) {

@@ -26,16 +26,15 @@ int source_read_unit(const char *path, const Variables *variables, UnitFile **re
  * SOURCE_E_NO_FILE, or another negative errno with the cause. */
 int source_list(const char *path, StrList *ret_names, Diag *diag);
 
-/* Add the drop-ins in the folder at `path`. What is wrong with them is appended to `ret_faults`.
- * Returns 0, also if there is no such folder, or -E2BIG if a limit ended the reading, which
- * is one of the faults. */
+/* Add the drop-ins in the folder at `path`, and append their faults to `ret_faults`. Returns 0, even if
+ * there is no such folder, or -E2BIG after adding the fault that a limit was reached. */
 int source_read_drop_ins(const char *path, const char *owner, const Variables *variables,
                          DropIns *ret_drop_ins, StrList *ret_faults);
 
-/* Append the fault that there is more than a limit allows. Returns -E2BIG. */
+/* Append the fault "more than LIMIT WHAT". Returns -E2BIG. */
 int source_reach_limit(const char *path, int limit, const char *what, StrList *ret_faults);
 
-/* `ret_path` = "FOLDER/NAME", or just the name in the current folder ("."). The caller frees it. */
+/* Return "FOLDER/NAME", or just the name if the folder is ".". The caller frees it. */
 char *source_join(const char *folder, const char *name);
 
 /* --- checkout.c: recognises the placeholders that an incomplete git checkout has for files and
@@ -45,17 +44,16 @@ char *source_join(const char *folder, const char *name);
  * `text` is the content of the file at `path`, with a NUL after its `n_bytes`. The checks return 0, or
  * -EBADMSG with a message that names the kind of placeholder, and says how to get the real file. */
 
-/* Check a file whose content is needed. */
+/* Check that a file whose content is needed is not a placeholder. */
 int checkout_check_file(const char *path, const char *text, size_t n_bytes, Diag *diag);
 
-/* Does the text stand for a file that could be a unit file of the same type? */
+/* Is the text a placeholder for what could be a unit file of the type that `path` has? */
 bool checkout_stands_for_unit(const char *path, const char *text, size_t n_bytes);
 
-/* Check a regular file that is ignored by its name: it must not stand for a folder that would be
- * read. */
+/* Check that a file whose name makes fleet ignore it is not a placeholder for a folder to read. */
 int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *diag);
 
-/* Check a folder that is empty. */
+/* Check that an empty folder is not a submodule that has yet to be checked out. */
 int checkout_check_empty(const char *path, Diag *diag);
 
 /* Return the commit of the git checkout that contains this folder, followed by "-dirty" if the
@@ -63,20 +61,19 @@ int checkout_check_empty(const char *path, Diag *diag);
  * checkout, or git fails. */
 char *checkout_commit(const char *folder);
 
-/* --- beside.c: a single unit file with the drop-ins beside it, "web.service.d/" next to
- * "web.service". */
+/* --- beside.c: reads one unit file with the drop-ins beside it, such as "web.service.d/". */
 
 /* Read the unit `name` from the file at `path`, which is its own or its template's. Instances= is
  * taken out. Returns as source_read_unit(). */
 int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Diag *diag);
 
-/* Add the unit's own drop-ins, from the directory of `path`, to content that comes from elsewhere.
- * `ret_file` is a new file with them, or NULL if there are none, or none that `file` does not have
- * already. Returns 0, or -EBADMSG with what is wrong with them. */
+/* Apply the drop-ins in NAME.d/ beside `path` to a copy of `file`, which may come from elsewhere.
+ * `ret_file` is that copy, or NULL if the drop-ins add nothing that `file` lacks. Returns 0, or
+ * -EBADMSG with what is wrong with them. */
 int beside_add_own(const char *path, const char *name, const UnitFile *file, UnitFile **ret_file,
                    Diag *diag);
 
-/* There is no unit file at `path`. If that is because "shop.kube" was completed to
- * "shop.kube.service", and is a Quadlet file that fleet does not take, return -EOPNOTSUPP with a
- * message that names it. Else 0. */
+/* Call this if there is no unit file at `path`. Returns -EOPNOTSUPP with a message if the user meant an
+ * unsupported Quadlet file, as when "shop.kube" was completed to "shop.kube.service". Otherwise returns
+ * 0. */
 int beside_check_supported(const char *path, Diag *diag);

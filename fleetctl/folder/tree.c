@@ -22,7 +22,7 @@
 
 enum { SET_FILE_MAX_BYTES = 64 * 1024 };
 
-/* A folder that is being read, and those around it. */
+/* A folder that is being read, linked to the folders that contain it. */
 typedef struct Level {
         const struct Level *outer; /* NULL for the outermost */
         const char *path;
@@ -31,13 +31,12 @@ typedef struct Level {
         int depth;
 } Level;
 
-/* The walk. */
 typedef struct Walk {
         Tree *tree;      /* borrowed, like the next two */
-        StrList *faults; /* result, too */
+        StrList *faults; /* gets what is wrong */
         Folder *folder;
         size_t n_entries;
-        size_t n_bytes; /* of unit files */
+        size_t n_bytes; /* total size of the unit files read so far */
 } Walk;
 
 static void tree_file_done(TreeFile *file) {
@@ -177,7 +176,7 @@ bool tree_is_namesake(const char *path, const struct stat *status) {
         return strstr(text, "[Match]") || (!strstr(text, header) && !strstr(text, "[Unit]"));
 }
 
-/* The header distinguishes it from an unrelated file, such as meson.build. */
+/* Warns of an unsupported Quadlet file. The section header tells it apart from, say, meson.build. */
 static void warn_unsupported(Walk *walk, const char *path) {
         const char *header = quadlet_unsupported_header(path);
         _cleanup_(freep) char *text = NULL;
@@ -345,8 +344,8 @@ static bool is_same_entry(const char *a, const char *b) {
                x.st_ino == y.st_ino;
 }
 
-/* The last unit of the tree on the chain of links that begins at `file`, or NULL. A file that only has
- * the name of one, in a hidden folder or outside, is not that unit. */
+/* Follows the chain of links from `file`, and returns the last unit of the tree on it, or NULL. A file
+ * in a hidden folder or outside the tree does not count, even if it has a unit's name. */
 static const TreeFile *find_target(const Tree *tree, const TreeFile *file) {
         const TreeFile *target = NULL;
         char path[PATH_MAX];
@@ -396,10 +395,10 @@ void tree_check_drop_ins(const Tree *tree, StrList *faults) {
                                    "%s is for the same units, and has the same name",
                                    drop_in[-1].path);
 
-                /* Without its file, nobody knows which instances a template has. */
+                /* If the template's file has a fault, its instances are unknown, so do not complain. */
                 if (drop_in->is_claimed || (template && !template->file))
                         continue;
-                /* The fault is that of the folder, so it is reported once. */
+                /* Name the .d folder, not the file, so that faults_sort() merges the repetitions. */
                 path = xstrndup(drop_in->path, (size_t)(drop_in->name - drop_in->path) - 1);
                 faults_add(faults, path, "these drop-ins have no effect: there is no %.*s%s.%s",
                            n_stem, drop_in->owner, is_pattern ? "*" : "",

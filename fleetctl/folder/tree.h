@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The relevant files of a folder, as found on disk. What it means is decided in folder.c. */
+/* The relevant files of a folder, as found on disk. folder.c turns them into units. */
 
 #include <sys/stat.h>
 
@@ -16,8 +16,8 @@ enum {
         TREE_MAX_ENTRIES = 100000, /* files and folders, including ignored ones */
 };
 
-/* What an entry of a folder is, by its name. Editors' backups need no rule: what they append to a name
- * makes it one that is ignored. */
+/* The kind of a folder's entry, judging by its name. Editors' backups such as "web.service~" need no
+ * rule: they no longer end in a unit's suffix, so they are ignored. */
 typedef enum EntryKind {
         ENTRY_OTHER,    /* a file that is ignored */
         ENTRY_FOLDER,   /* a folder to read */
@@ -55,14 +55,13 @@ void tree_done(Tree *tree);
  * tree_done(), even after an error. */
 int tree_read(const char *path, Folder *folder, Tree *ret_tree, StrList *ret_faults);
 
-/* Is this file ignored in spite of its suffix? Others use podman's, too: eth0.network of
- * systemd-networkd, manual.pod, disk.image. */
+/* Does the file have a Quadlet suffix but belong to another program, and so must be ignored? Examples
+ * are eth0.network of systemd-networkd, manual.pod and disk.image. */
 bool tree_is_namesake(const char *path, const struct stat *status);
 
 /* --- What is wrong with the files taken together. */
 
-/* Sort the files and keep one of each name. Faults are files of the same name, and links that give
- * a unit a second name. */
+/* Sort the files and keep one per name. Duplicate names and links that alias a unit are faults. */
 void tree_check_files(Tree *tree, StrList *ret_faults);
 
 /* The file of this name, or NULL. Call tree_check_files() first. */
@@ -71,6 +70,6 @@ TreeFile *tree_find(const Tree *tree, const char *name);
 /* The file of the template of which this is an instance, or NULL. */
 TreeFile *tree_find_template(const Tree *tree, const char *name);
 
-/* Check the sorted drop-ins. Faults are those of the same name for the same units, and those that
- * no unit has claimed. */
+/* Check the sorted drop-ins. It is a fault if two have the same owner and name, or if one applies to no
+ * unit (see drop_ins_claim()). */
 void tree_check_drop_ins(const Tree *tree, StrList *ret_faults);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Variables are substituted in two passes. The first is made in each file as it is read, and leaves the
- * deployable ones. Those follow in the finished units, when the values that run are known. */
+/* Variables are substituted in two passes. The first runs on each file as it is read, and skips the
+ * deployable variables. The second substitutes those, once their values in the cluster are known. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/folder.h"
@@ -67,7 +67,7 @@ static int assign(Variables *variables, const char *assignment, Diag *diag) {
         return 0;
 }
 
-/* The line without '=' is the name of the set. */
+/* Parses a line of fleet.set. The line without '=' is the name of the set, and is skipped. */
 static int on_declaration(char *line, unsigned number, void *userdata, Diag *diag) {
         Variables *variables = userdata;
         bool is_quoted = false;
@@ -94,7 +94,7 @@ static int on_declaration(char *line, unsigned number, void *userdata, Diag *dia
         return line[n_name + 1] || is_quoted ? assign(variables, line, diag) : 0;
 }
 
-/* Such files often serve other programs, too. */
+/* Parses a line of a --var-file. An undeclared name only warns: other programs may share the file. */
 static int on_value(char *line, unsigned number, void *userdata, Diag *diag) {
         Folder *folder = userdata;
         bool is_quoted;
@@ -170,7 +170,8 @@ char *variables_expand(const char *text, const StrList *values, const StrList *e
         return xbuf_take_string(&out);
 }
 
-/* Is the place in the tag or digest of an image, or in the value of a variable of the environment? */
+/* May a deployable variable be used at `place`? It may only be in the tag or digest of Image=, or in
+ * the value of a variable in Environment=. */
 static bool is_safe(const UnitOption *option, const char *place) {
         const char *c = option->value;
         bool is_in_value = false;
