@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What top and ui say about each set. Events do not carry it, so it is read from time to time. */
+/* What top and ui show about each set. Events do not carry this, so it is polled. */
 
 #include "fleetctl/client/client.h"
 #include "fleetctl/live/picture.h"
 
-/* A set, or all units that belong to none. Strings are owned, and not yet safe to show. */
+/* A set, or all units that are in no set. Strings are owned, and must be escaped for display. */
 typedef struct Application {
         char *set;          /* "" for the units without one */
         char *release;      /* "release 7: TAG=1.4", or with images instead of variables; or NULL */
@@ -16,7 +16,7 @@ typedef struct Application {
 
         /* Private. */
         StrList images;
-        uint64_t unfinished; /* the release that `update` brings, or 0 */
+        uint64_t unfinished; /* number of the release that `update` rolls out, or 0 */
 } Application;
 
 /* Zeroed is empty. */
@@ -25,16 +25,16 @@ typedef struct Applications {
         size_t n_items;
         ServiceList services;
         StrList resources; /* the volumes, networks and images that running units name; sorted */
-        bool is_updating; /* an update is under way; it can end or lose its client without an event */
-        uint64_t digest; /* private: while it stays the same, only the services are read */
+        bool is_updating; /* an update is running; no event says when it ends or loses its client */
+        uint64_t digest;  /* private: a hash of `services`; the rest is read when it changes */
 } Applications;
 
 /* Free everything; it is empty afterwards. */
 void applications_done(Applications *applications);
 
-/* Read them again. They change only at the end, and not at all after an error. */
+/* Read the applications again. They are replaced only at the end, and not at all after an error. */
 void applications_refresh(Applications *applications, Client *client);
 
-/* The application of a set (NULL means ""), or of a unit; NULL if that was unknown at the read. */
+/* The application of a set (NULL means ""), or of a unit; NULL if the last refresh did not find it. */
 Application *applications_find_set(const Applications *applications, const char *set);
 Application *applications_find(const Applications *applications, const char *unit);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A restored etcd uses revisions again, so a number does not say where to resume. The next reply
- * therefore begins before the last revision that had events. It must repeat those already delivered,
- * and have no others up to the last mark. That also completes a revision in which a reply broke off. */
+/* A restored etcd reuses revisions, so a revision alone does not say where to resume. After a break,
+ * the feed therefore asks again from just before the last revision that had events. The reply must
+ * repeat the events already delivered, and have no others up to the last mark; otherwise the store was
+ * restored. This also fetches the rest of a revision in which a reply broke off. */
 
 #include "fleetctl/live/feed.h"
 
@@ -13,12 +14,12 @@
 #include "lib/base/text.h"
 
 enum {
-        PAUSE_TICKS = 10, /* between two requests */
-        /* A follower that starts now reads this far back, for an event that identifies the store. */
+        PAUSE_TICKS = 10, /* ticks to wait between two requests */
+        /* Start this many revisions back, to get an event by which a later restore can be detected. */
         LOOK_BACK_REVISIONS = 100,
 };
 
-/* A digest of members that daemons of all versions send alike. */
+/* Hashes only those members of the event that daemons of all versions send alike. */
 static void tally_add(FeedTally *tally, const Event *event) {
         const char *const texts[] = { event->unit, event->machine, event->desired, event->hash,
                                       event->active };
@@ -75,7 +76,7 @@ static int feed_take_change(Feed *feed, Event *event) {
         tally_add(&feed->delivered, event);
         feed->seen = feed->delivered;
 
-        /* Events from that look-back count as part of the initial state. */
+        /* Events from the look-back are old: treat them as part of the initial listing. */
         if (feed_begins_now(feed) && feed->state == FEED_STARTING && event->at_ms == 0) {
                 if (!feed->query.lists)
                         return 0;
@@ -120,8 +121,8 @@ static int feed_read(Feed *feed, Client *client, Diag *diag) {
         if (r != -ESTALE || feed->is_restored || feed->on_gap || feed->anchor == feed->complete)
                 return r;
 
-        /* The last event is compacted, as after any quiet hour. Trust the revision, as a daemon
-         * does. */
+        /* The last event was compacted, as happens after any quiet hour, so it cannot be repeated.
+         * Resume after `complete` without that check, as a daemon does. */
         query.after = (int64_t)feed->complete;
         feed->seen = feed->delivered;
         *diag = (Diag){ 0 };
@@ -171,7 +172,7 @@ int feed_run(Feed *feed, Client *client) {
                 r = feed_pause(feed);
                 if (r != 0)
                         return r;
-                /* A reader that can start over does so, unless an event proves that the store is the
+                /* With on_gap(), start over unless a repeated event can prove that the store is the
                  * same. */
                 if (feed->on_gap && (error == -ESTALE || feed->delivered.n_events == 0)) {
                         feed->complete = 0;

@@ -12,18 +12,19 @@ enum {
         BACK_REVISIONS = 100,
         PACE_US = 250 * US_PER_MS,
         PACE_PER_STATE_US = 20,
-        READS_PER_INTERVAL = 5, /* of the applications, between two measurements; at most */
+        READS_PER_INTERVAL = 5, /* limits refreshes of the applications per meter interval */
         SILENT_MS = (EVENTS_HEARTBEAT_S + 2) * 1000,
 };
 
 /* --- the meter --- */
 
 enum {
-        /* So one watcher causes at most 10 writes and about 10 kB a second. */
+        /* With these intervals, one top or ui causes at most 10 writes and about 10 kB a second. */
         INTERVAL_MS = 5000,
         INTERVAL_PER_MACHINE_MS = 100,
         INTERVAL_PER_UNIT_MS = 10,
-        SECOND_SOONER = 4, /* CPU use is known only from the second measurement on */
+        /* The second measurement comes this many times sooner than usual, because CPU use needs two. */
+        SECOND_SOONER = 4,
         KEPT_INTERVALS = 3,
         PERMILLE = 1000,
 };
@@ -39,7 +40,7 @@ uint64_t meter_interval_ms(size_t n_machines, size_t n_units) {
                (uint64_t)INTERVAL_PER_UNIT_MS * n_units;
 }
 
-/* If the clock is set back, the differences here and below wrap around, and the time counts as up. */
+/* If the clock is set back, the subtractions here and below wrap, so the intervals count as over. */
 bool meter_is_due(const Meter *meter, uint64_t interval_ms, uint64_t now_ms) {
         if (meter->latest.n_items > 0 && meter->before.n_items == 0 && !*meter->trouble.message)
                 interval_ms /= SECOND_SOONER;
@@ -74,7 +75,7 @@ Use meter_read(const Meter *meter, const char *unit, const char *machine) {
         const uint64_t from_ms = entry_of(&meter->before, NULL, machine)->uptime_ms;
         Use use = { now->used_mib, now->total_mib };
 
-        /* A restart or a reboot resets the count. */
+        /* A restart of the unit or a reboot resets the counters; then CPU use is unknown. */
         use.has_cpu = was->cpu_ms > 0 && now->cpu_ms >= was->cpu_ms && from_ms > 0 &&
                       to_ms > from_ms;
         if (use.has_cpu)
@@ -101,7 +102,7 @@ static int on_event(Feed *feed, Event *event) {
         return 0;
 }
 
-/* The applications stay, because this may be called while they are being read. */
+/* Forgets all but the applications, because this may be called while they are being refreshed. */
 static void on_gap(Feed *feed) {
         Live *live = container_of(feed, Live, feed);
 
@@ -134,7 +135,8 @@ bool live_is_stale(const Live *live) {
         return live->feed.state == FEED_LOST || live->is_silent;
 }
 
-/* It gives up on a silent daemon, so that the feed can ask again. */
+/* Calls the feed's on_tick() during a request. Aborts the request if the daemon is silent, so that the
+ * feed can reconnect. */
 static int on_asking(void *userdata) {
         Live *live = userdata;
 
@@ -160,10 +162,11 @@ static void read_applications(Live *live, Client *client) {
 
         applications_refresh(&live->applications, client);
         live->read_ms = date_now_ms();
-        live->n_read_changes = n_changes + 1; /* this read counts as one */
+        live->n_read_changes = n_changes + 1; /* ask() counts this read as a change, too */
 }
 
-/* What the feed's on_tick() asks meanwhile goes through the client itself, and so causes no ticks. */
+/* Calls `read` with a copy of the client that keeps calling the feed's on_tick() while it waits.
+ * Requests from on_tick() itself use the original client, so they do not recurse. */
 static int ask(Live *live, const Client *client, void (*read)(Live *live, Client *client)) {
         Client ticking = *client;
 
@@ -177,7 +180,7 @@ static int ask(Live *live, const Client *client, void (*read)(Live *live, Client
         return live->tick_result;
 }
 
-/* The wall clock also counts the time for which a laptop was asleep. */
+/* Uses the wall clock, which also advances while a laptop is suspended. */
 int live_tick(Live *live, Client *client) {
         const HashMap *parts = live->picture.parts;
         const uint64_t now_ms = date_now_ms();

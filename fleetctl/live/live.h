@@ -17,19 +17,19 @@
 /* What a machine or a unit uses. */
 typedef struct Use {
         uint64_t memory_mib; /* 0 = unknown */
-        uint64_t total_mib;  /* that a machine has; 0 = unknown */
+        uint64_t total_mib;  /* the machine's total memory; 0 = unknown */
         /* A unit's share of one CPU, as in top(1); a machine's share of all its CPUs. */
         uint64_t cpu_permille;
         bool has_cpu;
 } Use;
 
-/* Zeroed is empty. Times are milliseconds since the epoch. */
+/* The last two measurements. Zeroed is empty. Times are milliseconds since the epoch. */
 typedef struct Meter {
         Usages latest, before; /* sorted */
-        uint64_t measured_ms;  /* of `latest`; 0 = there is none */
+        uint64_t measured_ms;  /* when `latest` was measured; 0 = never */
         uint64_t tried_ms;     /* when the last measurement ended, even if it failed */
         uint64_t wanted_until_ms;
-        Diag trouble; /* why the last one failed, or empty */
+        Diag trouble; /* why the last measurement failed, or empty */
 } Meter;
 
 /* The time between two measurements of a cluster of this size. */
@@ -38,46 +38,46 @@ uint64_t meter_interval_ms(size_t n_machines, size_t n_units);
 /* Should a measurement begin? */
 bool meter_is_due(const Meter *meter, uint64_t interval_ms, uint64_t now_ms);
 
-/* Take a sorted list as the latest measurement. */
+/* Make `usages`, which must be sorted, the latest measurement. Takes over its content. */
 void meter_take(Meter *meter, Usages *usages, uint64_t now_ms);
 
 /* Drop measurements that are too old to show. Returns whether there were any. */
 bool meter_expire(Meter *meter, uint64_t interval_ms, uint64_t now_ms);
 
-/* What a unit uses on a machine, or (NULL) the whole machine. */
+/* What a unit uses on a machine, or what the whole machine uses if `unit` is NULL. */
 Use meter_read(const Meter *meter, const char *unit, const char *machine);
 
 /* --- The cluster. */
 
 enum { LIVE_NEWS_MAX = 300 }; /* older news is forgotten */
 
-/* Embed it, call live_init(), then feed_run(). */
+/* The cluster's current state and recent news. Embed it, call live_init(), then feed_run(). */
 typedef struct Live {
         Feed feed;
         Picture picture;
-        News news[LIVE_NEWS_MAX]; /* a ring */
-        size_t n_news;            /* ever put into it */
-        uint64_t n_changes;       /* of the picture, the meter, the applications or `is_silent` */
+        News news[LIVE_NEWS_MAX]; /* a ring buffer */
+        size_t n_news;            /* how many were ever added to `news` */
+        uint64_t n_changes; /* counts changes of the picture, meter, applications or `is_silent` */
         Meter meter;
         Applications applications;
-        uint64_t read_ms, n_read_changes; /* the time and `n_changes` when those were read */
+        uint64_t read_ms, n_read_changes; /* time and `n_changes` when `applications` was read */
         bool is_silent;                   /* the daemon's heartbeat is overdue */
         bool is_asking;                   /* live_tick() waits for a reply */
-        int tick_result;                  /* of the feed's on_tick() meanwhile */
+        int tick_result;                  /* what the feed's on_tick() returned during that wait */
 } Live;
 
-/* Prepare it; `on_tick` is the feed's. */
+/* Initialise `live`, with `on_tick` as the callback of its feed. */
 void live_init(Live *live, int (*on_tick)(Feed *feed));
 
 /* Free the members. */
 void live_done(Live *live);
 
-/* Somebody looks, and is assumed to for `span_ms`: measure memory and CPU until then. */
+/* Keep measuring memory and CPU for the next `span_ms`, because a user is watching. */
 void live_look(Live *live, uint64_t span_ms);
 
-/* Call this from the feed's on_tick(). It notices a silent daemon. It also measures, or reads the
- * applications, if that is due. Meanwhile events still arrive, and on_tick() is called again. Returns
- * 0, or what on_tick() returned. */
+/* Call this from the feed's on_tick(). It detects a silent daemon, and measures usage or refreshes the
+ * applications when that is due. During those requests events still arrive, and on_tick() is called
+ * recursively. Returns 0, or what the recursive on_tick() returned. */
 int live_tick(Live *live, Client *client);
 
 /* May the cluster differ from the picture? It was last known to be right at `feed.heard_ms`. */
@@ -86,7 +86,7 @@ bool live_is_stale(const Live *live);
 /* The i-th latest news, from 0, or NULL. Borrowed until the next event. */
 const News *live_news(const Live *live, size_t i);
 
-/* The least time between two overviews, so that those of a large cluster leave time for its events. */
+/* The minimum time between two overviews. It grows with the cluster, to leave time for its events. */
 uint64_t live_pace_us(const Live *live);
 
 /* --- overview.c: what top and ui show: machines, units and news, worst or latest first. Pure. */
@@ -97,19 +97,19 @@ typedef struct OverviewUnit {
         const char *machine;      /* ID, or NULL */
         const char *machine_name; /* or NULL */
         Verdict verdict;
-        uint64_t since_ms; /* of its state, since the epoch; 0 = unknown */
+        uint64_t since_ms; /* when its state last changed, since the epoch; 0 = unknown */
         uint64_t n_restarts;
         Use use;
         bool is_global; /* the unit has a row for each of its machines */
         size_t group;   /* private */
 } OverviewUnit;
 
-/* The instances of a template, the copies of a global unit, or a unit that is neither. The counts and
- * sums are of all of them, whatever matches. */
+/* The instances of a template, the copies of a global unit, or a single unit. The counts and sums
+ * include all of the group's units, even those that the filter hides. */
 typedef struct OverviewGroup {
         char *name;                 /* "worker@.service", or the unit's; owned */
         char *label;                /* "worker@* 17/18": 17 of `n_all` are up; owned */
-        const OverviewUnit **units; /* those that match, worst first; at least one */
+        const OverviewUnit **units; /* the rows that match, worst first; at least one */
         size_t n_units;
         size_t n_all; /* if 1, show the unit and not the group */
         ServiceCount count;
@@ -119,7 +119,7 @@ typedef struct OverviewGroup {
         size_t n_outdated;
         uint64_t n_restarts;
         Use use;
-        const Application *application; /* or NULL */
+        const Application *application; /* NULL if the unit's set is not known yet */
         HealthGroup application_rank;   /* private */
 } OverviewGroup;
 
@@ -134,7 +134,7 @@ typedef struct OverviewMachine {
         Use use;
 } OverviewMachine;
 
-/* The arrays are owned. Strings are borrowed until the next event, and not yet safe to show. */
+/* The arrays are owned. Strings are borrowed until the next event, and must be escaped for display. */
 typedef struct Overview {
         OverviewUnit *units;
         size_t n_units;
@@ -146,17 +146,17 @@ typedef struct Overview {
         const News *news[LIVE_NEWS_MAX];
         size_t n_news;
 
-        /* Of the whole cluster, whatever matches. */
-        size_t totals[_GROUP_MAX]; /* units */
-        size_t n_present;          /* machines */
+        /* These three count the whole cluster, regardless of the filter. */
+        size_t totals[_GROUP_MAX]; /* units, by HealthGroup */
+        size_t n_present;          /* machines in the cluster */
         size_t n_lost;
         Diag alarm;           /* a problem with the cluster or the connection, or empty */
         bool is_stale;        /* as live_is_stale(); the alarm says since when, and why */
-        uint64_t measured_ms; /* when memory and CPU were, since the epoch; 0 = they are unknown */
+        uint64_t measured_ms; /* time of the memory and CPU figures, since the epoch; 0 = none */
 } Overview;
 
-/* Make the overview of what has `match` in its name, set, machine or state, in any case; "" matches
- * all. It is empty while the feed is starting. The caller calls overview_done(). */
+/* Make an overview of the rows with `match` in their name, set, machine or state, ignoring case; ""
+ * matches all. It is empty while the feed is starting. The caller calls overview_done(). */
 void overview_make(const Live *live, const char *match, Overview *ret_overview);
 
 /* Would an overview with this `match` have that news? */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Words for the events of the history. A filter hides the events before each, so its own members must
- * say what has changed. */
+/* Describes the events of the history. A filter may hide earlier events, so there is no picture to
+ * compare with, and each event's own members must say what has changed. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/news.h"
@@ -9,7 +9,6 @@
 
 static const Picture empty;
 
-/* The news that is being written. */
 typedef struct Words {
         Buf text;
         HealthGroup health;
@@ -91,7 +90,7 @@ static void describe_repeats(const Event *event, const Verdict *verdict, Words *
                 add(words, "; ", "then it ran again");
 }
 
-/* To systemd, an end by SIGTERM is a success. */
+/* Describes a successful end. That may be a signal: systemd counts SIGTERM as a success. */
 static void describe_end(const Event *event, Words *words) {
         const UnitFacts killed = { .result = UNIT_RESULT_SIGNAL, .signal = event->facts.signal };
         char span[SPAN_TEXT_BYTES], cause[UNIT_FACTS_TEXT_BYTES];
@@ -112,7 +111,7 @@ static void describe_state(const Event *event, Words *words) {
                 describe_repeats(event, &verdict, words);
                 return;
         }
-        /* A stop keeps the facts of the run before. */
+        /* A stop keeps the last run's result, so check that the run ended with this change. */
         if (verdict.health == GROUP_INACTIVE && event->facts.result == UNIT_RESULT_SUCCESS &&
             event->facts.since_s <= event->facts.ended_s) {
                 describe_end(event, words);
@@ -168,7 +167,7 @@ static void describe_gap(const Event *event, Words *words) {
         add(words, ": ", event->why);
 }
 
-/* Adds nothing if the words of news_make() need no picture. */
+/* Adds nothing for the kinds of events that news_make() can describe without a picture. */
 static void describe(const Event *event, Words *words) {
         switch (event->kind) {
         case EVENT_REQUESTED:

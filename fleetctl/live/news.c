@@ -144,7 +144,7 @@ static void describe(const Picture *picture, const Event *event, News *news) {
                 describe_state(picture, event, news);
                 return;
         case EVENT_REMOVED:
-                /* That the states of a lost machine vanish with it says nothing about its units. */
+                /* Say nothing if the machine is lost: its units may still be running. */
                 if (picture_has_machine(picture, event->machine))
                         set_text(news, GROUP_INACTIVE, "removed from %s",
                                  picture_machine_name(picture, event->machine));

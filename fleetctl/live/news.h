@@ -5,7 +5,7 @@
 
 #include "fleetctl/live/picture.h"
 
-/* What an event has changed. Strings are owned, and not yet safe to show; zeroed is no news. */
+/* An event as text. Strings are owned, and must be escaped for display. Zeroed means no news. */
 typedef struct News {
         uint64_t revision;
         uint64_t at_ms; /* as in Event */
@@ -18,11 +18,11 @@ typedef struct News {
 /* Free the members and zero them. */
 void news_done(News *news);
 
-/* Put an event into words, given the picture before it. There is no news if it changes nothing that
- * people would notice. */
+/* Describe an event, given the picture from before it. `ret_news` is zeroed if the event changes
+ * nothing that people would notice. */
 void news_make(const Picture *picture, const Event *event, News *ret_news);
 
-/* The same for an event of the history, which needs no picture. */
+/* As news_make(), for an event from the stored history, which needs no picture. */
 void news_of_history(const Event *event, News *ret_news);
 
 enum { NEWS_TIME_BYTES = 32 }; /* with the NUL */

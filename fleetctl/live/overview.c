@@ -24,7 +24,7 @@ void overview_done(Overview *overview) {
         free(TAKE(overview->machines));
 }
 
-/* Orders rows of either kind by their first member: a unit's name, or a machine's ID. */
+/* Compares two OverviewUnit or two OverviewMachine by their first member, `name` or `id`. */
 static int compare_keys(const void *a, const void *b) {
         return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
@@ -80,7 +80,7 @@ static Verdict verdict_without_state(const Live *live, const Event *request) {
         return (Verdict){ GROUP_INACTIVE, "on demand" };
 }
 
-/* A row for each state, and for each unit that has none where it should be. */
+/* Adds a row for each reported state, and for each unit that has no state on its assigned machine. */
 static void add_units(Overview *overview, const Live *live) {
         const Picture *picture = &live->picture;
         const Event *event = NULL;
@@ -134,7 +134,7 @@ static void add_uses(Overview *overview, const Meter *meter) {
         overview->measured_ms = meter->measured_ms;
 }
 
-/* The name of a health group matches only that group: "active" is also part of "inactive". */
+/* If `match` names a health group, compare groups: as a substring, "active" would match "inactive". */
 static bool matches(const char *name, const Verdict *verdict, const char *match) {
         for (HealthGroup health = 0; health < _GROUP_MAX; health++)
                 if (streq(health_group_to_string(health), match))
@@ -194,7 +194,7 @@ static void select_news(Overview *overview, const Live *live, const char *match)
                         overview->news[overview->n_news++] = news;
 }
 
-/* Returns one of them, and their number. */
+/* Returns one of the unhealthy machines, or NULL. `ret_n` gets their number. */
 static const Event *find_unhealthy(const Picture *picture, size_t *ret_n) {
         const Event *event = NULL, *found = NULL;
 
@@ -240,7 +240,7 @@ static void find_alarm(const Live *live, Diag *alarm) {
 
 /* --- groups --- */
 
-/* A name without a dot is all prefix. */
+/* Splits a unit's name. A name that cannot be split is treated as a prefix without a suffix. */
 static UnitNameParts parts_of(const char *name) {
         UnitNameParts parts;
 
@@ -251,7 +251,7 @@ static UnitNameParts parts_of(const char *name) {
         return parts;
 }
 
-/* The rows of a group are equal. */
+/* Rows compare equal if they belong to the same group, such as the instances of one template. */
 static int compare_templates(const void *first, const void *second) {
         const UnitNameParts a = parts_of(((const OverviewUnit *)first)->name);
         const UnitNameParts b = parts_of(((const OverviewUnit *)second)->name);
@@ -262,7 +262,7 @@ static int compare_templates(const void *first, const void *second) {
                        ?: strcmp(a.suffix, b.suffix) ?: !a.instance - !b.instance;
 }
 
-/* The content that the latest update of one of these units has replaced, or "". */
+/* Returns the hash of the content that the latest update among these units replaced, or "". */
 static const char *former_content(const Picture *picture, const OverviewUnit *units, size_t n) {
         static const PictureUpdate none;
         const PictureUpdate *latest = &none;
@@ -276,7 +276,8 @@ static const char *former_content(const Picture *picture, const OverviewUnit *un
         return latest->former;
 }
 
-/* The machines that the rollout of a global unit has not reached answer an earlier request. */
+/* Has a rollout yet to reach this copy? True if its unit still has the content `former`, or if its
+ * state answers an earlier request, as on machines that a global unit's rollout has not reached. */
 static bool is_outdated(const Picture *picture, const OverviewUnit *unit, const char *former) {
         const Event *request = picture_find(picture, PICTURE_UNITS, unit->name, NULL);
         const Event *state = unit->machine ? picture_find(picture, PICTURE_STATES, unit->name,
@@ -344,7 +345,7 @@ static void groups_make(Overview *overview, const Live *live) {
         }
 }
 
-/* A group stays among the unsettled ones for the whole of a rollout, also between two steps. */
+/* A group ranks as unsettled, or worse, during a whole rollout, even between two of its steps. */
 static HealthGroup group_rank(const OverviewGroup *group) {
         const HealthGroup worst = group->units[0]->verdict.health;
 
@@ -363,7 +364,8 @@ static int compare_groups(const void *first, const void *second) {
         return strverscmp(a->name, b->name);
 }
 
-/* Sorts twice. The first time puts the worst group of each application first, to give all its rank. */
+/* Sorts twice. After the first sort, each application begins with its worst group, whose rank all of
+ * its groups then get. */
 static void groups_sort(OverviewGroup *groups, size_t n_groups) {
         HealthGroup rank = GROUP_ACTIVE;
 
@@ -379,8 +381,7 @@ static void groups_sort(OverviewGroup *groups, size_t n_groups) {
         ARRAY_SORT(groups, n_groups, compare_groups);
 }
 
-/* Gives each group its rows, which must already be selected and sorted. Drops the groups without
- * rows, and sorts the rest. */
+/* Gives each group its rows (already selected and sorted), drops empty groups, and sorts the rest. */
 static void groups_select(Overview *overview) {
         OverviewGroup *groups = overview->groups;
         size_t n_kept = 0;

@@ -18,9 +18,11 @@ typedef struct Entry {
         HashNode node;
         Event event;
         union {
-                PictureUpdate update; /* of a unit */
-                MachineName name;     /* of a machine, for when its host name does not suffice */
-                bool is_shared; /* of a host name, which is `machine`; `why` is its first machine */
+                PictureUpdate update; /* in PICTURE_UNITS */
+                MachineName name;     /* in PICTURE_MACHINES; for a missing or shared host name */
+                /* In PICTURE_HOSTNAMES, where event.machine is the host name, and event.why the ID of
+                 * the first machine that had it. */
+                bool is_shared;
         };
 } Entry;
 
@@ -92,7 +94,7 @@ static void picture_set_request(Picture *picture, Event *event) {
         picture_set(picture, PICTURE_UNITS, event, true)->update = update;
 }
 
-/* A host name that two machines have had stays shared: earlier news may be about either. */
+/* Once two machines have had a host name, it stays marked as shared: old news may be about either. */
 static void picture_note_hostname(Picture *picture, const char *hostname, const char *machine) {
         Entry *entry = entry_find(picture, PICTURE_HOSTNAMES, NULL, hostname);
 

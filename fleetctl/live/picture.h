@@ -14,12 +14,12 @@ typedef enum PicturePart {
         PICTURE_PLACEMENTS, /* by unit */
         PICTURE_JOBS,       /* by unit */
         PICTURE_STATES,     /* by unit and machine */
-        /* By machine; lost (EVENT_GONE) and departed (EVENT_EVICTED) ones stay for their names. */
+        /* By machine. Lost (EVENT_GONE) and departed (EVENT_EVICTED) ones are kept for their names. */
         PICTURE_MACHINES,
         PICTURE_HOSTNAMES, /* private */
         PICTURE_DRAINS,    /* by machine */
         PICTURE_LEADER,    /* one at most */
-        PICTURE_RETAINED,  /* one at most */
+        PICTURE_RETAINED,  /* the eviction pause; one at most */
         _PICTURE_PART_MAX,
 } PicturePart;
 
@@ -31,7 +31,7 @@ typedef struct Picture {
 /* Free everything; the picture is empty afterwards. */
 void picture_done(Picture *picture);
 
-/* Apply an event, which may be zeroed afterwards: the picture takes its strings. */
+/* Apply an event. The picture may take over its strings, and then zeroes the event. */
 void picture_apply(Picture *picture, Event *event);
 
 /* The latest event about an object, or NULL. Names that are not part of the key are ignored. Borrowed
@@ -39,17 +39,17 @@ void picture_apply(Picture *picture, Event *event);
 const Event *picture_find(const Picture *picture, PicturePart part, const char *unit,
                           const char *machine);
 
-/* The event after this one in a walk through a part, in no order; NULL begins and ends the walk. */
+/* Iterate over a part, in no order. Pass NULL to get the first event; returns NULL after the last. */
 const Event *picture_next(const Picture *picture, PicturePart part, const Event *event);
 
 /* The last change of a unit's content that the picture has seen; zeroed is none. */
 typedef struct PictureUpdate {
         uint64_t revision;
-        uint64_t generation;          /* of the request that made it */
-        char former[UNIT_HASH_BYTES]; /* the content before */
+        uint64_t generation;          /* of the request that changed the content */
+        char former[UNIT_HASH_BYTES]; /* hash of the content before the change */
 } PictureUpdate;
 
-/* That of a request of PICTURE_UNITS. */
+/* The last change of a unit's content. `request` must be an event from PICTURE_UNITS. */
 const PictureUpdate *picture_update(const Event *request);
 
 /* Is this machine in the cluster, even if it is leaving? */
@@ -60,7 +60,7 @@ const char *picture_machine_name(const Picture *picture, const char *machine);
 
 /* --- verdict.c: the health of units and machines, as a word and a reason. */
 
-/* Worst first. */
+/* The health of a unit or a machine, worst first. */
 typedef enum HealthGroup {
         GROUP_FAILING,
         GROUP_UNSETTLED, /* starting, restarted unexpectedly, or ended by itself */
@@ -72,22 +72,22 @@ typedef enum HealthGroup {
 /* "failing", "unsettled", "active" or "inactive". Static. */
 const char *health_group_to_string(HealthGroup health);
 
-/* Strings are static, or borrowed from the arguments. */
+/* A health with its word and reason. Strings are static, or borrowed from the arguments. */
 typedef struct Verdict {
         HealthGroup health;
         const char *word;
         const char *why; /* or NULL */
 } Verdict;
 
-/* The usual words for a health. `word` is for a unit that is up, starting or stopping. */
+/* The standard verdict for a health. `word` is used if the unit is up, starting or stopping. */
 Verdict verdict_of_health(HealthVerdict health, const char *word);
 
-/* Of a unit on a machine, by its EVENT_STATE: its health, and the words for it. */
+/* The health of a unit on a machine, and the verdict on it, from its EVENT_STATE. */
 HealthVerdict verdict_health(const Picture *picture, const Event *state);
 Verdict verdict_of_state(const Picture *picture, const Event *state);
 
-/* Of a unit without a state, by its EVENT_REQUESTED. */
+/* The verdict on a unit that has no state, from its EVENT_REQUESTED. */
 Verdict verdict_of_request(const Picture *picture, const Event *request);
 
-/* Of one of PICTURE_MACHINES. */
+/* The verdict on a machine, from its event in PICTURE_MACHINES. */
 Verdict verdict_of_machine(const Picture *picture, const Event *machine);

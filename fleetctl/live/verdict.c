@@ -89,7 +89,8 @@ Verdict verdict_of_state(const Picture *picture, const Event *state) {
         if ((health.health == HEALTH_FINISHED || health.health == HEALTH_ENDED) &&
             state->generation < request->generation)
                 return (Verdict){ GROUP_UNSETTLED, "pending" };
-        /* Global units have no placement, and the store does not know whether they are jobs. */
+        /* A unit without a placement is global. The store does not know whether a global unit is a job,
+         * so its end may be normal. */
         if (health.health == HEALTH_ENDED &&
             !picture_find(picture, PICTURE_PLACEMENTS, state->unit, NULL))
                 return (Verdict){ GROUP_INACTIVE, "ended" };
