@@ -15,7 +15,7 @@ static int list_states(Maintenance *maintenance, const char *machine, Page *ret_
                                 ret_states);
 }
 
-/* Without `why`: in GET state, that may just say what a unit that is up waits for. */
+/* Leaves out `why`, because in the API's states it may only say what a running unit waits for. */
 static bool is_up(const UnitState *state, Expectation expectation) {
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
@@ -40,7 +40,7 @@ int healthy_list_active(Maintenance *maintenance, const char *machine, StrList *
         return list_up(maintenance, machine, EXPECT_START, names);
 }
 
-/* A global unit names no machine. */
+/* Should the unit run on this machine? A global unit has no machine_id, and counts for any. */
 static bool is_meant_for(const Unit *unit, const char *machine) {
         return streq_optional(unit->desired_state, "launched") &&
                (!unit->machine_id || streq(unit->machine_id, machine));
@@ -106,7 +106,7 @@ static void add_remnant(Remnants *remnants, const UnitState *state, const Unit *
                 xstrlist_add(&remnants->unwanted, state->name);
         else if (unit->machine_id && !streq(unit->machine_id, state->machine_id))
                 xstrlist_add(&remnants->surplus, state->name);
-        /* A global unit names no machine, but has no current state either. */
+        /* The unit is on no machine. Global units are, too, but they lack a current_state. */
         else if (!unit->machine_id && unit->current_state)
                 xstrlist_add(&remnants->unwanted, state->name);
 }
@@ -137,7 +137,7 @@ int healthy_await_remnants(Maintenance *maintenance, const char *machine, Deadli
         do {
                 remnants_done(remnants);
                 r = list_remnants(maintenance, machine, remnants);
-                /* The others may be waiting for these. */
+                /* Restart the short deadline: the other units may be waiting for these to stop. */
                 if (remnants->stopping.n_items > 0)
                         deadline = deadline_begin(maintenance->answer_ms);
                 n_left = remnants->stopping.n_items + remnants->surplus.n_items +

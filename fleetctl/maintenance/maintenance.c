@@ -101,7 +101,7 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {
         return r < 0 ? maintenance_fail(maintenance, "looking for the machines", NULL, r) : EXIT_OK;
 }
 
-/* Only a cluster that has been restored pays for the list. */
+/* Lists the unit states, which is expensive, only if the store has ever been restored (epoch > 0). */
 void maintenance_warn_of_newer(Maintenance *maintenance) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(page_done) Page page = { 0 };
@@ -126,7 +126,7 @@ MachineName maintenance_name(const Maintenance *maintenance, const char *id) {
                                   id);
 }
 
-/* Reads the mark with which every reply of GET events begins. */
+/* A listener that reads only the first event of GET events, which says whether the store is full. */
 typedef struct Probe {
         ClientListener listener;
         bool is_store_full;
@@ -142,8 +142,8 @@ static int on_probe_tick(ClientListener *listener) {
         return 0;
 }
 
-/* In a full store, the records of an operation simply stop changing. If the probe fails, the last
- * result is kept. */
+/* Checks whether the store is full, which would stall an operation without any error. If the check
+ * fails, the last result is kept. */
 static void probe_store(Maintenance *maintenance) {
         Probe probe = { { on_probe_event, on_probe_tick }, maintenance->is_store_full };
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What drain, undrain, rebalance and reboot share: the machines that the arguments mean, and how
- * messages name them. */
+/* What drain, undrain, rebalance and reboot share: finding and naming the machines in the arguments. */
 
 #include <stdio.h>
 
@@ -12,7 +11,7 @@
 #include "fleetctl/print/text.h"
 #include "lib/model/machine-name.h"
 
-/* The row of --parallel. */
+/* The entry for --parallel in a table of flags. */
 #define MAINTENANCE_PARALLEL_FLAG \
         PARALLEL_FLAG(NULL, "Move N units at a time, from 1 to 64, instead of 2")
 
@@ -21,9 +20,9 @@ typedef struct Maintenance {
         const Options *options; /* borrowed */
         OperationsClient operations;
         uint64_t answer_ms; /* how long the leader or another daemon may take to answer a request */
-        Page machines;      /* all that can be named */
-        StrList chosen;     /* IDs of those that the arguments mean */
-        StrList named;      /* of these, the ones that were not just matched by a pattern */
+        Page machines;      /* all machines that an argument can name */
+        StrList chosen;     /* IDs of the machines that the arguments select */
+        StrList named;      /* the IDs in `chosen` that were named, not matched by a pattern */
         Deadline next_probe; /* the next check for a full store */
         bool is_store_full;  /* result of the last check */
         Diag diag;           /* the message of the last error */
@@ -32,25 +31,23 @@ typedef struct Maintenance {
 /* Free the members. */
 void maintenance_done(Maintenance *maintenance);
 
-/* Check the flags, connect, and look up the arguments among the members and the machines of this route
- * (operations_list()). Returns an exit code, after printing any error. */
+/* Check the flags, connect, and look up the arguments among the cluster's machines and those listed
+ * under `route` ("drains" or "reboots"). Returns an exit code, after printing any error. */
 int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route);
 
-/* As client_list(), with retries. `page` may have an earlier list. */
+/* As client_list(), with retries. Frees what `page` held before. */
 int maintenance_list(Maintenance *maintenance, ListKind kind, ListScope scope, Page *page);
 
-/* Warn of units that differ from a restored store, on the chosen machines, or on all machines if
- * none is chosen. */
+/* Warn of units that differ from a restored store, on the chosen machines or, if none, on all. */
 void maintenance_warn_of_newer(Maintenance *maintenance);
 
 /* What messages call the machine. */
 MachineName maintenance_name(const Maintenance *maintenance, const char *id);
 
-/* As deadline_pause(), for every wait on the cluster. Reports on stderr when the store has become
- * full. */
+/* As deadline_pause(), but also reports on stderr when the store becomes full. Use it in all waits. */
 bool maintenance_pause(Maintenance *maintenance, const Deadline *deadline);
 
-/* Write the message for an unanswered request: a full store, or else `guess`. Returns -ENOMSG. */
+/* Set the message for an unanswered request: a full store, or else `guess`. Returns -ENOMSG. */
 int maintenance_unanswered(Maintenance *maintenance, const char *guess);
 
 /* Print "Error <doing> <machine>: <cause>"; `id` may be NULL. Returns EXIT_FAILED. */
@@ -68,7 +65,7 @@ int healthy_list_active(Maintenance *maintenance, const char *machine, StrList *
  * up. -ETIMEDOUT if one is not healthy after --timeout. */
 int healthy_await(Maintenance *maintenance, const char *machine, const StrList *names);
 
-/* Units that still run on a machine although they have been taken from it. A zeroed one is empty. */
+/* Units that still run on a machine although they are no longer assigned to it. Zeroed is empty. */
 typedef struct Remnants {
         StrList stopping; /* systemd is stopping them */
         StrList surplus;  /* they are placed elsewhere */
@@ -78,19 +75,18 @@ typedef struct Remnants {
 /* Free the members and zero them. */
 void remnants_done(Remnants *remnants);
 
-/* Wait until the machine has no such units: as long as one is stopping, otherwise briefly, and never
- * beyond `end`. `remnants` is set to those that are left. */
+/* Wait until the machine has no remnants: for as long as one is stopping, otherwise for `answer_ms`,
+ * and never beyond `end`. `remnants` is set to those that are left. */
 int healthy_await_remnants(Maintenance *maintenance, const char *machine, Deadline end,
                            Remnants *remnants);
 
-/* --- moves.c: follows the leader's progress with an operation, and prints what happens to each
- * unit. */
+/* --- moves.c: follows the leader's progress with an operation, and prints each unit's moves. */
 
-/* The outcome. */
+/* The outcome of moves_follow(). */
 typedef struct MoveTally {
         size_t n_printed;  /* lines that were printed */
         size_t n_pinned;   /* units that stay because they belong to their machine */
-        size_t n_troubled; /* units that fit nowhere else, or do not run where they went */
+        size_t n_troubled; /* units that fit nowhere else, or do not run on their new machine */
 } MoveTally;
 
 /* The deadline for a wait that begins now: after --timeout, or never if that is 0. */
@@ -102,12 +98,12 @@ Deadline moves_deadline(const Maintenance *maintenance);
 int moves_follow(Maintenance *maintenance, const OperationSpec *operation, Deadline deadline,
                  MoveTally *ret_moves);
 
-/* Only wait until the leader has answered, and print nothing. Returns the same. */
+/* Only wait until the leader has answered, and print nothing. Returns as moves_follow(). */
 int moves_await_answer(Maintenance *maintenance, const OperationSpec *operation);
 
-/* --- quorum.c: how reboot and remove wait for the members of a replicated store. The API decides by
- * the same rule when it gets the request (lib/model/quorum.h); asking before spares a drain that would
- * be in vain. The functions return 0, or a negative errno with a message. */
+/* --- quorum.c: how reboot and remove wait for the members of a replicated store. The API applies the
+ * same rule to the request (lib/model/quorum.h), but checking first avoids a useless drain. The
+ * functions return 0, or a negative errno with a message. */
 
 /* Wait until the action is safe: up to --timeout for members that are expected back, and briefly
  * for one that is down. Fails at once with -EDOM if there are too few members. Returns 1 instead of
@@ -121,10 +117,10 @@ int quorum_await_caught_up(Maintenance *maintenance, const char *id);
  * (lib/model/record/record.h), so any later call can resume from there. The functions return 0, or a
  * negative errno with a message. */
 
-/* A machine's turn. */
+/* One of the machines to reboot. `id` is borrowed. */
 typedef struct RebootTurn {
         const char *id;
-        MachineName name;    /* borrowed */
+        MachineName name;    /* what messages call the machine */
         RebootRecord record; /* owned; as last read */
         bool is_here;        /* this program runs on that machine */
 } RebootTurn;
@@ -132,8 +128,8 @@ typedef struct RebootTurn {
 /* Create the reboot request unless one is in progress, and wait until the machine confirms it. */
 int reboot_ask(Maintenance *maintenance, RebootTurn *turn);
 
-/* Drain it, reboot it, wait until it is back and healthy, and undrain it; or report why it is skipped.
- * The request stays in the store, as proof that this was done. */
+/* Drain the machine, reboot it, wait until it is back and healthy, and undrain it; or report why it is
+ * skipped. The request stays in the store, as proof that this was done. */
 int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn);
 
 /* End the machine's drain, if that was for a reboot, and remove its reboot request. */

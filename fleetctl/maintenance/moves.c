@@ -54,7 +54,8 @@ static void print_unit(const Maintenance *maintenance, const ProgressUnit *unit)
                                 reasons[unit->state] ?: "", colon, unit->why ?: "");
 }
 
-/* Moves are printed as they happen; the rest may still change, and is printed at the end. */
+/* Should this unit be printed now? Moves are printed as they happen. Other states may still change, so
+ * they are printed only at the end. */
 static bool is_news(const ProgressUnit *unit, const ProgressList *before, bool is_done) {
         const ProgressUnit *was = progress_list_find(before, unit->unit);
 
@@ -74,7 +75,8 @@ static void sum_up(const ProgressRecord *progress, MoveTally *moves) {
                 moves->n_troubled += state == PROGRESS_STUCK || state == PROGRESS_MISFIT ||
                                      (state == PROGRESS_MOVED && units->items[i].why);
         }
-        /* Those that stay come first. If they fill the list, nothing is known of the rest. */
+        /* The units that stay are listed first. If pinned units fill the whole list, nothing is known
+         * of those that did not fit, so count them as troubled. */
         if (moves->n_pinned == units->n_items)
                 moves->n_troubled += units->n_more;
         if (units->n_more > 0)

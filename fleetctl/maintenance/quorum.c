@@ -3,7 +3,7 @@
 #include "fleetctl/maintenance/maintenance.h"
 
 enum {
-        PAUSE_MS = 400,  /* more than usual, because each look costs a connection to every member */
+        PAUSE_MS = 400,  /* added to the usual pause, as each check connects to every member */
         DOWN_FACTOR = 2, /* times --request-timeout: enough for the restart of a member */
 };
 

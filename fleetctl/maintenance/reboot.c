@@ -5,8 +5,8 @@
 #include "fleetctl/print/text.h"
 
 enum {
-        NOTIFY_MS = 3000, /* between two requests to a daemon that does not react */
-        ATTEMPTS_MAX = 8, /* at a reboot that seems safe, and is refused */
+        NOTIFY_MS = 3000, /* time before a request that got no reaction is sent again */
+        ATTEMPTS_MAX = 8, /* tries, if the API refuses a reboot that seems safe */
 };
 
 static OperationSpec drain_of(const Maintenance *maintenance, const char *id) {
@@ -64,7 +64,7 @@ static int fail_as_overdue(Maintenance *maintenance, const RebootTurn *turn) {
                         (double)maintenance->options->timeout_ms / 1000);
 }
 
-/* Waits until the machine is a member, rebooted or not, and has seen its reboot request. */
+/* Waits until the machine is in the cluster, rebooted or not, and has seen its reboot request. */
 static int await_membership(Maintenance *maintenance, RebootTurn *turn) {
         const Deadline deadline = deadline_begin(maintenance->options->timeout_ms);
         int r = read_record(maintenance, turn);
@@ -102,7 +102,8 @@ static int drain_machine(Maintenance *maintenance, const RebootTurn *turn) {
         return r;
 }
 
-/* Another member of the store may have gone during the drain, or go just before the request arrives. */
+/* Tells the machine to reboot. The API refuses if another member of the store has gone down, during the
+ * drain or just now; then this waits for the quorum and tries again. */
 static int make_due(Maintenance *maintenance, const RebootTurn *turn, const RebootRecord *due) {
         for (int n_attempts = 1;; n_attempts++) {
                 int r = operations_put_reboot(&maintenance->operations, turn->id, due,
@@ -137,7 +138,7 @@ static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
 
         if (r < 0)
                 return r;
-        /* On that machine itself, there may be no time to say it afterwards. */
+        /* If the local machine is rebooted, print first: there may be no time afterwards. */
         if (turn->is_here)
                 print_due(turn);
         r = make_due(maintenance, turn, &due);
@@ -190,8 +191,7 @@ int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn) {
         if (turn->record.stage == REBOOT_BACK) {
                 char date[DATE_BYTES];
 
-                /* Print the date, because the request may be left over from a run that was
-                 * abandoned long ago. */
+                /* Print the date: the request may be left from a run that was abandoned long ago. */
                 text_print_line(stdout, "Machine %s has rebooted since the request of %s",
                                 turn->name.text, date_format_exact(turn->record.asked_s, date));
                 return undrain_when_healthy(maintenance, turn);

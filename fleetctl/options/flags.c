@@ -27,8 +27,7 @@ enum { SECONDS_MAX = 24 * 60 * 60 }; /* a longer wait is a typing error */
 /* As FLAG_SETS(), for a flag that the environment and fleetctl.conf can set, too. */
 #define SETTING(field) FLAG_SETS(field), .has_environment = true
 
-/* If two flags set the same field, the variable of the later row wins, so the old names come
- * first. */
+/* If two flags set one field, the later row's environment variable wins, so old names come first. */
 static const Flag global_rows[] = {
         { .name = "endpoint",
           .metavar = "URL",
@@ -240,8 +239,7 @@ int flag_assign(const Flag *flag, const char *value, Options *options, Diag *dia
         return 0;
 }
 
-/* Parses the flag at parse->words[*at] and moves past it and past its value, if that is a separate
- * word. */
+/* Parses the flag at parse->words[*at], and advances `*at` past the flag and its value. */
 static int flag_take(const FlagParse *parse, size_t *at, Options *options, StrList *words,
                      Diag *diag) {
         const char *word = parse->words[*at];

@@ -8,7 +8,7 @@
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 
-/* What value a flag takes, and the type of its field in Options. */
+/* The value that a flag takes. Each comment ends with the type of the flag's field in Options. */
 typedef enum FlagKind {
         FLAG_BOOL,     /* no value, or =true/=false; bool */
         FLAG_COUNT,    /* a whole number; Count */
@@ -39,10 +39,10 @@ typedef struct FlagTable {
         size_t n_flags;
 } FlagTable;
 
-/* The table of an array of rows, for Command.flags. */
+/* Makes a FlagTable from an array of Flag, for Command.flags. */
 #define FLAG_TABLE(rows) (&(const FlagTable){ (rows), ELEMENTSOF(rows) })
 
-/* In a row: the field of Options that the flag sets, and the usual kind for its type. */
+/* In a Flag's initialiser: names its field in Options, and derives `kind` from the field's type. */
 /* clang-format off */
 #define FLAG_SETS(field)                                        \
         .offset = offsetof(Options, field),                     \
@@ -54,7 +54,7 @@ typedef struct FlagTable {
                          const char *: FLAG_STRING)
 /* clang-format on */
 
-/* The rows of flags that many commands have, each with a help text of its own. */
+/* Initialisers for flags that many commands have. Most take the command's own help text. */
 #define OUTPUT_FLAG(help_text)                                                             \
         {                                                                                  \
                 .name = "output", .metavar = "FORMAT", .fallback = "table",                \
