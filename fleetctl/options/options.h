@@ -19,19 +19,19 @@ typedef struct Count {
  * tables. */
 typedef struct Options {
         /* global */
-        const char *endpoint; /* URL of the API; of a comma-separated list the first counts */
+        const char *endpoint; /* URL of the API; in a comma-separated list, the first is used */
         /* The endpoint from fleetctl.conf or a login, or NULL. If `endpoint` is this very pointer,
          * the whole remembered list of endpoints is used. */
         const char *remembered_endpoint;
         const char *cluster; /* name of a login; NULL = the default one, if any; empty = none */
-        struct Login *login; /* borrowed: the one in use (fleetctl/client/login.h), or NULL */
+        struct Login *login; /* borrowed: the login in use (fleetctl/client/login.h), or NULL */
         const char *driver;  /* how to reach the cluster: "API" */
         const char *etcd_key_prefix; /* accepted and ignored: only fleetd talks to etcd */
         const char *ca_file; /* PEM: authorities trusted to sign the endpoint's certificate; NULL or
                                 empty = those of the system */
         const char *cert_file;         /* PEM: our certificate; NULL or empty = none */
         const char *key_file;          /* PEM: its private key; NULL or empty = none */
-        uint64_t request_timeout_ms;   /* longest silence of the API before giving up */
+        uint64_t request_timeout_ms;   /* give up if the API is silent for this long */
         bool debug;                    /* log each request */
         bool experimental_api;         /* accepted and ignored: there is no other API */
         bool no_pager;                 /* accepted and ignored: there is no pager */
@@ -56,7 +56,7 @@ typedef struct Options {
         /* plan, apply, rollback */
         const char *set;         /* name of the folder's set; NULL = what the folder says */
         const char *take_from;   /* another set, whose units may be taken over; or NULL */
-        const char *prune;       /* destroy what the folder lacks: NULL = no, "" or "all" */
+        const char *prune;       /* destroy units not in the folder: NULL = no, "" or "all" */
         const char *out;         /* file for the plan, or NULL */
         const char *by;          /* author of new content; NULL = the user */
         Count canary;            /* how many instances of each service to update */
@@ -66,45 +66,45 @@ typedef struct Options {
         bool exit_code;          /* exit with 3 if there is something to do */
         StrList vars, var_files; /* owned; "NAME=VALUE", and files of such lines */
         bool print;              /* print the login, and save nothing */
-        bool exact;              /* return to the whole release, not only to its contents */
+        bool exact;              /* rollback: also create, destroy, start and stop units */
         bool no_revert;          /* leave a unit that failed as it is */
 
         /* drain, rebalance, reboot */
         const char *automatic; /* "on", "off", or NULL */
-        uint64_t timeout_ms;   /* for a machine to come back */
-        bool wait;             /* for the units to move */
+        uint64_t timeout_ms;   /* how long to wait for a machine to come back */
+        bool wait;             /* wait until the units have moved */
         bool is_quick;         /* doctor --quick */
-        bool dry_run;          /* only name the moves */
+        bool dry_run;          /* print the moves, but do not make them */
         bool only_if_needed;   /* skip machines that need no reboot */
         bool force;            /* reboot although units cannot move */
         bool cancel;           /* forget an unfinished reboot */
 
         /* invite, create-token, login, revoke */
-        const char *role;       /* its name */
-        const char *expires;    /* a time span */
-        const char *token_file; /* or NULL */
+        const char *role;       /* name of the role, such as "view" */
+        const char *expires;    /* time span until expiry */
+        const char *token_file; /* file to read the token from, or NULL */
         const char *key;        /* a fingerprint or a file, or NULL */
         bool quiet;             /* print only the token */
         bool store;             /* the token also admits members of the store */
 
         /* status, journal, ssh */
         Count ssh_port;     /* SSH port of the machines */
-        const char *unit;   /* name, or NULL */
+        const char *unit;   /* connect to the machine of this unit; or NULL */
         bool forward_agent; /* may the machine use the SSH agent? */
         Count lines;        /* number of journal lines */
         const char *since;  /* a time for journalctl, or NULL */
         bool all;           /* run the command on all machines */
         bool follow;        /* keep printing new lines */
-        bool local;         /* only the machine that answers, without the store; list-units, too */
-        bool previous;      /* read the machines that a unit has left */
+        bool local;         /* ask only the API's own machine, not the store; also for list-units */
+        bool previous;      /* read the journal on machines that a unit has left */
         bool sudo;          /* read the journal as root */
         const char *output; /* one of journalctl's output formats */
 
         /* events, ui */
         const char *after; /* revision to begin after, or NULL */
-        const char *until; /* the end of the time that `since` begins, or NULL */
-        Count back;        /* how many revisions ago to begin */
-        Count port;        /* of the page; 0 = any free one */
+        const char *until; /* time of the last event to show, or NULL */
+        Count back;        /* how many past events to show */
+        Count port;        /* TCP port of the web page; 0 = any free port */
 
         /* lists */
         const char *fields; /* comma-separated columns */

@@ -20,7 +20,7 @@
 
 enum { FILE_MAX_BYTES = 64 * 1024 };
 
-/* All borrowed. */
+/* Context for parsing one file. All members are borrowed. */
 typedef struct Reader {
         Settings *settings;
         const char *path, *home;
@@ -105,7 +105,7 @@ int settings_load(Settings *settings, Diag *diag) {
                 (void)snprintf(path, sizeof(path), "%s/fleetctl.conf", folder);
         else if (home)
                 (void)snprintf(path, sizeof(path), "%s/.config/fleetctl.conf", home);
-        /* This also covers another user's home directory, as after su(1). */
+        /* A file in another user's home directory, as after su(1), also counts as missing. */
         if (access(path, F_OK) < 0)
                 return 0;
 

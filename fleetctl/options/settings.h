@@ -8,24 +8,23 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 
-/* The file's assignments, all valid; zeroed is none. */
+/* The settings read from the file, all validated. A zeroed struct has no settings. */
 typedef struct Settings {
-        StrList names;    /* of flags */
-        StrList values;   /* one for each; paths do not depend on the working directory */
-        StrList commands; /* that have default fields; the caller checks these names */
-        StrList fields;   /* one for each */
+        StrList names;    /* names of the flags that the file sets */
+        StrList values;   /* a value for each name; relative paths have been resolved */
+        StrList commands; /* commands with default fields; the caller checks the names */
+        StrList fields;   /* the list of fields for each of `commands` */
 } Settings;
 
-/* Add what the user's file says, if there is one. Returns 0, or a negative errno with a
- * message. */
+/* Add the settings from the user's file, if any. Returns 0, or a negative errno with a message. */
 int settings_load(Settings *settings, Diag *diag);
 
-/* The same for the text of the file at the absolute `path`; it is modified, and must have a NUL at
- * text[n_bytes]. `home` is what "~" stands for, or NULL. */
+/* Like settings_load(), for the text of the file at the absolute `path`. `text` is modified, and must
+ * have a NUL at text[n_bytes]. `home` is what "~" stands for, or NULL. */
 int settings_parse(Settings *settings, const char *path, const char *home, char *text,
                    size_t n_bytes, Diag *diag);
 
-/* Set the options, which then borrow from the settings. */
+/* Store the settings in `options`, which then borrows their strings. */
 void settings_apply(const Settings *settings, Options *options);
 
 /* The default of --fields for a command, borrowed; or NULL. */

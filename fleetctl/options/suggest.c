@@ -72,10 +72,10 @@ int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag 
         return code;
 }
 
-/* --- habits. These are hints and not aliases, because few of the commands mean quite the same here. */
+/* --- habits from other programs. They get hints, not aliases, since few mean quite the same here. */
 
 typedef struct Habit {
-        const char *commands; /* whose flags the words are; NULL if they are commands */
+        const char *commands; /* commands where `words` are flags; NULL = they are commands */
         const char *words;    /* both lists are separated by spaces */
         const char *advice;
 } Habit;

@@ -9,7 +9,7 @@
 
 #include "lib/base/diag.h"
 
-enum { SUGGESTIONS_MAX = 4 }; /* more would not help anyone */
+enum { SUGGESTIONS_MAX = 4 }; /* a longer list would not help the user */
 
 /* Collects similar names. Set `typed` and `n_typed`; zero the rest. */
 typedef struct Suggestions {
@@ -28,6 +28,7 @@ void suggestions_offer(Suggestions *suggestions, const char *name);
  * Appends nothing if there are none. Returns `code`. */
 int suggestions_append(const Suggestions *suggestions, const char *prefix, Diag *diag, int code);
 
-/* Append a line that says what to use instead, if `word` is such a habit: a flag of `command` with its
- * dashes, or a command if `command` is NULL. `word` need not end in a NUL. Returns whether it is. */
+/* If `word` comes from one of those other programs, append a line on what to use instead, and return
+ * true. `word` is a flag of `command`, with its dashes, or a command if `command` is NULL. It need not
+ * end in a NUL. */
 bool habit_append(const char *command, const char *word, size_t n_bytes, Diag *diag);

@@ -28,7 +28,7 @@ static int add_span(const char *span, int sign, int64_t *at_ms) {
         return 0;
 }
 
-/* Like strptime(3), but a failure changes nothing, and success moves `*text`. */
+/* Like strptime(3), but success advances `*text`, and a failure changes nothing. */
 static bool read_format(const char **text, const char *format, struct tm *fields) {
         struct tm copy = *fields;
         const char *end = strptime(*text, format, &copy);
@@ -47,8 +47,8 @@ static bool read_word(const char **text, const char *word) {
         return true;
 }
 
-/* `day` holds today. If the text begins with a day, this stores that day there and returns 1.
- * Otherwise returns 0, or -EINVAL for a date that does not exist. */
+/* On entry, `day` is today. If the text begins with a day, stores it in `day` and returns 1. Otherwise
+ * returns 0, or -EINVAL for a date that does not exist. */
 static int read_day(const char **text, struct tm *day) {
         const struct tm today = *day;
         struct tm normal;
@@ -60,7 +60,7 @@ static int read_day(const char **text, struct tm *day) {
                 return 1;
         }
         if (read_format(text, "%b %d", day))
-                day->tm_year -= day->tm_mon > today.tm_mon; /* December, read in January */
+                day->tm_year -= day->tm_mon > today.tm_mon; /* a later month means last year */
         else if (!read_format(text, "%y-%m-%d", day) && !read_format(text, "%Y-%m-%d", day) &&
                  !read_format(text, "%a %Y-%m-%d", day))
                 return 0;
