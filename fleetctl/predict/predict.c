@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The prediction follows the order of an apply:
+/* The prediction follows the order of an apply. A trial is a simulated plan that is then undone.
  *
- * 1. The requests that fit beside the pruned units are carried out. The others are deferred.
- * 2. All pruned units are destroyed on trial, which shows the deferred units that fit then, and
- *    where. These are the successors.
- * 3. For one successor after the other, trials find the pruned units that must go. The successor
- *    stays on its machine, and its predecessors are put back beside it. So a later successor that
- *    needs the same room gets them as its predecessors, too.
- * 4. All pruned units are destroyed, and the remaining requests are made. That gives the reasons.
+ *   1. The requests that fit beside the pruned units are carried out. The others are deferred.
+ *   2. A trial destroys all pruned units. The deferred units that then fit are the successors.
+ *   3. For each successor, trials find its predecessors: the pruned units that must be removed for it.
+ *      The successor stays on its machine, and its predecessors are put back beside it. So a later
+ *      successor that needs the same room gets them as its predecessors, too.
+ *   4. All pruned units are destroyed, and the remaining requests are made. The engine then gives a
+ *      reason for each unit that does not fit.
  *
- * Only the engine decides what fits. This file knows one rule: MachineOf ties units together.
- */
+ * Only the engine decides what fits. This file knows one rule: MachineOf ties units together. */
 
 #include "fleetctl/predict/predict.h"
 
@@ -23,37 +22,37 @@
 
 typedef enum Stage {
         STAGE_REQUESTED,
-        STAGE_DEFERRED,  /* it does not fit beside the pruned units */
-        STAGE_SUCCESSOR, /* it fits without them */
-        STAGE_SWAPPED,   /* its predecessors are known */
-        STAGE_STAYS,     /* pruned, like those below; the next trial keeps it */
-        STAGE_GOES,      /* the next trial destroys it */
-        STAGE_SPARED,    /* the next trial shows whether it must go */
+        STAGE_DEFERRED,  /* the unit does not fit beside the pruned units */
+        STAGE_SUCCESSOR, /* the unit fits once the pruned units are gone */
+        STAGE_SWAPPED,   /* the pruned units that must make room for it are known */
+        STAGE_STAYS,     /* a pruned unit that the next trial keeps */
+        STAGE_GOES,      /* a pruned unit that the next trial destroys */
+        STAGE_SPARED,    /* a pruned unit, kept in the next trial to see if it may stay */
 } Stage;
 
-/* Which pruned units are tried first for a successor. */
+/* The order in which pruned units are tried for removal, to make room for a successor. */
 typedef enum Rank {
         RANK_NEAR,      /* on the machine that the successor would get */
         RANK_UNWANTED,  /* on a machine that no successor would get */
-        RANK_NEAR_USED, /* as the first, but the predecessor of another */
+        RANK_NEAR_USED, /* like RANK_NEAR, but already removed for another successor */
         RANK_OTHER,
         _RANK_MAX,
 } Rank;
 
 typedef struct Entry Entry;
 
-/* One item. */
+/* The working state for one Prediction. */
 struct Entry {
         HashNode node;     /* Predictor.by_name */
         Prediction *item;  /* borrowed */
-        UnitRecord before; /* as listed */
-        UnitRecord after;  /* zeroed if it is pruned */
+        UnitRecord before; /* the unit's record as the API lists it */
+        UnitRecord after;  /* the requested record; zeroed if the unit is pruned */
         Stage stage;
-        Entry *group; /* towards the entry that stands for all that are placed with it; or NULL */
-        /* Where a pruned unit is, or a successor would be; NULL unless that is one machine. */
+        Entry *group; /* union-find parent among units placed together; NULL at the root */
+        /* The machine that a pruned unit has, or a successor would get; NULL unless exactly one. */
         const ClusterMachine *machine;
         bool is_predecessor;
-        bool is_contested; /* pruned: a successor would get its machine */
+        bool is_contested; /* the unit is pruned, and a successor would get its machine */
 };
 
 typedef struct Predictor {
@@ -61,10 +60,10 @@ typedef struct Predictor {
         HashMap by_name;
         Entry *entries; /* owned */
         size_t n_entries;
-        Entry **pruned; /* owned: those that have a machine or want one */
-        Entry **ranked; /* owned: the same, in the order for the present successors */
+        Entry **pruned; /* owned: the pruned units that have or need a machine */
+        Entry **ranked; /* owned: `pruned`, sorted by Rank for the current successors */
         size_t n_pruned;
-        Entry **successors; /* owned: those of the present trial */
+        Entry **successors; /* owned: the successors in the current trial */
         size_t n_successors;
 } Predictor;
 
@@ -82,8 +81,6 @@ static void predictor_done(Predictor *p) {
         free(p->ranked);
         free(p->successors);
 }
-
-/* Entries */
 
 static Entry *entry_of(const Predictor *p, const ClusterUnit *unit) {
         return container_of_optional(hash_map_get(&p->by_name, unit->name), Entry, node);
@@ -109,7 +106,7 @@ static const ClusterMachine *machine_of(const Predictor *p, const Entry *entry) 
         return id ? cluster_find_machine(&p->simulation.cluster, id) : NULL;
 }
 
-/* Does it fit, or need no machine? */
+/* Does the unit fit on a machine, or need none? */
 static bool fits(const Predictor *p, const Entry *entry) {
         return !simulation_why(&p->simulation, entry->item->name);
 }
@@ -118,8 +115,8 @@ static void request(Predictor *p, const Entry *entry) {
         simulation_put(&p->simulation, entry->item->name, &entry->after);
 }
 
-/* Undoes a request. A deferred unit must not take the room that is made for another, and a
- * predecessor must not yield to the successor beside it. */
+/* Undoes a request. The unit may also be frozen: a deferred unit must not take room that is freed for
+ * another, and a restored pruned unit must not lose its machine to the successor that replaces it. */
 static void take_back(Predictor *p, const Entry *entry) {
         simulation_put(&p->simulation, entry->item->name, &entry->before);
         if (entry->item->file || entry->is_predecessor || !entry->before.file[0])
@@ -145,13 +142,13 @@ static bool add_entry(Predictor *p, Prediction *item) {
 
 /* The first step: what fits beside the pruned units */
 
-/* A new pod that is placed first might take a machine on which no room can be made for its
- * containers. */
+/* Is the unit still to be placed? Such a peer is deferred with its companion: a new pod that is placed
+ * first might take a machine on which no room can be made for its containers. */
 static bool needs_machine(const ClusterUnit *unit) {
         return fit_is_placeable(unit) && !unit->requirements->global && !unit->stored.machine;
 }
 
-/* Defers the unit, and puts it into one group with those of its peers that have yet to be placed. */
+/* Defers the unit and its MachineOf= peers that have yet to be placed, and puts them in one group. */
 static void defer(Predictor *p, Entry *entry) {
         const List *follows = &unit_of(p, entry)->extra->follows;
 
@@ -167,7 +164,7 @@ static void defer(Predictor *p, Entry *entry) {
         }
 }
 
-/* Returns whether it has deferred any. */
+/* Defers the requested units that do not fit. Returns whether there were any. */
 static bool defer_misfits(Predictor *p) {
         bool has_deferred = false;
 
@@ -179,7 +176,7 @@ static bool defer_misfits(Predictor *p) {
         return has_deferred;
 }
 
-/* A deferred unit keeps its former room, which another may have counted on; so this repeats. */
+/* Repeats, because a deferred unit keeps its old room, which the plan may have given to another. */
 static void place_beside(Predictor *p) {
         for (;;) {
                 FOREACH_IN_ARRAY (Entry, entry, p->entries, p->n_entries)
@@ -195,9 +192,9 @@ static void place_beside(Predictor *p) {
         simulation_commit(&p->simulation);
 }
 
-/* Trials */
+/* Trials: plans that are made and then undone */
 
-/* Plans twice: a unit that is waiting takes the room before the successors are requested. */
+/* Plans twice: units that already wait for a machine get the freed room before the successors do. */
 static void trial_begin(Predictor *p) {
         for (size_t i = 0; i < p->n_pruned; i++)
                 if (p->pruned[i]->stage == STAGE_GOES)
@@ -215,7 +212,7 @@ static void restore_pruned(Predictor *p) {
                 if (p->pruned[i]->stage == STAGE_GOES)
                         take_back(p, p->pruned[i]);
 
-        /* Otherwise the units that wait would be planned earlier in the next trial than in a leader. */
+        /* Plan waiting units now, or the next trial would plan them earlier than a leader does. */
         simulation_plan(&p->simulation);
 }
 
@@ -226,7 +223,7 @@ static void trial_revert(Predictor *p) {
         restore_pruned(p);
 }
 
-/* Do all successors fit without the pruned units that go? */
+/* Do all successors fit once the pruned units in STAGE_GOES are destroyed? */
 static bool trial(Predictor *p) {
         bool do_fit = true;
 
@@ -243,7 +240,7 @@ static void restage_pruned(Predictor *p, Stage from, Stage to) {
                         p->pruned[i]->stage = to;
 }
 
-/* Takes the entries in this stage as the successors to try: those of one group, or with NULL, all. */
+/* Fills `successors` with the entries in this stage: those of `group`, or all if it is NULL. */
 static void take_successors(Predictor *p, Stage stage, const Entry *group) {
         p->n_successors = 0;
         for (size_t i = 0; i < p->n_entries; i++)
@@ -251,7 +248,7 @@ static void take_successors(Predictor *p, Stage stage, const Entry *group) {
                         p->successors[p->n_successors++] = &p->entries[i];
 }
 
-/* The second step: which units are successors */
+/* The second step: find the successors, which fit once the pruned units are gone */
 
 static void mark_contested(Predictor *p, const ClusterMachine *machine) {
         FOREACH_IN_LIST (ClusterAssignment, assignment, &machine->assignments, machine_node) {
@@ -286,7 +283,7 @@ static void find_successors(Predictor *p) {
         restage_pruned(p, STAGE_GOES, STAGE_STAYS);
 }
 
-/* The third step: predecessors */
+/* The third step: find each successor's predecessors, the pruned units that must make room for it */
 
 static Rank rank_of(const Predictor *p, const Entry *pruned) {
         bool is_near = !pruned->machine;
@@ -307,7 +304,7 @@ static void rank_pruned(Predictor *p) {
                                 p->ranked[n++] = p->pruned[i];
 }
 
-/* Its pruned companions would lose their machine, so they go with it. */
+/* Marks a pruned unit for removal, with its pruned companions, which would lose their machine. */
 static void let_go(Predictor *p, Entry *entry) {
         const ClusterUnit *unit = entry && entry->stage == STAGE_STAYS ? unit_of(p, entry) : NULL;
 
@@ -319,7 +316,7 @@ static void let_go(Predictor *p, Entry *entry) {
                 let_go(p, entry_of(p, link->companion));
 }
 
-/* It can only stay if its peers do. */
+/* Keeps a pruned unit in the next trial, and also its MachineOf= peers, which it needs to stay. */
 static void spare(Predictor *p, Entry *entry) {
         const ClusterUnit *unit = entry && entry->stage == STAGE_GOES ? unit_of(p, entry) : NULL;
 
@@ -331,8 +328,8 @@ static void spare(Predictor *p, Entry *entry) {
                 spare(p, entry_of(p, link->peer));
 }
 
-/* Lets twice as many ranked units go each time, until the successors fit. It begins with one, since
- * trials that fail take longest: the engine searches all machines. Returns as trial(). */
+/* Removes ranked units, doubling their number until the successors fit; returns false if they never do.
+ * It begins with one unit, since failed trials take longest: the engine searches all machines. */
 static bool widen(Predictor *p) {
         for (size_t n = 0; n < p->n_pruned;) {
                 for (size_t end = n > 0 ? 2 * n : 1; n < end && n < p->n_pruned; n++)
@@ -343,7 +340,7 @@ static bool widen(Predictor *p) {
         return false;
 }
 
-/* Keeps those of a range of ranked units that need not go, by bisection, the last ones first. */
+/* Bisects ranked[first..end) to find the units that can stay. Later units are tried first. */
 static void narrow(Predictor *p, size_t first, size_t end) {
         size_t middle = first + (end - first) / 2;
         bool has_spared = false, may_stay;
@@ -363,7 +360,7 @@ static void narrow(Predictor *p, size_t first, size_t end) {
         narrow(p, first, middle);
 }
 
-/* Moves the units that go to the front of the ranked ones, in their order. Returns their number. */
+/* Moves the units in STAGE_GOES to the front of `ranked`, in order. Returns their number. */
 static size_t gather_going(Predictor *p, size_t n_ranked) {
         size_t n = 0;
 
@@ -373,7 +370,7 @@ static size_t gather_going(Predictor *p, size_t n_ranked) {
         return n;
 }
 
-/* Repeats, since a unit that stays may keep off a waiting one, which then need not go either. */
+/* Repeats, since a unit that stays may keep a waiting unit off its machine, so that more can stay. */
 static void minimize(Predictor *p) {
         size_t n = gather_going(p, p->n_pruned), n_before;
 
@@ -384,8 +381,8 @@ static void minimize(Predictor *p) {
         } while (n < n_before);
 }
 
-/* If no further pruned unit has to go for these successors, they use room that was freed for earlier
- * successors. So they wait for the same pruned units as those. */
+/* Records the predecessors. If no further pruned unit has to be removed, these successors use room that
+ * was freed for earlier successors, and so get the same predecessors. */
 static void swap(Predictor *p) {
         const bool follows_others = gather_going(p, p->n_pruned) == 0;
 
@@ -407,7 +404,7 @@ static void swap(Predictor *p) {
         restore_pruned(p);
 }
 
-/* For the successors of one group; or with NULL, for all that are left. */
+/* Handles the successors of `group`, or all remaining successors if it is NULL. */
 static void find_predecessors(Predictor *p, const Entry *group) {
         take_successors(p, STAGE_SUCCESSOR, group);
         if (p->n_successors == 0)
@@ -428,13 +425,13 @@ static void plan_swaps(Predictor *p) {
                 if (!entry->group && entry->item->file && entry->stage != STAGE_REQUESTED)
                         find_predecessors(p, entry);
 
-        /* Some fit only after each other's change. */
+        /* Some successors fit only if they are all changed together. */
         find_predecessors(p, NULL);
 }
 
 /* The fourth step: reasons */
 
-/* The requests were planned in place. A unit that had to move anyway has found its other machine. */
+/* Why can the new copy not start first on another machine? NULL if it can, or moves anyway. */
 static const char *why_in_place(Predictor *p, const Entry *entry) {
         const ClusterAssignment *current = cluster_present_assignment(unit_of(p, entry));
         _cleanup_(candidates_done) Candidates candidates = { 0 };

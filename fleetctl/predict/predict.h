@@ -1,26 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Predicts where placement will fail, by running the engine's own placement on what the API lists.
- * Pure. The lists lack three things, so these are not foreseen: that a machine refuses a unit, where
- * the data of a unit without a machine is, and that a fact was removed from a machine's metadata. */
+/* Predicts which units will fit on no machine, by running the engine's own placement on the API's
+ * lists. Pure. It cannot foresee what the lists omit: that a machine refuses a unit, where the data of
+ * a unit without a machine is, and that a fact was removed from a machine's metadata. */
 
 #include "lib/model/entity/entity.h"
 
 /* A unit that is created, changed, started or pruned, or that has no machine yet. */
 typedef struct Prediction {
         const char *name;         /* in, borrowed */
-        const UnitFile *file;     /* in, borrowed: its content afterwards; NULL = it is pruned */
+        const UnitFile *file;     /* in, borrowed: the new content; NULL = the unit is pruned */
         JobState desired;         /* in */
-        bool starts_first;        /* in: as in Change */
-        const char *why_in_place; /* out, static: why it cannot start first; or NULL */
-        /* out, owned: why it would fit on no machine, even after pruning, in the engine's words;
-         * NULL = it fits, needs no machine, or that depends on facts that the server does not list */
+        bool starts_first;        /* in: the new copy should start before the old one stops */
+        const char *why_in_place; /* out, static: why `starts_first` is impossible, or NULL */
+        /* out, owned: the engine's reason why the unit fits on no machine, even after pruning. NULL if
+         * it fits, needs no machine, or depends on facts that the server does not list. */
         char *why;
-        /* out: pruned units that must go before it fits, and their pruned companions; empty if it
-         * fits beside them, or if `why` is set. None of them can be left out. Units that MachineOf
-         * ties together and that need a machine together have the same list; other units share a
-         * predecessor only if no other pruned unit makes room. */
+        /* out: a minimal set of pruned units that must be removed before this unit fits, and their
+         * pruned companions. Empty if the unit fits beside them, or if `why` is set. Units that
+         * MachineOf= places together have the same list; other units share a predecessor only if no
+         * other pruned unit makes room. */
         StrList predecessors;
 } Prediction;
 

@@ -59,7 +59,7 @@ static void add_assignment(Cluster *cluster, const ClusterUnit *unit, const char
         must(cluster_apply(cluster, &record));
 }
 
-/* The API lists no homes, but a unit with local data has its home where it is. */
+/* The API does not list a unit's home (the machine with its local data), so assume `machine`. */
 static void add_placement(Cluster *cluster, const ClusterUnit *unit, const char *machine) {
         const Record record = {
                 .key = { .kind = RECORD_PLACEMENT, .unit = unit->name },
@@ -80,7 +80,7 @@ void simulation_put(Simulation *simulation, const char *name, const UnitRecord *
         must(cluster_apply(cluster, &(Record){ .key = { .kind = RECORD_UNIT, .unit = name },
                                                .is_deleted = record->file[0] == '\0',
                                                .unit = *record }));
-        /* Its home was forgotten when it was destroyed. */
+        /* Destroying the unit erased its home, the machine that has its local data. */
         if (is_restored)
                 add_placement(cluster, unit, unit->stored.machine);
 }
@@ -125,7 +125,7 @@ static void add_unit(Simulation *simulation, const Unit *listed, const UnitRecor
         add_placement(cluster, unit, listed->machine_id);
 }
 
-/* The list is sorted by name, so instances with one content follow each other. */
+/* The list is sorted by name, so instances with equal content are adjacent, and hashed once. */
 static void add_units(Simulation *simulation, const Page *units) {
         const UnitFile *previous = NULL;
         char hash[UNIT_HASH_BYTES] = "";
@@ -186,7 +186,7 @@ void simulation_load(Simulation *simulation, const Page *units, const Page *stat
                 if (machine->missing_since_s > 0)
                         cluster_retain_machine(cluster, machine->id, true);
 
-        /* The leader has planned these units already, and knew more than the lists say. */
+        /* Do not plan settled units again: the leader knew more than the lists show. */
         FOREACH_IN_LIST_SAFE (ClusterUnit, unit, &cluster->dirty, dirty_node)
                 if (is_at_rest(unit))
                         list_remove(&unit->dirty_node);
@@ -204,7 +204,7 @@ void simulation_plan(Simulation *simulation) {
                 must(placement_plan(&simulation->cluster));
 }
 
-/* What is not configured for a machine may be one of its facts. */
+/* Does a machine lack a required metadata key or memory size that an unlisted fact might supply? */
 static bool may_need_facts(const Cluster *cluster, const Requirements *requirements) {
         for (size_t i = 0; i < cluster->n_present; i++) {
                 const ClusterMachine *machine = cluster->by_id[i];
@@ -217,7 +217,7 @@ static bool may_need_facts(const Cluster *cluster, const Requirements *requireme
         return false;
 }
 
-/* May the unit, or one that it follows over any chain, need facts? */
+/* Might the unit need facts, or any unit that it follows by a chain of MachineOf=? */
 static bool depends_on_facts(const Cluster *cluster, const char *name) {
         _cleanup_(strlist_done) StrList chain = { 0 };
 
@@ -244,8 +244,8 @@ const char *simulation_why(const Simulation *simulation, const char *name) {
 
 /* Committing and reverting */
 
-/* An assignment that counts as stored, with an empty record: simulation_revert() can tell it from
- * others. */
+/* Marks the assignments as stored, but leaves their stored records empty, so that simulation_revert()
+ * can tell them from assignments that really are stored. */
 void simulation_pin(Simulation *simulation) {
         FOREACH_IN_LIST (ClusterUnit, unit, &simulation->cluster.uncommitted, commit_node)
                 FOREACH_IN_LIST (ClusterAssignment, assignment, &unit->assignments, unit_node)

@@ -6,25 +6,25 @@
 
 #include "engine/view/cluster.h"
 
-/* The view. What it calls stored is what the lists say, and what simulation_commit() has added. */
+/* The simulated cluster. In it, "stored" means listed by the API or added by simulation_commit(). */
 typedef struct Simulation {
         Cluster cluster;
-        bool has_facts; /* the server lists them */
+        bool has_facts; /* the server lists the facts of machines */
 } Simulation;
 
-/* Fill a zeroed simulation, which borrows nothing; free it. */
+/* Fill a zeroed simulation from the lists, borrowing nothing. simulation_done() frees it. */
 void simulation_load(Simulation *simulation, const Page *units, const Page *states,
                      const Page *machines);
 void simulation_done(Simulation *simulation);
 
-/* The unit's present record, which owns nothing; its `file` is empty if there is no readable one. */
+/* The unit's current record, which needs no freeing. Its `file` is empty if missing or unreadable. */
 UnitRecord simulation_record(const Simulation *simulation, const char *name);
 
-/* Store the content, and make the record that a request for it would write. */
+/* Store the content, and return the unit record that a request for this content would write. */
 UnitRecord simulation_request(Simulation *simulation, const char *name, const UnitFile *file,
                               JobState desired);
 
-/* Give the unit this record; one without a file destroys it. */
+/* Set the unit's record. A record with an empty `file` destroys the unit. */
 void simulation_put(Simulation *simulation, const char *name, const UnitRecord *record);
 
 /* Until the next simulation_put(), the unit neither gets nor loses a machine. */
@@ -37,10 +37,10 @@ void simulation_plan(Simulation *simulation);
  * fits, or if that cannot be known. */
 const char *simulation_why(const Simulation *simulation, const char *name);
 
-/* Until the next commit or revert, units that have got a machine are not moved to make room. */
+/* Until the next commit or revert, keep placed units from being moved to make room for others. */
 void simulation_pin(Simulation *simulation);
 
-/* Treat what was planned as stored, except that destroyed units get their machines back; or give all
- * units their stored machines back. The records of units stay as they were put. */
+/* Commit treats the planned placement as stored, except that destroyed units get their machines back.
+ * Revert gives all units their stored machines back. Neither undoes simulation_put(). */
 void simulation_commit(Simulation *simulation);
 void simulation_revert(Simulation *simulation);
