@@ -13,8 +13,8 @@ typedef struct Progress {
         size_t n_total;
         size_t n_shown;    /* the count on the screen now */
         uint64_t begin_us; /* start time (env_now_us) */
-        bool is_terminal;  /* if not, one line is written once the wait is long */
-        bool has_reported; /* that line has been written */
+        bool is_terminal;  /* stderr is a terminal; if not, a long wait prints one line */
+        bool has_reported; /* the one line for a non-terminal has been printed */
         bool is_visible;   /* the progress line is on the screen */
 } Progress;
 
@@ -25,8 +25,8 @@ Progress progress_begin(const char *done, size_t n_total);
  * one line is written after some seconds. */
 void progress_show(Progress *progress, size_t n_done);
 
-/* The same, but show a text instead of the count. The text may contain any characters. Without a
- * terminal, a line is written every few seconds. */
+/* Like progress_show(), but show `text`, which may contain any characters, instead of the count.
+ * Without a terminal, a line is written every few seconds. */
 void progress_show_text(Progress *progress, const char *text);
 
 /* Erase the line from the screen. Call this before printing anything else, and at the end. */

@@ -116,7 +116,7 @@ static char *make_cell(const Column *column, const void *row, const void *contex
         if (!is_printable_ascii(cell.text.data))
                 text_append_flat(&safe, cell.text.data);
 
-        /* A buffer is several times as large as most cells. */
+        /* Keep an exact-size copy: a Buf is several times as large as most cells. */
         text = xstrdup(safe.data ?: cell.text.data);
         buf_done(&cell.text);
         return text;

@@ -21,17 +21,17 @@ typedef struct Cell {
 /* A column that a table can have. */
 typedef struct Column {
         const char *name; /* as in --fields; in capitals in the header */
-        void (*append)(Cell *cell, const void *value); /* writes a cell; `value` is in the row... */
-        size_t offset;  /* ...at this offset, so that without one it is the row */
-        unsigned needs; /* flags of the table's owner, for what it has to read for this column */
+        void (*append)(Cell *cell, const void *value); /* writes the cell for `value` */
+        size_t offset;  /* of `value` in the row; with 0, `value` is the row itself */
+        unsigned needs; /* caller-defined flags: which data to fetch for this column */
 } Column;
 
-/* Append text or NULL; formatted text; or seconds since the epoch (0 = none) as local time. */
+/* Append to a cell: text (may be NULL), formatted text, or epoch seconds (0 = none) as local time. */
 void cell_append(Cell *cell, const char *text);
 #define cell_printf(cell, ...) xbuf_printf(&(cell)->text, __VA_ARGS__)
 void cell_append_time(Cell *cell, uint64_t at_s);
 
-/* In a Column: `append` gets this member of the row, which must have this type. */
+/* Initializes `append` and `offset` of a Column, and checks that the row's member has this type. */
 /* clang-format off */
 #define COLUMN_OF(append, type, Row, member) \
         append, _Generic(((Row *)NULL)->member, type: offsetof(Row, member))
@@ -54,7 +54,7 @@ typedef struct Table {
         size_t n_columns;
         char **cells; /* owned, row by row */
         size_t n_cells;
-        unsigned needs; /* those of all selected columns */
+        unsigned needs; /* the `needs` of all selected columns, ORed */
 } Table;
 
 /* Select the columns of `all` that the comma-separated `fields` name. Returns 0, or -EINVAL with the
@@ -84,7 +84,7 @@ typedef struct TableRows {
         size_t n_items, item_bytes;
 } TableRows;
 
-/* Print them as --output says: as a JSON array, or in the table, with `options` as the context. */
+/* Print the rows as --output says: as a JSON array, or in the table, with `options` as context. */
 void table_print_rows(Table *table, const Options *options, TableRows rows);
 
 /* Print rows in a table that always has all of these columns. The schema is not needed. */

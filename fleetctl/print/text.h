@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Text for people. First what comes from units and machines, made safe to show. */
+/* Formats text for people. The first functions make text from units and machines safe to show. */
 
 #include <stdint.h>
 #include <stdio.h>
@@ -13,10 +13,10 @@
  * \x1b and the like. The ASCII characters in `kept`, such as "\t\n", stay. */
 void text_append(Buf *out, const char *bytes, size_t n_bytes, const char *kept);
 
-/* Append a string likewise, but with a space for each control character of ASCII, as in tables. */
+/* Like text_append(), but each ASCII control character becomes a space, as tables need. */
 void text_append_flat(Buf *out, const char *text);
 
-/* Print a line at once, as text_append_flat() makes it. */
+/* Print and flush one line, made safe by text_append_flat(). */
 void text_print_line(FILE *stream, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Append a string as text_append() does, padded or cut to exactly `n_columns` of a terminal; "~" marks
@@ -27,25 +27,25 @@ void text_append_cell(Buf *out, const char *text, size_t n_columns);
 
 enum { DATE_BYTES = 32 /* with the NUL */ };
 
-/* The present, in milliseconds since the epoch. */
+/* The current time, in milliseconds since the epoch. */
 uint64_t date_now_ms(void);
 
 /* Write seconds since the epoch as local time, "2026-03-01 14:05". Returns `text`, which is empty
  * for 0. */
 const char *date_format(uint64_t at_s, char text[static DATE_BYTES]);
 
-/* The same with the seconds, "2026-03-01 14:05:09". */
+/* Like date_format(), but with seconds: "2026-03-01 14:05:09". */
 const char *date_format_exact(uint64_t at_s, char text[static DATE_BYTES]);
 
 /* As date_format(), but "today 14:05" and "yesterday 14:05". */
 const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]);
 
-/* --- label.c: how output names a machine: by its ID and address (section 2.4 of
- * tests/compatibility.md). And a folder. */
+/* --- label.c: labels for output. A machine is named by its ID and address (section 2.4 of
+ * tests/compatibility.md), a folder by its path. */
 
 enum { LABEL_ID_SHORT = 8 }; /* characters shown of a shortened machine ID, before "..." */
 
-/* What a sentence calls the folder at `path`: the path, unless that is only dots and slashes. */
+/* A folder's name for messages: `path`, or "the folder" if the path is only dots and slashes. */
 const char *label_folder(const char *path);
 
 /* Append "0c1f1a2b..." or, with `full`, the whole ID. */
