@@ -25,7 +25,7 @@ typedef struct Output {
         Fan *fan;
         size_t job;
         int (*on_line)(Fan *fan, size_t job, const Buf *line);
-        int fd; /* owned; -1 after its end */
+        int fd; /* owned; -1 after end of file */
         Buf line;
 } Output;
 
@@ -46,7 +46,7 @@ typedef struct Pool {
 
 /* --- in a worker */
 
-/* Signals are blocked until the parent's handlers can no longer remove the parent's files. */
+/* Signals stay blocked until ssh_fork(), or an inherited handler would remove the parent's files. */
 static int work(const Pool *pool, const sigset_t *mask) {
         Diag diag = { 0 };
         int r;
@@ -133,7 +133,7 @@ static int output_read(Output *output) {
         return r;
 }
 
-/* A worker's outputs close as it ends. */
+/* Reaps the workers whose outputs are both closed, which means that they are exiting. */
 static void pool_reap(Pool *pool) {
         for (size_t i = pool->n_workers; i-- > 0;) {
                 Worker *worker = &pool->workers[i];
@@ -160,7 +160,7 @@ static int pool_turn(Pool *pool) {
                 const Output *output = &pool->workers[i / OUTPUTS].outputs[i % OUTPUTS];
                 bool is_held = i % OUTPUTS == OUT && fan->is_held && fan->is_held(fan, output->job);
 
-                /* Nothing is printed over a question. */
+                /* Pause output while ssh waits for the user to answer a question. */
                 fds[i] = (struct pollfd){ .fd = is_held || ask->is_put ? -1 : output->fd,
                                           .events = POLLIN };
         }
@@ -203,7 +203,7 @@ void fan_print(FILE *file, const char *label, const Buf *line) {
         size_t n = line->n_bytes;
 
         xbuf_printf(&text, "%s: ", label);
-        if (n > 0 && line->data[n - 1] == '\r') /* as in the messages of ssh */
+        if (n > 0 && line->data[n - 1] == '\r') /* ssh ends its messages with CRLF */
                 n--;
         if (isatty(fileno(file)))
                 text_append(&text, line->data, n, "\t");

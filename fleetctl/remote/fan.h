@@ -9,34 +9,33 @@
 #include "fleetctl/cli.h"
 
 enum {
-        FAN_PARALLEL_MAX = 256,           /* each takes two descriptors */
+        FAN_PARALLEL_MAX = 256,           /* each job takes two descriptors */
         FAN_LINE_MAX_BYTES = 1024 * 1024, /* longer lines arrive in parts */
         FAN_TICK_MS = 50,
 };
 
 typedef struct Fan Fan;
 
-/* The jobs; embed it. A callback that returns a negative errno ends them all. */
+/* A set of jobs, to embed in the caller's struct. A negative errno from a callback ends all jobs. */
 struct Fan {
         size_t n_jobs;
         size_t n_parallel; /* 1 to FAN_PARALLEL_MAX */
-        /* Runs in the job's process, which has none of our descriptors but stdin. Returns its exit
-         * code. */
+        /* Runs in the job's process, which inherits no descriptor but stdin. Returns the exit code. */
         int (*run)(Fan *fan, size_t job);
-        /* A line of its stdout, or of its stderr; without the newline. */
+        /* Called for each line of the job's stdout or stderr, without the newline. */
         int (*on_out)(Fan *fan, size_t job, const Buf *line);
         int (*on_err)(Fan *fan, size_t job, const Buf *line);
-        /* After its last line. `code` is 128 + N if signal N ended it. */
+        /* Called after the job's last line. `code` is 128 + N if signal N ended the job. */
         void (*on_end)(Fan *fan, size_t job, int code);
-        /* Should its stdout be paused? NULL = never. */
+        /* Should reading the job's stdout be paused? NULL = never. */
         bool (*is_held)(Fan *fan, size_t job);
-        /* After each round of the above, and at least every FAN_TICK_MS. May be NULL. */
+        /* Called after each poll(2), and so at least every FAN_TICK_MS. May be NULL. */
         int (*on_tick)(Fan *fan);
 };
 
-/* Run all jobs, which may use `cli->ssh`. Returns 0 when all have ended, or a negative errno; that of
- * cli_ssh() has a message. */
+/* Run all jobs, which may use `cli->ssh`. Returns 0 when all have ended, or a negative errno. Only an
+ * error from cli_ssh() comes with a message. */
 int fan_run(Fan *fan, Cli *cli, Diag *diag);
 
-/* Print a line of a job as "LABEL: LINE"; on a terminal, as plain text. */
+/* Print a line of a job as "LABEL: LINE". On a terminal, control characters are escaped. */
 void fan_print(FILE *file, const char *label, const Buf *line);

@@ -14,14 +14,14 @@
 
 enum { NAMES_CHECKED_MAX = 16 };
 
-/* The events of one unit, and the gaps. Everything is borrowed. */
+/* The events of one unit, and the gaps in the history. Everything is borrowed. */
 typedef struct Search {
         Client *client;
         const StrList *machines;
         uint64_t since_ms, first_ms;
         const Event *gaps, *events;
         size_t n_gaps, n_events;
-        bool checks_open; /* see close_if_left() */
+        bool checks_open; /* let close_if_left() ask where the unit is now */
         Formers *formers;
         Diag *diag;
 } Search;
@@ -84,8 +84,8 @@ static int add_former(const Search *search, const char *machine, const Stay *sta
         return 0;
 }
 
-/* The history is up to a second behind, so a unit that has just left still seems to be there. Asking
- * costs a request for each unit, which is why only few are asked about. */
+/* Ends an open stay if the unit has left the machine; the history lags by up to a second. This costs a
+ * request per unit, so it is done only for up to NAMES_CHECKED_MAX named units. */
 static int close_if_left(const Search *search, const char *machine, Stay *stay) {
         _cleanup_(unit_done) Unit unit = { 0 };
         int r;
@@ -119,7 +119,7 @@ static int add_machine(const Search *search, const char *machine) {
         return r;
 }
 
-/* The many machines of a global unit count only once it has left them. */
+/* Without --machine, state events are ignored: they would add every machine of a global unit. */
 static int add_unit(const Search *search) {
         _cleanup_(strlist_done) StrList machines = { 0 };
         int r = 0;

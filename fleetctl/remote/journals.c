@@ -2,9 +2,9 @@
 
 /* One journalctl per machine prints the entries of all its units as JSON.
  *
- * A journalctl that follows does not say where the past ends, so there are two rounds. The first
- * reads the past to its end, and merges exactly. The second follows from each machine's last entry;
- * since a silent machine may stay silent, a line then waits only briefly for earlier ones. */
+ * `journalctl --follow` does not mark where old entries end, so there are two rounds. The first reads
+ * all old entries, and merges them exactly. The second follows from each machine's last entry. A
+ * machine may then stay silent, so a line waits only briefly for earlier lines of other machines. */
 
 #include "fleetctl/remote/journals.h"
 
@@ -19,7 +19,7 @@
 
 enum {
         TIMEOUT_US = 400 * US_PER_MS,  /* journald announces new entries up to 250 ms late */
-        QUEUE_MAX_BYTES = 1024 * 1024, /* a source waits while its queue has more */
+        QUEUE_MAX_BYTES = 1024 * 1024, /* stop reading a source whose queue is larger */
         TEXT_MAX_BYTES = 8 * FAN_LINE_MAX_BYTES,
         HEADING_MAX_BYTES = 1024,
 };
@@ -90,11 +90,11 @@ MergeLine *merge_take(MergeQueue *queues, size_t n_queues, uint64_t now_us) {
 
 /* One journalctl. */
 typedef struct Source {
-        char *machine; /* owned: its ID */
+        char *machine; /* owned: the machine's ID */
         MachineName label;
         StrList units;
-        const char *cursor;   /* owned: of its last entry, or NULL */
-        const Former *former; /* borrowed: the only time to read, or NULL */
+        const char *cursor;   /* owned: journal cursor of the last entry read, or NULL */
+        const Former *former; /* borrowed: read only this past stay of the unit; or NULL */
         MergeQueue reversed;  /* its lines while they arrive newest first */
         int code;
 } Source;
@@ -104,7 +104,7 @@ typedef struct Journals {
         Cli *cli;
         const Places *places;
         const EntryFormat *format;
-        LogsRequest logs; /* of this round */
+        LogsRequest logs; /* the request for the current round */
         Source sources[FAN_PARALLEL_MAX];
         MergeQueue queues[FAN_PARALLEL_MAX];
         bool has_copies; /* a unit is on several machines, so headings name the machine */
@@ -234,7 +234,7 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
                                source->label.text, line->n_bytes);
                 return 0;
         }
-        /* A daemon that does not know stays sends the present, if the unit is back. */
+        /* An older daemon ignores `to_ms`, and sends newer entries if the unit has returned. */
         if (r < 0 || (source->former && entry.wall_us / US_PER_MS > logs.to_ms))
                 return r;
 

@@ -11,10 +11,9 @@
 #include "lib/model/entity/journal-entry.h"
 #include "lib/model/entity/logs.h"
 
-/* Print the journals of these units, and any errors; call places_read() first. Units that have no
- * name or no machine are left out. `places->formers` are read, too.
- * A machine that fails does not stop the others. Returns the first
- * exit code that is not 0, or 0. A single unit on a single machine gets no headings. */
+/* Print the journals of these units and of `places->formers`, and any errors; call places_read() first.
+ * Units without a name or a machine are left out. A machine that fails does not stop the others. A
+ * single unit on a single machine gets no headings. Returns the first nonzero exit code, or 0. */
 int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t n_units,
                    Places *places);
 
@@ -40,8 +39,8 @@ const EntryFormat *entry_format_find(const char *name);
 int entry_format_append(const EntryFormat *format, const JournalEntry *entry, const char *heading,
                         Buf *out);
 
-/* The same for a journal that is not merged, as journalctl prints it: without heading, with further
- * lines indented, and without colours; `cat` unchanged, unless stdout is a terminal. */
+/* Like entry_format_append(), for a single journal, as journalctl prints it: no heading or colours, and
+ * further lines indented. The format `cat` is left unchanged unless stdout is a terminal. */
 int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry, Buf *out);
 
 /* --- Merges queues of lines by the time at which they were written. Each queue keeps its own
@@ -51,20 +50,20 @@ int entry_format_append_alone(const EntryFormat *format, const JournalEntry *ent
 typedef struct MergeLine {
         ListNode node;
         uint64_t written_us; /* on its machine's clock */
-        uint64_t due_us;     /* on ours: until then it waits for earlier lines of other queues */
+        uint64_t due_us;     /* on our clock: when to stop waiting for earlier lines */
         char text[];
 } MergeLine;
 
 /* The lines of one source. Zeroed is empty; it must not be moved while it has lines. */
 typedef struct MergeQueue {
         List lines;
-        size_t n_bytes; /* their memory */
-        bool is_open;   /* more may come; set by the owner */
+        size_t n_bytes; /* memory used by the lines */
+        bool is_open;   /* more lines may come; set by the owner */
 } MergeQueue;
 
 /* Append a copy of `text`. */
 void merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us);
 
-/* Take the earliest line, if no earlier one can still arrive or if any is due. Otherwise returns NULL.
- * The caller frees it. */
+/* Remove and return the earliest line, if no earlier line can still arrive or any line has reached its
+ * `due_us`. Otherwise returns NULL. The caller frees the line. */
 MergeLine *merge_take(MergeQueue *queues, size_t n_queues, uint64_t now_us);

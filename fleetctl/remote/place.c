@@ -48,7 +48,7 @@ int places_read(Cli *cli, Places *places) {
         return read_within(cli, (ListScope){ 0 }, places);
 }
 
-/* With those that share its address, which rules out SSH, or its host name, which changes its label. */
+/* Also reads machines with the same address (which rules out SSH) or host name (for the label). */
 int places_read_one(Cli *cli, const char *id, Places *places) {
         const StrList ids = { &(char *){ (char *)id }, 1 };
         _cleanup_(page_done) Page own = { 0 };
@@ -103,7 +103,7 @@ Place places_get(const Places *places, const char *id) {
                           places->machines.n_machines)
                 if (streq_optional(machine->id, id))
                         return place_of(places, machine);
-        /* Another machine may have its host name now. */
+        /* The label gets the ID, too, since another machine may have this host name now. */
         FOREACH_IN_ARRAY (const Former, former, places->formers.items, places->formers.n_items)
                 if (former->hostname && streq(former->machine, id))
                         return (Place){ .id = id,

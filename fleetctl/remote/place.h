@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Finds machines for status, journal and ssh: by name, and as the places of a unit. */
+/* Finds machines for status, journal and ssh: by name, or by the units that they run. */
 
 #include "fleetctl/cli.h"
 #include "fleetctl/client/client.h"
@@ -11,15 +11,15 @@
 
 /* --- former.c: the machines that units were on before, and when, for their journals. */
 
-/* A unit's stay on a machine (lib/model/stays.h) that has ended. Strings are owned. */
+/* A past time span during which a unit was on a machine (lib/model/stays.h). Strings are owned. */
 typedef struct Former {
         char *unit;
         char *machine; /* an ID */
         uint64_t from_ms, to_ms;
-        char *hostname; /* the last that the history gives the machine, or NULL */
+        char *hostname; /* the machine's latest host name in the history, or NULL */
 } Former;
 
-/* A list of them, by unit, and oldest first. Zeroed, it is empty. */
+/* A list of past stays, sorted by unit, then oldest first. Zeroed, it is empty. */
 typedef struct Formers {
         Former *items;
         size_t n_items;
@@ -28,16 +28,16 @@ typedef struct Formers {
 /* Free everything and zero the struct. */
 void formers_done(Formers *formers);
 
-/* Read the former stays of these units, given as whole names or globs, on the machines with these
- * prefixes of IDs; an empty list means all. What is before `since_ms` is cut off. Errors as
- * client_history(), and -E2BIG if there are more than can be read at once. */
+/* Read the past stays of `units` (whole names or globs) on `machines` (ID prefixes; empty = all). Time
+ * before `since_ms` is cut off. Errors as client_history(), and -E2BIG if there are more stays than can
+ * be read at once. */
 int formers_read(Client *client, const StrList *units, const StrList *machines, uint64_t since_ms,
                  Formers *ret_formers, Diag *diag);
 
 /* Remove the stays of these units. */
 void formers_drop(Formers *formers, const StrList *units);
 
-/* Make a request for a journal read that stay instead. */
+/* Limit a journal request to the time span of this stay. */
 void former_limit(const Former *former, LogsRequest *logs);
 
 /* --- place.c */
@@ -54,12 +54,12 @@ typedef struct Place {
 
 /* The machines of the cluster, and those selected from them. A zeroed one is empty. */
 typedef struct Places {
-        Page machines;  /* as far as they were read */
+        Page machines;  /* the machines read so far; may be only part of the cluster */
         Page states;    /* of the unit looked up last */
-        StrList wanted; /* what --machine means */
+        StrList wanted; /* the machines that --machine selects */
         Place *items;   /* owned array; for a global unit sorted by ID */
         size_t n_items;
-        Formers formers; /* where units were before, if the command has looked */
+        Formers formers; /* where units were before; empty unless formers_read() ran */
 } Places;
 
 /* Free everything and zero the struct. */
@@ -73,14 +73,14 @@ int place_check(const Place *place, Diag *diag);
  * printing the error. */
 int places_read(Cli *cli, Places *places);
 
-/* The same, but maybe only what places_get() needs for this machine. */
+/* Like places_read(), but may read only the machines that places_get() needs for this ID. */
 int places_read_one(Cli *cli, const char *id, Places *places);
 
-/* The place of a machine, which borrows `id`. One that has left the cluster has nothing but that,
- * and the host name in `formers`. */
+/* Look up a machine; the result borrows `id`. For a machine that has left the cluster, only the ID and
+ * any host name in `formers` are known. */
 Place places_get(const Places *places, const char *id);
 
-/* What heads its lines of output: its name, or without a host name the shortened ID. */
+/* The heading for a machine's output: its name, or the shortened ID if it has no host name. */
 MachineName place_heading(const Place *place);
 
 /* Find the places of a unit; call places_read() first. There are none if the unit is on no machine,

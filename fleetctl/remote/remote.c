@@ -53,14 +53,13 @@ static void print_health(Cli *cli, const Place *place, LogsRequest logs) {
                 (void)puts("unknown");
 }
 
-/* A restart of fleetd ends what is read through it. To continue, entries must come with their
- * cursors, and be formatted here. */
+/* A restart of fleetd ends a journal that is followed through its API. To resume, fleetctl needs each
+ * entry's cursor, so it must fetch JSON and format the entries itself. */
 static bool needs_cursors(const Cli *cli, const Place *place, const LogsRequest *logs) {
         return logs->follows && entry_format_find(logs->output) && way_is_api(cli, place);
 }
 
-/* Prints the journal or status from each place of the unit. Returns the first exit code that is not
- * 0. */
+/* Prints the journal or status from each machine of the unit. Returns the first nonzero exit code. */
 static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is_first,
                     Places *places) {
         const StrList names = { .items = &(char *){ (char *)unit->name }, .n_items = 1 };
@@ -112,15 +111,15 @@ static int run_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved
                 else
                         r = run_unit(cli, logs, &units[i], i == 0, &places);
                 code = code ?: r;
-                /* Higher codes mean a signal, or no connection. */
+                /* Stop if a named unit fails. Codes over 127 mean a signal or no connection. */
                 if (r != 0 && (!resolved->is_match[i] || r > SCHAR_MAX))
                         break;
         }
         return code;
 }
 
-/* The units that are on a machine are shown even if others are not. Only a unit that was named has to
- * be there. */
+/* Shows the units that are on a machine, even if others are not. A unit without a machine is an error
+ * only if it was named, not if it matched a pattern. */
 static int merge_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved) {
         const Unit *units = resolved->units;
         _cleanup_(places_done) Places places = { 0 };
@@ -146,7 +145,7 @@ static bool is_merged(const LogsRequest *logs, size_t n_units) {
 
 /* --- machines that the units have left */
 
-/* Only entries can be put back into their order, so other formats show each stay whole. */
+/* For formats that cannot be merged. Their lines cannot be reordered, so each stay is shown whole. */
 static int print_formers(Cli *cli, const LogsRequest *logs, const Places *places) {
         int code = 0;
 
@@ -171,7 +170,7 @@ static int print_formers(Cli *cli, const LogsRequest *logs, const Places *places
         return code;
 }
 
-/* Patterns go to the history as they are, since they also mean units that were destroyed. */
+/* Patterns are passed to the history unexpanded, so that they also match destroyed units. */
 static int read_formers(Cli *cli, Places *places, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
         const char *since = cli->options.since;
@@ -193,7 +192,7 @@ static int read_formers(Cli *cli, Places *places, Diag *diag) {
                                     &places->formers, diag);
 }
 
-/* With --machine alone, a unit that is there is read as ever, which includes its former stays. */
+/* Lists the units that are on the --machine now. Their normal journal includes their past stays. */
 static int find_present(Cli *cli, const Resolved *resolved, Places *places, StrList *present) {
         int r = 0;
 
@@ -230,7 +229,7 @@ static int run_previous(Cli *cli, const LogsRequest *logs) {
                                                : print_formers(cli, logs, &places);
 }
 
-/* Returns the exit code, or -ENOENT if none of the units is known to have left that machine. */
+/* Returns the exit code, or -ENOENT if no unit is known to have left the machine of --machine. */
 static int run_left(Cli *cli, const LogsRequest *logs, const Resolved *resolved) {
         _cleanup_(places_done) Places places = { 0 };
         _cleanup_(strlist_done) StrList present = { 0 };
@@ -250,7 +249,7 @@ static int run_left(Cli *cli, const LogsRequest *logs, const Resolved *resolved)
 
 /* --- the units that the arguments mean */
 
-/* 'web@*' means the instances. If there are none, the template stays, to be reported as not there. */
+/* Drops the templates that 'web@*' matched. If nothing else matched, they stay to be reported. */
 static void drop_templates(Resolved *resolved) {
         for (size_t i = 0; i < resolved->names.n_items; i++)
                 if (!unit_name_is_template(resolved->names.items[i])) {
@@ -294,7 +293,7 @@ int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved) {
         return r;
 }
 
-/* Only a word that has found nothing with a journal is looked up again. Returns as remote_resolve(). */
+/* Retries words that found no unit, or a template, as service names. Returns as remote_resolve(). */
 static int resolve_services(Cli *cli, Resolved *resolved) {
         bool has_miss = false;
         Diag diag = { 0 };

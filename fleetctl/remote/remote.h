@@ -16,18 +16,18 @@
                 .offset = offsetof(Options, ssh_port), .kind = FLAG_PORT                     \
         }
 
-/* Connect, and read the units that the arguments mean: with --local, or if the store is away, from the
- * machine that answers alone. Unless `wants_templates`, a pattern means its instances. Returns 0, or a
- * negative errno after printing the error. The caller calls resolved_done(), even after an error. */
+/* Connect, and read the units that the arguments mean. With --local, or if the store is unreachable,
+ * only the API's own machine is asked. Unless `wants_templates`, patterns skip templates. Returns 0, or
+ * a negative errno after printing the error. The caller calls resolved_done(), even after an error. */
 int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved);
 
 /* Report a name for which remote_resolve() has found no unit. Returns the exit code. */
 int remote_fail_unknown(const Cli *cli, const char *name);
 
-/* Print the output for `logs`, whose `units` are ignored, for every unit that the arguments mean.
- * Journals are merged if there are several units, or several machines to follow. Otherwise the units
- * come in their order, with an empty line between them, up to the first named one that fails. Returns
- * the exit code. */
+/* Print the output for `logs` for every unit that the arguments mean; `logs->units` is ignored.
+ * Journals are merged if there are several units, or several machines to follow. Otherwise units are
+ * printed in order, separated by empty lines, until an explicitly named unit fails. Returns the exit
+ * code. */
 int remote_run_all(Cli *cli, const LogsRequest *logs);
 
 /* --- way.c: gets a journal or status from a machine by the best available transport: its API, a local

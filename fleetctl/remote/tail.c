@@ -14,11 +14,11 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        /* Entries searched for the program's own: systemd writes several for each restart. */
+        /* How far back to search for the program's lines; systemd logs several per restart. */
         SEARCHED_LINES = 200,
         FAILURE_LINES = 10,
         FAILURE_TIMEOUT_MS = 3000,
-        MEANWHILE_US = 500 * US_PER_MS, /* less than a failed unit stays, with TryElsewhere= */
+        MEANWHILE_US = 500 * US_PER_MS, /* less than the delay before TryElsewhere= moves it */
 };
 
 typedef struct Tail {
@@ -28,16 +28,16 @@ typedef struct Tail {
         Places places;
         LogsRequest logs;
         uint64_t timeout_us, began_us;
-        void (*meanwhile)(void *userdata); /* or NULL */
+        void (*meanwhile)(void *userdata); /* called once if reading is slow; or NULL */
         void *userdata;
-        StrList all;                     /* the entries as text; oldest first in the end */
-        StrList own;                     /* those of the program */
-        uint64_t own_us[SEARCHED_LINES]; /* the times of these */
+        StrList all;                     /* all entries as text; fetch() leaves them oldest first */
+        StrList own;                     /* the entries that the unit's program wrote */
+        uint64_t own_us[SEARCHED_LINES]; /* timestamps of the entries in `own` */
         uint64_t newest_us;              /* the time of the newest entry */
         Diag errors;                     /* the job's stderr */
         int code;
         bool is_of_failure; /* only the lines of a failed program are wanted */
-        bool is_unprepared; /* as in UnitFacts */
+        bool is_unprepared; /* the unit failed while pulling its image or getting secrets */
 } Tail;
 
 static void tail_done(Tail *tail) {
@@ -108,8 +108,8 @@ static void want_entries(Tail *tail) {
         tail->logs.fields = journal_entry_fields;
 }
 
-/* If the unit has left the machine, read its last stay there. If that cannot be found out, the machine
- * will say what is wrong. */
+/* If the unit has left the machine, limits the request to its last stay there. Errors are ignored: the
+ * journal request that follows reports any problem. */
 static void limit_if_left(Tail *tail) {
         const StrList machines = { &(char *){ (char *)tail->machine_id }, 1 };
         _cleanup_(formers_done) Formers formers = { 0 };
@@ -155,8 +155,8 @@ static int fetch(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
         r = places_read_one(tail->cli, tail->machine_id, &tail->places);
         if (r == 0) {
                 limit_if_left(tail);
-                /* After a failed pull no program has failed, and the journal has only the old
-                 * container's lines. Those of podman are in the reason, which has been printed. */
+                /* After a failed pull, the journal has only the old container's lines. podman's error
+                 * is in the unit's reason, which has been printed already. */
                 if (tail->is_of_failure && tail->is_unprepared)
                         return 0;
                 r = fan_run(&tail->fan, tail->cli, diag);
@@ -204,7 +204,7 @@ int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n
         return r;
 }
 
-/* The newest entry stands for the present, since the machine's clock may differ from ours. */
+/* Counts lines at most `age_us` older than the newest entry; the machine's clock may not match ours. */
 static size_t count_recent(const Tail *tail, uint64_t age_us) {
         size_t n = 0;
 

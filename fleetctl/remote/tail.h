@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The end of a unit's journal, for commands that do not print it as it is. */
+/* Fetches the last lines of a unit's journal, for commands that show them in their own output. */
 
 #include "fleetctl/cli.h"
 
@@ -13,13 +13,13 @@ enum { TAIL_TIMEOUT_S = 20 }; /* enough to try the API and then SSH */
 int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
               Diag *diag);
 
-/* The same for the lines that the unit's program has written, or for all if it has written none lately.
- * The time that the user takes to answer ssh does not count for the limit. */
+/* Like tail_read(), but only lines from the unit's own program, or all lines if it has written none
+ * lately. Time that the user takes to answer ssh does not count towards `timeout_ms`. */
 int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
                   uint64_t timeout_ms, Buf *out, Diag *diag);
 
-/* Print on stderr the last lines that a failed unit's program has written since that env_now_us(). Asks
- * no question, and prints nothing if they cannot be had within a few seconds. If they do not come at
- * once, `meanwhile` is called, for what cannot wait. Returns false if the journal could not be read. */
+/* Print on stderr the last lines that a failed unit's program wrote since `since_us` (env_now_us()).
+ * Never prompts, and gives up after a few seconds. If the lines take over half a second, `meanwhile` is
+ * called once, for urgent work. Returns false if the journal could not be read. */
 bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id, uint64_t since_us,
                         void (*meanwhile)(void *userdata), void *userdata);

@@ -49,14 +49,14 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Esca
                 r = cli_ssh(cli, diag);
         if (r < 0)
                 return r;
-        /* ssh tells the remote terminal this type, and sudo keeps it. The programs there then use no
-         * colours and no pager, whose control characters would be escaped like those of a unit. */
+        /* ssh passes TERM to the remote terminal, and sudo keeps it. With "dumb", remote programs use
+         * no colours and no pager, whose control characters we would print escaped. */
         if (has_terminal)
                 must(setenv("TERM", "dumb", 1));
         job.command = command.data;
         r = ssh_run(cli->ssh, &job, diag);
-        /* ssh may be silent about this. It has the same code for a command that Ctrl-C on its
-         * terminal or a closed pipe has ended, which needs no message. */
+        /* ssh may print nothing when it loses the connection. It exits with the same code if Ctrl-C on
+         * its terminal or a closed pipe has ended the command, which needs no message. */
         if (r == SSH_FAILED && !has_terminal && !is_output_closed())
                 (void)cli_fail(
                         "The SSH connection to %s was lost, or the command there was killed.",
@@ -100,7 +100,7 @@ bool way_is_api(const Cli *cli, const Place *place) {
         return choose_endpoint(&cli->options, place);
 }
 
-/* Returns as logs_fetch(). An API that has failed is not waited for a second time. */
+/* Returns as logs_fetch(). A machine whose API was unreachable once is not tried again. */
 static int ask_api(Cli *cli, const Place *place, const LogsRequest *logs, Diag *diag) {
         Options options = cli->options;
         int r;
