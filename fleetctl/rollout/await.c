@@ -2,9 +2,9 @@
 
 /* The waits of a rollout.
  *
- * One wait covers all copies that are to reach the same state. It ends early if another step may begin,
- * or if a unit has failed and waits for its former content. Meanwhile the states are polled, because a
- * wait does not watch the copies that have passed already. */
+ * One wait covers all copies with the same goal state. It ends early if another step may begin, or if a
+ * unit has failed and must be reverted. Meanwhile the states are polled, because a wait does not watch
+ * the copies that have passed already. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,30 +18,30 @@
 #include "lib/base/env.h"
 
 enum {
-        FEW_UNITS = 16,     /* which fleetd watches each by itself */
-        POLL_US = US_PER_S, /* between two polls of the states... */
-        POLL_SHARE = 10,    /* ...or this multiple of a poll's duration */
-        /* In a large cluster fleetd follows each unit by itself, so a new wait for the remaining ones
-         * costs the store more than it saves. */
+        FEW_UNITS = 16,     /* up to this many, fleetd watches each unit separately */
+        POLL_US = US_PER_S, /* shortest pause between two polls of the states */
+        POLL_SHARE = 10,    /* the pause is at least this many times a poll's duration */
+        /* How long a wait collects further outcomes before it ends. In a large cluster fleetd watches
+         * each unit separately, so starting a new wait is expensive for the store. */
         GATHER_MS = 500,
         POLL_RETRY_MS = 30 * 1000,
-        FIRST_REPORT_US = 10 * US_PER_S, /* until a wait reports what it is waiting for... */
-        REPORT_US = 60 * US_PER_S,       /* ...and again */
+        FIRST_REPORT_US = 10 * US_PER_S, /* delay before printing "Waiting for ..." */
+        REPORT_US = 60 * US_PER_S,       /* interval at which that message is repeated */
         REPORTED_MAX = 5,
-        LAST_CHANCE_MS = 500, /* for a copy whose deadline has passed during another wait */
-        SHARE_US = US_PER_S,  /* time slice of a wait while others are due */
+        LAST_CHANCE_MS = 500, /* shortest wait, for a copy whose deadline has already passed */
+        SHARE_US = US_PER_S,  /* time slice of a wait if other waits are pending */
         /* Time for fleetd to notice that a machine has not confirmed a healthy period. */
         SILENCE_US = 6 * US_PER_S,
 };
 
-/* The copies that the step is waiting for are among these. */
+/* Like step_awaited(), but empty for a step that has ended other than as STEP_DONE. */
 static const Copies *awaited_copies(const Step *step) {
         static const Copies none;
 
         return step_has_ended(step) && step->state != STEP_DONE ? &none : step_awaited(step);
 }
 
-/* UINT64_MAX if the step has no deadline. */
+/* Time until the copy's deadline; UINT64_MAX if the step has no timeout. */
 static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
         const uint64_t passed_ms = (at_us - copy->since_us) / US_PER_MS;
 
@@ -50,7 +50,7 @@ static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
         return passed_ms < step->timeout_ms ? step->timeout_ms - passed_ms : 0;
 }
 
-/* The instances of a template tend to fail alike, so one stands for all. */
+/* Notes a unit whose journal will be shown: one per template, since instances tend to fail alike. */
 static void note_failure(Run *run, const char *unit, const char *machine_id) {
         for (size_t i = 0; i < run->n_failures; i++)
                 if (strncmp(run->failures[i].unit, unit, strcspn(unit, "@") + 1) == 0)
@@ -111,7 +111,7 @@ static void report_copy(const Step *step, const Copy *copy, const Page *states,
         (void)fputc('\n', stderr);
 }
 
-/* Reports the copies that have been pending for a while. Returns whether there is anything. */
+/* Returns whether any copy has been awaited for long. With `states`, also prints these copies. */
 static bool report(const Run *run, const Page *states) {
         _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
         size_t n = 0;
@@ -131,7 +131,7 @@ static bool report(const Run *run, const Page *states) {
         return n > 0;
 }
 
-/* In a large cluster, a list for more than a few prefixes would go through all states. */
+/* In a large cluster, use a selection: a list with more than a few prefixes scans all states. */
 static int read_states(const Run *run, const StrList *prefixes, Page *ret_states, Diag *diag) {
         _cleanup_(page_done) Page units = { 0 };
         Selection selection = { .prefixes = prefixes };
@@ -150,7 +150,7 @@ static int read_states(const Run *run, const StrList *prefixes, Page *ret_states
                            ret_states, diag);
 }
 
-/* Returns 1 if the rollout has news, 0, or a negative errno with a message. `progress` may be NULL. */
+/* Returns 1 if the rollout must act, 0, or a negative errno with a message. `progress` may be NULL. */
 static int poll_states(Run *run, Progress *progress, Diag *diag) {
         const uint64_t begin_us = env_system_us();
         const bool reports = run->rollout.policy->is_update && begin_us >= run->next_report_us &&
@@ -187,7 +187,7 @@ int run_observe(Run *run, Diag *diag) {
         const Deadline deadline = deadline_begin(POLL_RETRY_MS);
         int r;
 
-        /* A revert is urgent, and does not depend on what the other units do. */
+        /* A revert is urgent and needs no other unit's state, so do not retry a failed poll. */
         if (has_failure_to_handle(&run->rollout)) {
                 (void)poll_states(run, NULL, &(Diag){ 0 });
                 return 0;
@@ -211,10 +211,10 @@ typedef struct GroupEntry {
 typedef struct Group {
         Run *run;            /* borrowed */
         GroupEntry *entries; /* owned array */
-        WaitItem **items;    /* owned array, parallel */
+        WaitItem **items;    /* owned array, in the same order as `entries` */
         HashMap names;
         size_t n_copies;
-        uint64_t end_us; /* when other waits have their turn; 0 = none is due */
+        uint64_t end_us; /* when to yield to other waits; 0 = there are none */
         bool has_news;
 } Group;
 
@@ -224,7 +224,7 @@ static void group_done(Group *group) {
         free(group->items);
 }
 
-/* The copies of global units are those that name a machine. */
+/* Only the copies of global units have a `machine_id`. */
 static bool is_awaited(const Copy *copy, JobState goal, bool with_globals) {
         return copy->stage == STAGE_AWAITED && copy->goal == goal &&
                (with_globals || !copy->wait.unit.machine_id);
@@ -260,7 +260,7 @@ static void group_gather(Group *group, JobState goal) {
         const size_t n_plain = count_awaited(rollout, goal, false);
         const size_t n_all = count_awaited(rollout, goal, true);
         /* In a wait for many units, a copy of a global unit counts as missing until its machine reports
-         * it. So copies are awaited when few other units are, or none. */
+         * it. So include these copies only if the wait has few units, or only global ones. */
         const bool has_copies = n_plain == 0 || n_all <= FEW_UNITS;
 
         group->entries = xcalloc(n_all + 1, sizeof(GroupEntry));
@@ -275,7 +275,7 @@ static void group_gather(Group *group, JobState goal) {
         }
 }
 
-/* The wait lasts until the first deadline. Returns that time, or 0 if there is none. */
+/* Returns the wait's timeout in ms: the time until the earliest deadline, or 0 if there is none. */
 static uint64_t group_set_deadlines(const Group *group) {
         const uint64_t at_us = env_system_us();
         uint64_t first_ms = UINT64_MAX;
@@ -291,7 +291,7 @@ static uint64_t group_set_deadlines(const Group *group) {
         return first_ms == UINT64_MAX ? 0 : first_ms;
 }
 
-/* A repeated wait may restart the healthy periods, so its time slice must cover them. */
+/* The wait's time slice. It must cover the healthy periods, since a new wait may restart them. */
 static uint64_t group_share_us(const Group *group) {
         uint64_t healthy_us = 0;
 
@@ -305,7 +305,7 @@ static bool on_tick(Progress *progress, void *userdata) {
         Group *group = userdata;
         Diag diag = { 0 };
 
-        /* After an error, the wait itself finds out what is wrong. */
+        /* Ignore a failed poll: the wait itself will run into the problem and report it. */
         if (env_system_us() >= group->run->next_poll_us &&
             poll_states(group->run, progress, &diag) > 0)
                 group->has_news = true;
@@ -331,11 +331,11 @@ static WaitSpec wait_spec(const Run *run, JobState goal) {
         if (policy->order == ROLLOUT_BY_DEPENDENCIES)
                 spec.until = spec.n_after > 0 ? WAIT_UNTIL_ANY : WAIT_UNTIL_MISSED;
         FOREACH_STEP (step, &run->rollout) {
-                /* These have more to do once they have an outcome. */
+                /* These steps must act as soon as one of their copies has an outcome. */
                 if (step->state == STEP_PREPARING || step->state == STEP_REVERTING ||
                     (step->state == STEP_UNDER_WAY && step->global.phase != GLOBAL_NONE))
                         spec.until = WAIT_UNTIL_ANY;
-                /* The former content must be back before the failover. */
+                /* End at the first failure, to revert the unit before the leader moves it. */
                 if (spec.until == WAIT_UNTIL_ALL && step->state == STEP_UNDER_WAY &&
                     step->change->kind == CHANGE_CONTENT && step->healthy_ms > 0)
                         spec.until = WAIT_UNTIL_MISSED;
@@ -349,7 +349,7 @@ static void group_conclude(const Group *group, JobState goal) {
         FOREACH_IN_ARRAY (const GroupEntry, entry, group->entries, group->n_copies) {
                 const WaitItem *item = &entry->copy->wait;
 
-                /* A copy that is awaited again counts once. */
+                /* Skip repeated and provisional outcomes, so that each copy is counted once. */
                 if (item->end != WAIT_END_NONE &&
                     (item->voice == WAIT_SAYS_ALL || item->end != WAIT_END_REACHED) &&
                     !(item->ends_unplaced && item->end == WAIT_END_UNPLACED) &&
@@ -357,7 +357,7 @@ static void group_conclude(const Group *group, JobState goal) {
                         wait_tally_add(&run->tally, item);
                         run->tally_goal = item->end != WAIT_END_REACHED ? goal : run->tally_goal;
                 }
-                /* The time that it has waited for other units does not count. */
+                /* Restart the deadline of a copy that timed out only because of WaitFor=. */
                 if (item->has_more_time)
                         entry->copy->since_us = 0;
                 copy_conclude(entry->copy);
@@ -385,9 +385,9 @@ static int await_goal(Run *run, JobState goal, bool is_alone, Diag *diag) {
         return r < 0 ? r : 1;
 }
 
-/* --- all of them --- */
+/* --- all waits --- */
 
-/* Times out the runs that have not ended in time. Returns whether any is awaited. */
+/* Times out the steps that wait too long for a run to end. Returns whether any step waits for one. */
 static bool check_polled(Run *run) {
         bool any = false;
 
@@ -409,8 +409,8 @@ static bool check_polled(Run *run) {
         return any;
 }
 
-/* Does a step wait for nothing but its revert, or its request after a swap? These come before the other
- * waits. */
+/* Is a step ready to send its revert, or its change now that pruned units have made room? These
+ * requests come before further waits. */
 static bool has_request_due(const Rollout *rollout) {
         FOREACH_STEP (step, rollout) {
                 const bool has_failed = (step->state == STEP_UNDER_WAY ||
@@ -448,7 +448,7 @@ int run_await(Run *run, Diag *diag) {
         return 0;
 }
 
-/* The snapshot predates the earlier turns, so the states are read again. */
+/* Reads the states again, because the snapshot is older than this unit's update on some machines. */
 static int take_machines_as_they_are(Run *run, Step *step, const StrList *machines, Diag *diag) {
         const Deadline deadline = deadline_begin(POLL_RETRY_MS);
         const StrList names = { &(char *){ (char *)step->change->name }, 1 };

@@ -68,7 +68,7 @@ int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_
 
                 if (desired == JOB_STATE_INACTIVE)
                         continue;
-                /* Any unit may activate it, join it, or keep it from starting first. */
+                /* Read all units: any may depend on this one, activate it, or join its pod. */
                 if (change->options.starts_first ||
                     (desired == JOB_STATE_LOADED && change->kind == CHANGE_CONTENT) ||
                     quadlet_kind(change->name) == QUADLET_POD)
@@ -82,7 +82,7 @@ int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_
 
 /* A unit that timers, sockets or paths start. */
 typedef struct Activated {
-        HashNode node;         /* by its name */
+        HashNode node;         /* by the unit's name */
         const Unit *activator; /* a socket or path that is launched, or NULL */
         bool has_timer;
 } Activated;
@@ -145,7 +145,7 @@ Expectation change_expectation(const Change *change) {
 Health change_health(const Change *change, const UnitState *state) {
         const Health health = unit_state_health(state, change_expectation(change)).health;
 
-        /* Its machine is replacing it for another command, and has yet to report that. */
+        /* The state is of the old content: the machine is still applying another command's change. */
         if (health_is_up(health) && change->is_unconfirmed && !change->is_global && state->hash &&
             !streq(state->hash, change->replaces))
                 return HEALTH_STARTING;
@@ -182,10 +182,10 @@ static bool does_its_work(const Change *change, bool was_global) {
                 return health_is_up(change->health);
         if (unit_desired(change->current) != JOB_STATE_LAUNCHED)
                 return false;
-        /* Where a global unit has failed, others of its copies may run. */
+        /* A global unit that has failed on one machine may still run on others. */
         if (was_global && change->former_workload == WORKLOAD_SERVICE)
                 return true;
-        /* It has not begun, because of WaitFor=. */
+        /* The unit has not started yet, because of WaitFor=. */
         if (change->has_state && change->health == HEALTH_WAITING)
                 return false;
         return health_is_up(change->health) ||
@@ -280,7 +280,7 @@ static void add_container(Changes *changes, const Snapshot *snapshot, const Unit
                 return;
         check_oom(quadlet_named(unit->options, unit->name, &named));
 
-        /* One that is down may need the new content that it gets after the pod. */
+        /* Skip a container that is down and gets new content: it may stay down until after the pod. */
         own = changes_search(changes, unit->name);
         if (own && change_brings_content(own) &&
             !health_is_up(unit_state_health(state, EXPECT_START).health))

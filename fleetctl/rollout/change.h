@@ -11,12 +11,12 @@
 /* What happens to a unit. */
 typedef enum ChangeKind {
         CHANGE_NONE,    /* it is up to date */
-        CHANGE_LATER,   /* it differs, and is left for after the canaries */
+        CHANGE_LATER,   /* it differs, but is not a canary, so this command leaves it */
         CHANGE_SET,     /* only the set that it belongs to changes */
         CHANGE_AWAIT,   /* already requested, but not reached yet */
         CHANGE_STATE,   /* it gets another desired state, or is started again after a failure */
         CHANGE_RESTART, /* it is restarted with the content that it has */
-        CHANGE_CONTENT, /* its content changes, and perhaps the rest */
+        CHANGE_CONTENT, /* its content changes, and perhaps its set or desired state */
         CHANGE_CREATE,  /* the cluster does not have it */
         CHANGE_PRUNE,   /* it is destroyed once everything else has succeeded */
 } ChangeKind;
@@ -25,124 +25,123 @@ typedef enum ChangeKind {
 typedef enum Workload {
         WORKLOAD_SERVICE,   /* it keeps running once it is launched */
         WORKLOAD_JOB,       /* it is launched, and runs once for each request */
-        WORKLOAD_TRIGGERED, /* it is loaded, and has runs: a timer's service, or a oneshot */
+        WORKLOAD_TRIGGERED, /* it is loaded, and runs at times: a timer's service, or a oneshot */
         WORKLOAD_ON_DEMAND, /* it is loaded, and a socket or path starts it to keep running */
 } Workload;
 
-/* One unit. Unless noted, what it points to is borrowed from the command and the snapshot. */
+/* The change to one unit. Unless noted, pointers are borrowed from the command and the snapshot. */
 typedef struct Change {
         const char *name;
-        const char *path;    /* of its file, for messages */
+        const char *path;    /* path of the unit file, for messages */
         const char *machine; /* for CHANGE_RESTART: only this copy of a global unit; or NULL */
         const char *news;    /* printed after the name once the request is accepted, or NULL */
-        UnitFile *file;      /* its content afterwards; NULL if it is pruned, or damaged */
+        UnitFile *file;      /* the new content; NULL if the unit is pruned or damaged */
         const Unit *current; /* NULL for CHANGE_CREATE */
         JobState desired;
         ChangeKind kind;
-        UpdateOptions options;          /* of `file` */
+        UpdateOptions options;          /* the update options read from `file` */
         bool is_triggered;              /* print "Triggered unit X" when it begins */
-        bool is_global;                 /* afterwards */
+        bool is_global;                 /* the unit is global after the change */
         bool is_state_given;            /* `desired` comes from the file fleet.states */
-        bool changes_set;               /* it belongs to another set afterwards, or to one at all */
+        bool changes_set;               /* the unit joins a set, or moves to another set */
         char replaces[UNIT_HASH_BYTES]; /* hash of the present content, or "none" */
         char becomes[UNIT_HASH_BYTES];  /* hash of the content afterwards, or "none" */
 
         /* Found by changes_examine(). */
         Workload workload, former_workload;
-        Health health; /* of its best copy; HEALTH_WAITING if it should run and has no state */
-        UnitChange difference;  /* between the two contents */
-        bool may_move;          /* the new content may not fit its machine */
-        bool has_state;         /* a machine reports it */
-        bool has_failed;        /* on any machine */
-        bool is_stopped;        /* on any machine, as in StateRecord */
-        bool is_marked;         /* the last update to its present content has failed... */
-        bool is_unconfirmed;    /* ...or was interrupted before its result was recorded */
-        bool differs;           /* a copy runs neither the restored store's content nor `file` */
-        bool is_stale;          /* systemd does not answer on the machine of a copy */
-        bool runs;              /* it is running; for a job, it has not failed */
-        bool is_by_machine;     /* it runs as a global unit, and is replaced machine by machine */
-        bool starts_first;      /* a running copy is replaced, and UpdateOrder= says so */
-        bool interrupts_domain; /* it is replaced without that, and is the only copy of a domain */
-        const char *why_in_place; /* static; why it cannot start first after all, or NULL */
+        Health health; /* of the best copy; HEALTH_WAITING if it should run but has no state */
+        UnitChange difference;    /* what the new content requires, such as a restart */
+        bool may_move;            /* the new content may not fit its machine */
+        bool has_state;           /* a machine reports it */
+        bool has_failed;          /* a copy has failed on some machine */
+        bool is_stopped;          /* systemd has stopped a launched copy on some machine */
+        bool is_marked;           /* the last update to its present content has failed */
+        bool is_unconfirmed;      /* the last update ended without recording its result */
+        bool differs;             /* a copy runs neither the restored store's content nor `file` */
+        bool is_stale;            /* systemd does not answer on the machine of a copy */
+        bool runs;                /* it is running; for a job, it has not failed */
+        bool is_by_machine;       /* it runs as a global unit, and is replaced machine by machine */
+        bool starts_first;        /* UpdateOrder= starts the new copy before the old one stops */
+        bool interrupts_domain;   /* the only copy of a Domain= stops before its replacement */
+        const char *why_in_place; /* static; why UpdateOrder= cannot be obeyed, or NULL */
         const Unit *activator;    /* the socket or path of the cluster that starts it, or NULL */
         StrList containers;       /* owned; for a pod, the containers that must be up */
 
         /* Found by apply. */
-        const char *unfinished_job; /* a job that it is After=, and that is not among the changes */
-        const char
-                *repeated_job; /* a finished job that systemd runs again for its start, or NULL */
-        char *why_unplaced;    /* owned; why it will fit on no machine, or NULL */
-        char *why_waits;       /* owned; what its WaitFor= will wait for in vain, or NULL */
-        StrList predecessors;  /* owned; pruned units that must go before it fits */
+        const char *unfinished_job; /* an unfinished job in its After= that has no change */
+        const char *repeated_job;   /* a finished job that the unit's start would rerun, or NULL */
+        char *why_unplaced;         /* owned; why it will fit on no machine, or NULL */
+        char *why_waits;            /* owned; why its WaitFor= will not be satisfied, or NULL */
+        StrList predecessors;       /* owned; pruned units that must make room for this unit */
 
         /* Set for a stored update. */
-        uint64_t seen_generation; /* as in Unit */
-        bool is_begun;            /* an earlier owner has requested it, or its revert */
-        bool is_placed;           /* it had no machine before the update, and gets one */
-        bool has_run;             /* a job counts as run without being started */
-        const char *home;         /* a new unit's local data is on this machine; or NULL */
+        uint64_t seen_generation; /* the unit's generation when the update began */
+        bool is_begun;    /* the change or its revert was sent before we took the update over */
+        bool is_placed;   /* it had no machine before the update, and gets one */
+        bool has_run;     /* the unit is a job that counts as run without being started */
+        const char *home; /* a new unit's local data is on this machine; or NULL */
 } Change;
 
-/* A list. A zeroed one is empty. */
+/* A list of changes. A zeroed one is empty. */
 typedef struct Changes {
         Change *items; /* owned array */
         size_t n_items;
-        const Page *states; /* borrowed, or NULL; they say how units depend on each other */
+        const Page *states; /* borrowed, or NULL; the dependencies that systemd reports */
 } Changes;
 
 /* Free everything and zero the struct. */
 void changes_done(Changes *changes);
 
-/* Append a change of which `name`, `kind`, `current`, `file` and `desired` are set, and work out its
- * hashes and options. */
+/* Append a copy of `change`, and compute its hashes and options. `name`, `kind`, `current`, `file` and
+ * `desired` must be set. */
 void changes_add(Changes *changes, const Change *change);
 
 /* Determine each unit's health and workload. The snapshot must outlive the changes. */
 void changes_examine(Changes *changes, const Snapshot *snapshot);
 
-/* Read what changes_examine() needs, which includes the units that activate or join
- * those that change. Returns as snapshot_read(). */
+/* Read what changes_examine() needs, including the units that activate a changed unit or join a changed
+ * pod. Returns as snapshot_read(). */
 int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_snapshot,
                           Diag *diag);
 
 /* How many changes are of this kind? */
 size_t changes_count(const Changes *changes, ChangeKind kind);
 
-/* Find a change in a list of any order. Returns NULL if there is none. */
+/* Find the change for a unit by linear search. Returns NULL if there is none. */
 const Change *changes_search(const Changes *changes, const char *name);
 
-/* Does the unit get other content, or its first? */
+/* Is the unit created, or does its content change? */
 static inline bool change_brings_content(const Change *change) {
         return change->kind == CHANGE_CREATE || change->kind == CHANGE_CONTENT;
 }
 
-/* Does it get a machine, and have none now? */
+/* Will the unit be placed on a machine, having none now? */
 static inline bool change_places(const Change *change) {
         return unit_desired(change->current) == JOB_STATE_INACTIVE &&
                change->desired != JOB_STATE_INACTIVE;
 }
 
-/* Is its only problem that it runs content that differs from the restored store's? */
+/* Is the unit's only problem that a copy runs other content than the restored store has? */
 static inline bool change_only_differs(const Change *change) {
         return change->kind == CHANGE_STATE && change->differs && !change->has_failed &&
                unit_desired(change->current) == change->desired;
 }
 
-/* Is it restarted with the content that the cluster has? An activated service that differs stays
- * loaded. */
+/* Is the unit restarted with its stored content? That includes a socket- or path-activated service that
+ * runs other content than a restored store has, since its desired state stays loaded. */
 static inline bool change_is_restart(const Change *change) {
         return change->kind == CHANGE_RESTART ||
                (change_only_differs(change) && change->workload == WORKLOAD_ON_DEMAND);
 }
 
-/* Has an interrupted swap stopped it? Only a swap unloads a unit with a request that awaits a
- * verdict. */
+/* Did an interrupted update unload this pruned unit to make room for another (a swap)? Only a swap
+ * leaves a unit both inactive and unconfirmed; see request_predecessors(). */
 static inline bool change_is_swapped_out(const Change *change) {
         return change->kind == CHANGE_PRUNE && change->is_unconfirmed &&
                unit_desired(change->current) == JOB_STATE_INACTIVE;
 }
 
-/* Has its present content failed without ever having passed? */
+/* Does the change replace content that has failed, and has never passed an update? */
 static inline bool change_leaves_bad_version(const Change *change) {
         return change->kind == CHANGE_CONTENT && change->has_failed && !change->is_global &&
                (change->is_marked || change->is_unconfirmed);
@@ -159,10 +158,10 @@ Expectation change_expectation(const Change *change);
 /* The unit's health with its present content, according to one of its states. */
 Health change_health(const Change *change, const UnitState *state);
 
-/* A pod is up only while one of its containers is. `own` is its own health; for other units it is
- * returned unchanged. */
+/* A pod's health, given that it is up only while one of its containers is. `own` is the health of the
+ * pod unit itself, and is returned unchanged for units that are not pods. */
 Health change_pod_health(const Change *change, Health own, const Page *states);
 
-/* Can the unit take the new content without a run being ended, begun or repeated? A job is run if it
- * has failed or needs a restart, but only with `runs_jobs`. */
+/* Can the unit take the new content without ending, beginning or repeating a run? With `runs_jobs`, a
+ * job that has failed or needs a restart must run again, so the answer for it is false. */
 bool change_keeps_running(const Change *change, bool runs_jobs);

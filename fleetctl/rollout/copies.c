@@ -147,7 +147,7 @@ bool file_has_other_condition(const UnitFile *file, const UnitFile *other) {
         return false;
 }
 
-/* Has the copy failed if it ends cleanly? To systemd, a unit that a condition skips looks the same. */
+/* Does a clean exit count as a failure? Note that a unit skipped by a condition looks the same. */
 static bool must_run(const Step *step, const Copy *copy) {
         const Change *change = step->change;
         const Service *service = step->service;
@@ -161,7 +161,8 @@ static bool must_run(const Step *step, const Copy *copy) {
                                                  change->current ? change->current->options : NULL);
         if (file_has_other_condition(change->file, NULL))
                 return false;
-        /* It shows what the running replicas would do; or it has ended in an update before. */
+        /* A copy that was not up must run, too, if running replicas will get the same content, or if it
+         * has exited in an earlier update. */
         return (service->is_replaced && service->had_replicas) ||
                (copy->health == HEALTH_ENDED && (change->is_marked || change->is_unconfirmed));
 }
@@ -202,8 +203,8 @@ void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t en
         }
 }
 
-/* Where the former content had failed, it is awaited only if it takes the place of a copy that may run.
- * Where it never ran, it may not even fit. */
+/* Should a revert wait for the old content on this machine? If that content had failed there, only if
+ * the new copy may be running. Not if it never ran there, since it may not even fit. */
 static bool awaits_former(const Copy *copy) {
         if (copy->was_deferred)
                 return copy->wait.end == WAIT_END_NONE || copy->wait.end == WAIT_END_REACHED;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* What each step of a rollout waits for. This decides only when a request is sent. Among the requests
- * that a machine has, its systemd decides the order. */
+/* Finds the steps that each step of a rollout waits for. This decides only when a request is sent.
+ * systemd orders the requests that have reached one machine. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/graph.h"
@@ -19,7 +19,7 @@ Step *rollout_find_step(const Rollout *rollout, const char *name) {
         return container_of_optional(unit_find_meant(&rollout->steps_by_name, name), Step, node);
 }
 
-/* Either step may be NULL. */
+/* Adds a dependency, unless either step is NULL or both are the same. */
 static void add(Step *step, Dependency dependency) {
         if (step && dependency.step && dependency.step != step)
                 *XARRAY_APPEND(step->dependencies, step->n_dependencies) = dependency;
@@ -70,8 +70,8 @@ static void add_awaited(Step *step, Step *other) {
         add(step, (Dependency){ other, .must_succeed = true, .is_awaited = true });
 }
 
-/* A timer or socket waits for what its service waits for. One instance is enough for the machine, but
- * the rollout lets all pass first: a failure of any takes their new content back. */
+/* Adds dependencies for WaitFor=; a timer or socket also gets those of its service. For a template, the
+ * rollout waits for all instances, not just one, since a failure of any reverts them all. */
 static void find_awaited(const Rollout *rollout, Step *step) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(freep) char *activated = NULL;
@@ -132,16 +132,16 @@ static bool start_on_one_machine(const Step *step, const Step *other) {
                streq(step->change->current->machine_id, other->change->current->machine_id);
 }
 
-/* Does its machine wait for something before it asks systemd, such as an image? */
+/* Might the agent delay the unit's start job, for example to pull an image? */
 static bool may_be_delayed(const Change *change) {
         return !change->file || quadlet_kind(change->name) != QUADLET_NONE ||
                secret_is_used(change->file) || wait_for_is_used(change->file) ||
                (change->current->options && endpoint_has_ports(change->current->options));
 }
 
-/* Will systemd keep the order of the two steps if they are sent together? It orders only the jobs
- * that it has, so the earlier unit's job must not arrive later. A unit that is down and gets new
- * content has its job only after the load, and another unit's stop does not wait long for that. */
+/* Will systemd keep the order of the two steps if they are sent together? It orders only queued jobs,
+ * so the earlier unit's job must not arrive late. If that unit is down and gets new content, its job is
+ * queued only after the load, and the stop of a running `step` does not wait long for that. */
 static bool keeps_order(const Step *step, const Step *earlier) {
         const bool is_late = !health_is_up(earlier->health) && earlier->health != HEALTH_STARTING &&
                              earlier->change->kind == CHANGE_CONTENT;
@@ -150,8 +150,8 @@ static bool keeps_order(const Step *step, const Step *earlier) {
                (!is_late || !health_is_up(step->health));
 }
 
-/* One dependency that systemd has, on a unit of the same machine. It is of the content that runs, so
- * one that only orders gives way to the new contents. */
+/* Adds a dependency that systemd reports. It comes from the old content, so a mere ordering is dropped
+ * if it would form a cycle with the dependencies of the new contents. */
 static void add_reported(const Rollout *rollout, Step *step, const char *name, bool is_needed) {
         Step *other = rollout_find_step(rollout, name);
 
@@ -163,7 +163,7 @@ static void add_reported(const Rollout *rollout, Step *step, const char *name, b
                 add(step, (Dependency){ other });
 }
 
-/* The needs come first, since an order gives way to them, too. */
+/* Requirements are added first, so that an ordering that contradicts them is dropped. */
 static void find_reported(const Rollout *rollout) {
         _cleanup_(graph_done) Graph graph = { 0 };
 
@@ -181,7 +181,7 @@ static void find_reported(const Rollout *rollout) {
                 }
 }
 
-/* Apart from its ties, a restart follows the order of its arguments. */
+/* Ties dependencies that can share a request. A restart drops the rest, and goes by its arguments. */
 static void find_ties(const Rollout *rollout, Step *step) {
         size_t n_kept = 0;
 
@@ -197,13 +197,13 @@ static void find_ties(const Rollout *rollout, Step *step) {
 
 /* --- units that must not start yet --- */
 
-/* A step cannot wait for one that waits for it. */
+/* Makes `step` wait for a staged unit that it would pull in, unless that forms a cycle. */
 static void add_pulled(const Rollout *rollout, Step *step, Step *pulled) {
         if (step && pulled && pulled->is_staged && !leads_to(rollout, pulled, step))
                 add(step, (Dependency){ pulled, .is_pulled = true });
 }
 
-/* Makes the steps wait that would pull in this staged one. */
+/* Adds a dependency on `staged` to each step whose start would pull it in, as by Wants=. */
 static void find_pulling(const Rollout *rollout, Step *staged, const StrList *wanted) {
         static const char keys[][11] = { "WantedBy", "RequiredBy", "UpheldBy" };
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -218,9 +218,9 @@ static void find_pulling(const Rollout *rollout, Step *staged, const StrList *wa
                         add_pulled(rollout, step, staged);
 }
 
-/* New units are created together, so that they may name each other. But a job runs after the units that
- * it names, and a unit that waits for a job or has WaitFor= must not start. Nor may a unit that starts
- * after such a unit, or would pull it in. These are only loaded at first. */
+/* Must the new unit be staged: created as loaded, and started later? New units are all created
+ * together, so that they may name each other. But a job must run after the units that it names, and a
+ * unit must not start yet if it waits for a job, has WaitFor=, or follows or pulls in a staged unit. */
 static bool must_be_staged(const Rollout *rollout, const Step *step) {
         if (step->change->kind != CHANGE_CREATE || step->change->desired == JOB_STATE_INACTIVE ||
             step->change->predecessors.n_items > 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The cluster's record of the unit says up to which machine the new content goes (docs/api.md). This
- * moves it on, `n_parallel` machines at a time:
+/* Updates a global unit machine by machine. Its record names the last machine that has the new content
+ * (docs/api.md). Each turn advances that limit by `n_parallel` machines:
  *
  *     new -> [taking back other content] -> begun -> advancing <-> ending -> ended
  *                   |            ^                    |     |
@@ -9,7 +9,7 @@
  *                 [completing that]                   v
  *                                                  giving back, from the last machine down
  *
- * What is left to do is always read from the cluster, so an interrupted command can be run again.
+ * The remaining work is always read from the cluster, so an interrupted command can be run again.
  *
  * A machine on which the unit had failed before says nothing about the new content. It is checked last;
  * otherwise it would block every new version on all the others. */
@@ -57,12 +57,12 @@ static const Copy *find_copy(const Copies *copies, const char *machine) {
         return NULL;
 }
 
-/* `known` is its copy in the list before, or NULL. */
+/* `known` is the machine's copy from the previous list of machines, or NULL. */
 static void add_machine(Step *step, const char *machine, const Page *states, const Copy *known) {
         const UnitState *state = states_find(states, step->change->name, machine);
         Global *global = &step->global;
         const bool is_reached = global->stored_upto && strcmp(machine, global->stored_upto) <= 0;
-        /* A machine that the first list lacks has joined, or is one that the new content adds. */
+        /* A machine that was not in the first list has joined since, or fits only the new content. */
         Health health = global->phase == GLOBAL_NEW ? HEALTH_UP : HEALTH_IDLE;
         Copy *copy;
 
@@ -78,8 +78,8 @@ static void add_machine(Step *step, const char *machine, const Page *states, con
         global->n_reached += is_reached;
 }
 
-/* A new machine whose ID sorts before the last updated one received the new content without a turn, and
- * is awaited. Other new machines get a turn. */
+/* Adds a machine that joined during the update. If its ID sorts before the last updated machine, it
+ * already has the new content, and is only awaited. Otherwise it is updated in a later turn. */
 static void add_joined(Step *step, const RolloutPolicy *policy, const char *machine,
                        const Page *states) {
         Global *global = &step->global;
@@ -118,12 +118,12 @@ void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList
                         add_joined(step, policy, machine, states);
         }
 
-        /* It is on no machine, so there is nothing to replace one by one. */
+        /* The unit is on no machine, so there is nothing to replace one by one. */
         if (step->global.phase == GLOBAL_NEW && sorted.n_items == 0)
                 step->global.phase = GLOBAL_NONE;
 }
 
-/* While the other content of an unfinished replacement is dealt with, no machine has the new one. */
+/* While an earlier, unfinished update is taken back or completed, no machine has our content. */
 static size_t first_observed(const Step *step) {
         if (step->global.phase == GLOBAL_TAKING_BACK || step->global.phase == GLOBAL_COMPLETING)
                 return 0;
@@ -149,7 +149,7 @@ void global_observe(Step *step, const Page *states) {
                 if (!health_is_up(health) && !health_is_failing(health))
                         continue;
                 set_health(copy, health);
-                /* Where the other content has failed, the former one is awaited. */
+                /* Where the content being taken back has failed, do await the old content. */
                 copy->was_deferred &= step->global.phase != GLOBAL_TAKING_BACK ||
                                       i >= step->global.n_reached;
         }
@@ -157,8 +157,8 @@ void global_observe(Step *step, const Page *states) {
 
 /* --- requests --- */
 
-/* Lets the new content reach `n_reached` machines. `i_machine` is the one whose content changes as a
- * result. */
+/* Requests the new content for the first `n_reached` machines. `i_machine` is the machine whose content
+ * changes as a result. */
 static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reached,
                           size_t i_machine, Requests *requests) {
         Global *global = &step->global;
@@ -183,7 +183,7 @@ static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reac
         requests_add(requests, step, REQUEST_OTHER, &unit);
 }
 
-/* Each machine that gets other content needs a request of its own. */
+/* Moves the limit to `n_reached` machines, with one request for each machine that changes. */
 static void move_to(Step *step, const RolloutPolicy *policy, size_t n_reached, Requests *requests) {
         const Global *global = &step->global;
 
@@ -193,7 +193,7 @@ static void move_to(Step *step, const RolloutPolicy *policy, size_t n_reached, R
                 request_reach(step, policy, global->n_reached - 1, global->n_reached - 1, requests);
 }
 
-/* Gives the machines from `begin` on the former content. With none left, the record is as it was. */
+/* Reverts the machines from `begin` on. With none left, the record is as before the update. */
 static void move_back(Step *step, const RolloutPolicy *policy, size_t begin, Requests *requests) {
         if (step->global.n_reached == 0)
                 request_reach(step, policy, 0, SIZE_MAX, requests);
@@ -246,7 +246,7 @@ void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *uni
 
         step->question = QUESTION_NONE;
         if (!unit->former) {
-                /* The 2.0.0 preview has given it to all machines at once. */
+                /* A 2.0.0 preview daemon ignores `former`, and has updated all machines at once. */
                 step->global.phase = GLOBAL_ENDED;
                 step_await(step, policy, 0, step_count_machines(step));
         } else if (change->may_move || change->current->former)
@@ -281,8 +281,7 @@ static void note_failure(Step *step) {
         global->n_failed = i < global->i_turn ? 1 : global->n_reached - global->i_turn;
 }
 
-/* All machines have the content that has failed, so the former one has to be rolled out like any
- * other. */
+/* All machines already have the failed content, so the old content is rolled out like an update. */
 static void revert_all(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
 
@@ -352,7 +351,7 @@ static size_t count_wanted(const Step *step, const RolloutPolicy *policy) {
                                                           : n_machines;
 }
 
-/* The turn has the machines from `first` on, and at least those that have the new content. */
+/* Updates and awaits the next machines from `first` on, and any later ones already updated. */
 static void take_turn(Step *step, const RolloutPolicy *policy, size_t first, Requests *requests) {
         Global *global = &step->global;
         size_t end = MIN(first + step->n_parallel, count_wanted(step, policy));
@@ -364,8 +363,7 @@ static void take_turn(Step *step, const RolloutPolicy *policy, size_t first, Req
         step_await(step, policy, first, global->n_reached);
 }
 
-/* The last machines of an unfinished replacement may never have been checked. The others are
- * watched. */
+/* Resumes an unfinished update. Awaits its last machines, which may never have been checked. */
 static void resume(Step *step, const RolloutPolicy *policy) {
         Global *global = &step->global;
 
@@ -387,7 +385,7 @@ static void take_back_turn(Step *step, const RolloutPolicy *policy, Requests *re
         move_back(step, policy, global->i_turn, requests);
 }
 
-/* Gives all machines the content of those that have had their turns. */
+/* Ends the update in the record: all machines get the content that the updated machines have. */
 static void request_end(Step *step, const char *set, Requests *requests) {
         Global *global = &step->global;
         const Unit unit = { .name = step->change->name,
@@ -419,7 +417,7 @@ bool global_is_making_way(const Step *step) {
                 !streq(global->former, step->change->becomes));
 }
 
-/* The outcome of the last turn becomes its copies' health before the new content. */
+/* Resets the copies. One that failed in the last turn counts as failed before the new content. */
 static void forget_turn(Step *step) {
         for (size_t i = 0; i < step_count_machines(step); i++) {
                 Copy *copy = step_copy(step, i);
@@ -443,23 +441,23 @@ static void complete_turn(Step *step, const RolloutPolicy *policy, Requests *req
                 return;
         }
 
-        /* Now it is the former content, and nothing is left to take back. */
+        /* The earlier update is complete, so its content becomes the former content. */
         global->phase = GLOBAL_TAKING_BACK;
         global->n_reached = 0;
         memcpy(global->former, global->content, UNIT_HASH_BYTES);
         request_end(step, NULL, requests);
 }
 
-/* A record has room for two contents, so one has to go. If the former one fails, the new one replaces
- * the other where that runs. If that would stop too many copies at once, the other one is first given
- * to all machines. */
+/* An unfinished update has left two contents in the record, which has no room for a third. First try to
+ * take that update back. If its old content fails, our content directly replaces its new content; but
+ * if that would stop too many copies at once, the unfinished update is completed first. */
 static void make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Requests *requests) {
         const Global *global = &step->global;
         const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
         size_t n_up = 0;
 
-        /* Silence does not say which content should go, and canaries would leave the failed copy
-         * behind. */
+        /* Give up: a silent machine does not show which content is bad, and an update of canaries would
+         * not reach the failed copy. */
         if (failed && (failed->wait.end == WAIT_END_SILENT || policy->n_canaries > 0)) {
                 step->global.phase = GLOBAL_TAKING_BACK;
                 fail(step, policy, requests);
@@ -486,7 +484,7 @@ static void make_way(Step *step, const RolloutPolicy *policy, bool has_failed, R
                 begin(step, policy, requests);
 }
 
-/* The requested content is the former one. Where that has failed before, it gets another chance. */
+/* The requested content is the record's former one. At the end, restart it where it had failed. */
 static void advance_taking_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
 
@@ -516,7 +514,7 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const bool has_set = step->change->changes_set && step->change->current->former;
         Copy *copy;
 
-        /* A machine that has joined would be restarted by the last request, and not be awaited. */
+        /* List the machines again, or the last request would restart a newly joined one unwatched. */
         if (!is_paused && global->phase != GLOBAL_ENDING && global->stored_upto) {
                 global->phase = GLOBAL_ENDING;
                 step->question = QUESTION_MACHINES;
@@ -531,7 +529,7 @@ static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
                 request_end(step, has_set ? policy->set : NULL, requests);
 }
 
-/* A copy that has failed with the new content, and was left so, gets another chance. */
+/* Restarts the copies that an earlier, failed update to this content has left down. */
 static void restart_failed(Step *step, const RolloutPolicy *policy, Requests *requests) {
         for (size_t i = step->global.i_turn; i < step->global.n_reached; i++) {
                 const Copy *copy = step_copy(step, i);
@@ -542,8 +540,8 @@ static void restart_failed(Step *step, const RolloutPolicy *policy, Requests *re
         }
 }
 
-/* The new content has failed under an earlier owner of the update. Either the machines are being given
- * the former content back, or that is being rolled out (revert_all()). */
+/* The new content failed before this process took the update over. Continues the revert, which either
+ * moves the limit back or rolls the old content out (revert_all()). */
 static void continue_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
         if (streq(step->global.former, step->change->becomes)) {
                 step->state = STEP_REVERTING;
@@ -562,7 +560,7 @@ static void advance_new(Step *step, const RolloutPolicy *policy, Requests *reque
         if (step->service->had_failed && step->change->current->former) {
                 continue_revert(step, policy, requests);
         } else if (!step->change->current->former ||
-                   /* Taking a job back would run its old version. */
+                   /* Taking an unfinished update of a job back would run the old version. */
                    (is_other && step->change->workload == WORKLOAD_JOB)) {
                 begin(step, policy, requests);
         } else if (is_other) {
@@ -609,7 +607,7 @@ void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests)
 
         assert(step->global.phase != GLOBAL_NONE);
 
-        /* A copy that is watched must be awaited again, or has failed. */
+        /* A copy that had passed has since failed, or must be awaited again. */
         if (step->state == STEP_DONE && copies_advance(&step->copies) != COPIES_PASSED)
                 step->state = STEP_UNDER_WAY;
 

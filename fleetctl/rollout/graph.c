@@ -30,7 +30,7 @@ static Node *node_get(Graph *graph, const char *machine, const char *name, size_
                     : must_have(hash_map_put_new(&graph->nodes, key, sizeof(Node)));
 }
 
-/* Takes the first of the names at `*cursor`. Returns NULL if there is none. */
+/* Returns the node for the next space-separated name at `*cursor`, or NULL at the end. */
 static Node *next_node(Graph *graph, const char *machine, const char **cursor) {
         const char *name = *cursor ? *cursor + strspn(*cursor, " ") : "";
         const size_t n_bytes = strcspn(name, " ");

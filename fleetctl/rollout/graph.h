@@ -7,7 +7,7 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/model/entity/entity.h"
 
-/* A zeroed one is empty. */
+/* The dependencies between the units of each machine. A zeroed graph is empty. */
 typedef struct Graph {
         HashMap nodes;
         size_t n_searches;
@@ -15,8 +15,8 @@ typedef struct Graph {
 
 /* Which dependencies a search follows. */
 typedef enum GraphEdges {
-        GRAPH_NEEDS, /* those along which systemd extends a restart */
-        GRAPH_ALL,   /* also those that only order */
+        GRAPH_NEEDS, /* only dependencies along which systemd propagates a restart */
+        GRAPH_ALL,   /* also dependencies that only order */
 } GraphEdges;
 
 /* Make the graph of these states. It borrows nothing from them. */

@@ -15,7 +15,7 @@ static struct sigaction saved_actions[ELEMENTSOF(signals)];
 static volatile sig_atomic_t caught;
 static bool is_catching;
 static bool has_terminal;
-static char partings[2][2048]; /* by interrupt_is_by_user() */
+static char partings[2][2048]; /* messages, indexed by interrupt_is_by_user() */
 
 static void restore(void) {
         for (size_t i = 0; i < ELEMENTSOF(signals); i++)

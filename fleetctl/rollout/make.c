@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Makes the steps of a rollout: their services and their pace. */
+/* Makes the steps of a rollout, groups them into services, and sets their time limits. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/rollout.h"
@@ -55,7 +55,7 @@ static Step step_make(const Change *change, const RolloutPolicy *policy) {
 
 /* --- steps --- */
 
-/* Is a running unit at risk, so that started units must also stay healthy? */
+/* Does the change put a running unit at risk? If so, all started units get a healthy period. */
 static bool raises_stakes(const Change *change) {
         if (change->is_begun && change->kind == CHANGE_CONTENT)
                 return true;
@@ -64,7 +64,7 @@ static bool raises_stakes(const Change *change) {
                        change_is_swapped_out(change);
         if ((change->kind == CHANGE_CONTENT && change->runs) || change->differs)
                 return true;
-        /* A unit that has failed must not pass the next time just because it is not watched. */
+        /* A unit that failed before gets a healthy period, or a retry would pass unchecked. */
         return change->kind > CHANGE_SET &&
                (change->is_marked || change->is_unconfirmed ||
                 (change->has_failed && change_expectation(change) != EXPECT_NOTHING));
@@ -103,7 +103,7 @@ static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         if (change->kind == CHANGE_PRUNE || change->kind == CHANGE_LATER ||
             (change->kind == CHANGE_NONE && !service->is_replaced && !change->is_marked))
                 return 0;
-        /* Only a service can show that it works by now. */
+        /* An unchanged unit that once failed is checked again only if it is up now. */
         if (change->kind == CHANGE_NONE && !service->is_replaced && !health_is_up(change->health))
                 return 0;
 
@@ -114,7 +114,7 @@ static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         if (change->is_by_machine && policy->is_update && !policy->no_block &&
             !step->keeps_running && change->predecessors.n_items == 0)
                 r = global_init(step);
-        /* The copies of a global unit that are restarted one by one have one name. */
+        /* Skip restarts of single copies of a global unit, which all have the same name. */
         if (r == 0 && !change->machine)
                 r = hash_map_put(&rollout->steps_by_name, &step->node, change->name);
         return r;
@@ -131,7 +131,7 @@ static void join_group(const Rollout *rollout, const Step *step, const char *nam
                         rollout->services[i].group = step->service->group;
 }
 
-/* A pod stops its containers, and a socket its service. */
+/* Groups services that stop together: a pod with its containers, a socket with its service. */
 static void find_group(const Rollout *rollout, const Step *step) {
         const Change *change = step->change;
         _cleanup_(freep) char *activated = NULL;
@@ -146,7 +146,7 @@ static void find_group(const Rollout *rollout, const Step *step) {
                 join_group(rollout, step, activated);
 }
 
-/* Has an earlier owner of the update replaced a copy that ran? */
+/* Was a running copy replaced before this process took the update over? */
 static bool was_replaced(const Step *step) {
         const Change *change = step->change;
 

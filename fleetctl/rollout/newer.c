@@ -83,7 +83,7 @@ static int check_pins(const Change *change, const Snapshot *snapshot, const Secr
         return 0;
 }
 
-/* The unit that holds the newer value of a secret need not be one that the command has read. */
+/* After a restore, any unit may hold a newer value of a secret, not only those that were read. */
 static bool needs_all_states(Client *client, const Changes *changes) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         bool uses_secrets = false;
@@ -94,7 +94,7 @@ static bool needs_all_states(Client *client, const Changes *changes) {
         if (!uses_secrets)
                 return false;
         r = client_get_cluster(client, &cluster, &(Diag){ 0 });
-        /* A server without that route knows no restore. After another error, the states decide. */
+        /* A server without this route cannot restore. After other errors, read all states. */
         return r < 0 ? r != -ENOENT : cluster.epoch > 0;
 }
 
@@ -146,7 +146,7 @@ bool newer_leaves_data(const Change *change, const UnitFile *file, const char *m
         return !requirements_allow_machine(requirements, machine);
 }
 
-/* Returns whether it has warned. Going back to the store's content shows in the plan. */
+/* Warns if a change replaces a running version that the store lacks. Returns whether it did. */
 static bool warn_of_content(const Changes *changes, const UnitState *state) {
         const ServiceName service = service_name(state->name);
 

@@ -9,8 +9,8 @@
 
 /* Check the changes of a command against what the machines report, and warn of contents that the store
  * lacks. If `snapshot` is empty, the states of units with secrets are read. Returns 0; -ESTALE with a
- * message if a unit would get an older secret than a machine holds, or is awaited although it waits for
- * the user; or as snapshot_read(). */
+ * message if a unit would get an older secret than a machine holds, or if an awaited unit needs the
+ * user to choose which machine's data to use; or as snapshot_read(). */
 int newer_check(Client *client, const Changes *changes, const Snapshot *snapshot, Diag *diag);
 
 /* Does the change replace the content of a unit that has local data? */
@@ -20,8 +20,8 @@ bool newer_has_data(const Change *change);
  * out `machine`, which has that data? `machine` is NULL if there is none. */
 bool newer_leaves_data(const Change *change, const UnitFile *file, const char *machine);
 
-/* Does the copy differ from this content in the values of secrets at most? */
+/* Does the copy run `file`, apart from any difference in the versions of its secrets? */
 bool newer_only_in_secrets(const UnitState *state, const UnitFile *file);
 
-/* Append the names of the secrets of which a copy holds a newer value than the list has. */
+/* Append the name of each secret for which some copy holds a newer value than `secrets` has. */
 void newer_list_secrets(const Snapshot *snapshot, const SecretList *secrets, StrList *ret_names);

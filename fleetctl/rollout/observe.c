@@ -16,8 +16,8 @@ static bool has_period(const Copy *copy) {
         return copy->healthy_ms > 0 || copy->wait.unit.must_run;
 }
 
-/* Must the copy stay healthy after it has passed? Not if it kept its process: then the rollout has not
- * affected it. */
+/* Must the copy stay healthy after it has passed? Not if it kept its process, because then the rollout
+ * has not affected it. */
 static bool is_watched(const Step *step, const Copy *copy) {
         const Change *change = step->change;
 
@@ -81,11 +81,11 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
 
         if (state)
                 verdict = unit_state_health(state, expectation_of(copy));
-        /* Another command has changed it since, which send.c notices. A restart is for any content. */
+        /* Another command has changed the unit; send.c detects that. A failed restart still counts. */
         if (state && unit->name == step->change->name &&
             !streq_optional(state->hash, step->change->becomes) &&
             (step->change->kind != CHANGE_RESTART || verdict.health != HEALTH_FAILED)) {
-                /* Or a move was undone, to a machine that has not reported the new content. */
+                /* Or the old content is back because a move was undone, so wait for the new. */
                 if (copy->stage == STAGE_PASSED && copy->was_seen && !unit->machine_id &&
                     streq_optional(state->hash, step->change->replaces))
                         await_again(observer, copy);
@@ -93,7 +93,7 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
         }
         copy->was_seen |= state != NULL;
 
-        /* systemd may be restarting it with another unit: a wait will show. */
+        /* systemd may be restarting the unit along with another; wait to find out. */
         if (verdict.health == HEALTH_FAILED && state->is_stopped && copy->stage == STAGE_PASSED)
                 await_again(observer, copy);
         else if (verdict.health == HEALTH_FAILED) {
@@ -104,7 +104,7 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
         } else if (copy->stage == STAGE_PASSED && copy->was_seen &&
                    (copy->goal == JOB_STATE_LAUNCHED || !state) && !health_is_up(verdict.health) &&
                    verdict.health != HEALTH_ENDED) {
-                /* It moves, or its machine is lost: a wait will show which. */
+                /* The unit is moving, or its machine is lost; wait to find out which. */
                 await_again(observer, copy);
         }
 }
@@ -149,8 +149,8 @@ static void observe_step(Observer *observer, Step *step) {
                 global_observe(step, observer->states);
 }
 
-/* A content that has passed is down only if it fails. A clean end does not count where a condition may
- * have skipped the unit. */
+/* Is the unit down? Once its new content has passed, only a failure counts. A clean exit does not count
+ * if a condition may have skipped the unit. */
 static bool is_down(const Change *change, const Page *states, bool has_passed) {
         const UnitState *state = states_find(states, change->name, change->machine);
         const bool is_on_demand = change->former_workload == WORKLOAD_ON_DEMAND;

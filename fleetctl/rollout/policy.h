@@ -10,28 +10,28 @@
 
 /* Which units wait for each other. */
 typedef enum RolloutOrder {
-        /* Instances of one template take turns, and units follow those that they need or are After=.
-         * Each request names the content that it replaces. */
+        /* Instances of one template are updated in turn, and a unit waits for the units that it needs
+         * or is After=. Each request names the content that it replaces. */
         ROLLOUT_BY_DEPENDENCIES,
-        /* Instances take turns. All other changes go into the first request: all are made, or none. A
-         * turn begins when the one before has ended. */
+        /* Instances are updated in turn, each batch after the previous one has ended. All other changes
+         * go into the first request, so that all are made or none. */
         ROLLOUT_BY_TEMPLATE,
-        ROLLOUT_BY_COMMAND_LINE, /* the same, but all units take turns, in the order of the list */
+        ROLLOUT_BY_COMMAND_LINE, /* likewise, but all units go in turn, in the list's order */
 } RolloutOrder;
 
-/* What follows when a unit fails. Its former content is always restored if its machine has gone
- * silent, unless the new one is proven. */
+/* What happens when a unit fails. If its machine stops answering, the unit is always reverted, unless
+ * RolloutPolicy.is_proven is set. */
 typedef enum OnFailure {
-        FAILURE_STOPS_ALL, /* of a global unit, the machines of that turn get the former content back */
-        FAILURE_STOPS_SERVICE, /* its other instances, and what needs it, are left alone */
-        FAILURE_REVERTS,       /* the same, and the instances get their former content back */
+        FAILURE_STOPS_ALL,     /* stop everything; a global unit's current machines are reverted */
+        FAILURE_STOPS_SERVICE, /* leave its other instances and dependent units alone */
+        FAILURE_REVERTS,       /* like FAILURE_STOPS_SERVICE, but also revert the instances */
 } OnFailure;
 
 /* What happens to jobs, and to the runs of timers' services. */
 typedef enum RunPolicy {
-        RUNS_MAY_END,  /* the user has asked for it */
-        RUNS_ARE_LEFT, /* new content is for the next run */
-        /* The same, but a job runs if it has changed, and what is After= it waits for that. */
+        RUNS_MAY_END,  /* a run in progress may be ended: the user asked for that */
+        RUNS_ARE_LEFT, /* new content takes effect with the next run */
+        /* Like RUNS_ARE_LEFT, but a changed job is run, and units that are After= it wait for it. */
         RUNS_GATE,
 } RunPolicy;
 
@@ -40,34 +40,34 @@ typedef struct RolloutWords {
         const char *verb;       /* in "Triggered unit X <verb>" */
         const char *done;       /* word for finished units in the progress line; NULL = the state */
         const char *undone;     /* in "Not <undone>, because of that: X" */
-        const char *ask_error;  /* in front of the reason if a request fails... */
-        const char *wait_error; /* ...or if a unit does */
+        const char *ask_error;  /* prefix of the error message if a request fails */
+        const char *wait_error; /* prefix of the error message if a unit fails */
 } RolloutWords;
 
-/* Strings are borrowed. */
+/* How one command carries out its changes. Strings are borrowed. */
 typedef struct RolloutPolicy {
         RolloutOrder order;
         OnFailure on_failure;
         RunPolicy runs;
-        bool is_update;      /* false for a plain start, load or submit: no deadline, no result */
+        bool is_update;      /* false for a plain start, load or submit: no deadline, no verdict */
         bool watches_always; /* units must show that they keep running, even if none ran before */
-        bool keeps_secrets;  /* not even a revert changes the value of one */
-        bool is_proven; /* the contents were once a complete release, so a lost machine is not their
-                           fault */
-        bool no_block;  /* request everything, and wait for nothing */
+        bool keeps_secrets;  /* never change a secret's value, not even in a revert */
+        /* The contents once passed as a complete release, so a lost machine is not blamed on them. */
+        bool is_proven;
+        bool no_block;                               /* request everything, and wait for nothing */
         Count parallel, healthy_for, block_attempts; /* if given, they override the unit files */
         size_t n_canaries;         /* machines of a global unit that get new content; 0 = all */
-        size_t n_pruned_at_once;   /* the last one first; 0 = all */
+        size_t n_pruned_at_once;   /* units to destroy at a time, highest name first; 0 = all */
         const RolloutWords *words; /* NULL = end with a summary instead */
         const char *source;        /* the folder, as the user calls it; NULL = there is none */
-        const char *set;           /* for units that change their set */
+        const char *set;           /* the new set of units with `changes_set` */
         const char *by;            /* author of new content; NULL = the user */
         /* The stored update that this client owns, or NULL. The rollout continues from its progress,
          * and adds to it. */
         UpdateRecord *update;
 } RolloutPolicy;
 
-/* The policy of apply for these flags; other commands change members of it. */
+/* The policy of apply for these flags. Other commands adjust the result. */
 RolloutPolicy rollout_policy(const Options *options);
 
 /* Check --parallel. Returns 0, or -EINVAL with a message. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The next owner of a stored update compares its description with the cluster, as a repeated command
- * would. Each unit's record says whether this update has made its last request, and the update's
- * progress has the rest. */
+/* Resumes a stored update. Its new owner compares the update's description with the cluster, as a
+ * repeated command would. A unit's record shows whether its last request came from this update, and the
+ * update's progress has the rest. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/run.h"
@@ -21,7 +21,8 @@ void resume_note_plan(const Changes *changes, UpdateProgress *progress) {
         }
 }
 
-/* A prediction no longer finds a swap once the predecessors are gone. Returns whether they are. */
+/* Restores the pruned units that must make room for this unit from the stored progress, since a
+ * prediction no longer finds them once they are unloaded. Returns whether any is unloaded already. */
 static bool restore_swap(const UpdateProgress *progress, const Changes *changes, Change *change) {
         const size_t n_bytes = strlen(change->name);
         bool is_out = false;
@@ -41,8 +42,8 @@ static bool restore_swap(const UpdateProgress *progress, const Changes *changes,
         return is_out;
 }
 
-/* For a unit whose last request is the update's. It may only be loaded until its turn comes, or have
- * the secret's value that is being taken back. */
+/* The update made the unit's last request; was that the change itself or its revert? It may instead
+ * have only loaded the unit until its turn, or set a secret's value that is now being taken back. */
 static bool has_begun(const UpdateProgress *progress, const Change *change) {
         if (change->kind != CHANGE_CONTENT)
                 return change->kind != CHANGE_STATE;
@@ -56,7 +57,7 @@ static void adapt(const UpdateRecord *update, const Changes *changes, Change *ch
         const bool is_swapping = restore_swap(&update->progress, changes, change);
 
         change->is_placed = strlist_has(&update->progress.placed, change->name);
-        /* It has failed since the request. A start would try the version, or run the job, again. */
+        /* The unit failed after our request. Only await it: a start would retry the version or job. */
         if (is_ours && change->kind == CHANGE_STATE && unit_desired(current) == change->desired &&
             !change->is_stopped && !change->differs)
                 change->kind = CHANGE_AWAIT;
@@ -75,7 +76,7 @@ static void leave_unless_begun(const UpdateRecord *update, Change *change) {
         }
 }
 
-/* A swap needs its predecessors among the units to be pruned. */
+/* Postpones the change if a unit that must make room for it is no longer being pruned. */
 static void drop_left_swap(const Changes *changes, Change *change) {
         for (size_t i = 0; i < change->predecessors.n_items; i++)
                 if (changes_search(changes, change->predecessors.items[i])->kind != CHANGE_PRUNE) {

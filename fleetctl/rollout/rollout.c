@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Decides whose turn it is. What a step then does is in step.c. */
+/* Decides which steps begin next. What a step then does is in step.c. */
 
 #include "fleetctl/rollout/rollout.h"
 
@@ -42,9 +42,9 @@ static void count_down(Service *group, const Change *change) {
         group->n_busy++;
 }
 
-/* A unit that was changed together with a unit that it needs shares that unit's failure, and so is
- * reverted too. If both have failed, the first is not blamed even if the dependency is optional: it
- * may need the second in a way that only systemd knows. */
+/* A unit that was sent in one request with a unit that it needs shares that unit's failure, and is
+ * reverted too. If both have failed, the dependent unit is not blamed even for an optional dependency:
+ * it may need the other unit in a way that only systemd knows. */
 static void share_failures(const Step *step) {
         FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies) {
                 const Service *needed = dependency->step->service;
@@ -99,7 +99,7 @@ static bool has_succeeded(const Step *step) {
         return step->state == STEP_DONE || step->state == STEP_EXCUSED;
 }
 
-/* Has something failed that the step depends on? `has_failures` says whether anything has. */
+/* Has something failed that the step depends on? `has_failures`: has any step gone wrong? */
 static bool is_blocked(const Rollout *rollout, const Step *step, bool has_failures) {
         const Change *change = step->change;
 
@@ -142,8 +142,8 @@ static void skip_blocked(Rollout *rollout) {
         }
 }
 
-/* Reverts the other instances of services that have failed: those that run in turns, and only after the
- * failed ones. */
+/* Reverts the remaining instances of failed services. Running instances are reverted `n_parallel` at a
+ * time, after the failed ones. */
 static void revert_others(Rollout *rollout) {
         FOREACH_STEP (step, rollout) {
                 Service *group = step->service->group;
@@ -204,7 +204,7 @@ static bool is_due(const Step *step, const RolloutPolicy *policy) {
 typedef struct Turn {
         Rollout *rollout;
         Requests *requests;
-        const Step *first; /* that has begun, or NULL */
+        const Step *first; /* the first step begun in this pass, or NULL */
         size_t n_begun;
 } Turn;
 
@@ -226,7 +226,7 @@ static bool is_tied_to_beginning(const Step *step) {
         return false;
 }
 
-/* Marks the waiting steps that are tied to a beginning one, directly or indirectly. */
+/* Marks the waiting steps that may share a request with a beginning step, even indirectly. */
 static void mark_tied(Rollout *rollout) {
         for (bool any = true; any;) {
                 any = false;
@@ -237,7 +237,7 @@ static void mark_tied(Rollout *rollout) {
         }
 }
 
-/* Unmarks those that still wait for something else. Returns the first of the rest, or NULL. */
+/* Unmarks the steps that still wait for something else. Returns the first marked step, or NULL. */
 static Step *next_tied(Rollout *rollout) {
         Step *next = NULL;
 
@@ -256,8 +256,8 @@ static Step *next_tied(Rollout *rollout) {
         return next;
 }
 
-/* The units that are tied to this one get their changes in the same request, if they may. Otherwise
- * systemd might restart them twice, the first time in their old version. */
+/* Begins the step, and in the same request the dependent steps on its machine that are ready. Otherwise
+ * systemd might restart these units twice, the first time in their old version. */
 static void turn_begin(Turn *turn, Step *step) {
         begin_step(turn, step);
         if (!step->has_ties)
@@ -269,7 +269,7 @@ static void turn_begin(Turn *turn, Step *step) {
         }
 }
 
-/* A restart takes all units in turns. Without --parallel, UpdateParallel= counts within its service. */
+/* Limits how many units `restart` begins at once. UpdateParallel= applies only within a service. */
 static bool turn_has_room(const Turn *turn, const Step *step) {
         const RolloutPolicy *policy = turn->rollout->policy;
 
@@ -290,7 +290,7 @@ static void begin_plain(Turn *turn) {
         }
 }
 
-/* A global unit goes from machine to machine by itself. */
+/* Begins at most one of the global units that are updated machine by machine. */
 static void begin_global(Turn *turn) {
         FOREACH_STEP (step, turn->rollout)
                 if (turn->n_begun == 0 && step->state == STEP_WAITING &&
@@ -298,7 +298,7 @@ static void begin_global(Turn *turn) {
                         turn_begin(turn, step);
 }
 
-/* Running units are pruned only when everything else has passed. */
+/* Begins the steps that need pruned units to make room. These run only once all else is idle. */
 static void begin_swaps(Turn *turn) {
         FOREACH_STEP (step, turn->rollout)
                 if (step->state == STEP_WAITING && step->change->predecessors.n_items > 0 &&
@@ -314,8 +314,8 @@ static void resume_deferred(Turn *turn) {
                 }
 }
 
-/* The waiting steps all wait for each other, so one has to begin: if possible, no unit before its job,
- * one that takes no second replica down, and one of the cycle itself. */
+/* The waiting steps all wait for each other, so one must begin. Prefer, in this order: a step that
+ * waits for no job, a job, a step that takes no further replica down, a member of the cycle. */
 static void break_cycle(Turn *turn) {
         const RolloutPolicy *policy = turn->rollout->policy;
         Step *best = NULL;
@@ -354,7 +354,7 @@ static void begin_turn(Rollout *rollout, Requests *requests) {
 
 /* --- the whole rollout --- */
 
-/* After a stop, outcomes are still noted, but lead to no request. */
+/* Once the rollout has stopped, a step still notes its outcome, but sends no request. */
 static void advance_stopped(Rollout *rollout, Step *step) {
         RolloutPolicy policy = *rollout->policy;
         Requests dropped = { 0 };
@@ -393,8 +393,8 @@ static void note_jobs(const Rollout *rollout, Requests *requests) {
                                             request->step->change->desired == JOB_STATE_LAUNCHED;
 }
 
-/* Has an earlier owner of the update sent the request for the step's revert? A global unit that has two
- * contents is in the middle of it, which global.c deals with. */
+/* Was the step's revert requested before this process took the update over? A global unit that still
+ * has two contents is in the middle of its revert, which global.c handles. */
 static bool is_reverted_already(const Step *step) {
         const Change *change = step->change;
 
@@ -452,9 +452,10 @@ void rollout_stop(Rollout *rollout, const Request *unsent, size_t n_unsent) {
                         step->state = STEP_LEFT;
 }
 
-/* The verdict ends the leader's delay of the failover, so the former content must be back by then. */
+/* Is a failed step ready for its verdict? The verdict lets the leader move the unit, so the revert must
+ * be requested first. */
 static bool is_settled(const Step *step) {
-        /* A unit that it was changed with may turn out to be the cause. */
+        /* A dependency from the same request may still turn out to have caused the failure. */
         FOREACH_IN_ARRAY (const Dependency, dependency, step->dependencies, step->n_dependencies)
                 if (step->went_along && dependency->is_tied &&
                     dependency->step->state == STEP_UNDER_WAY)
@@ -479,7 +480,7 @@ StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_fi
             step->global.phase != GLOBAL_TAKING_BACK && change->kind != CHANGE_RESTART &&
             !step->is_overruled && (step->failure != WAIT_END_UNPLACED || step->was_reverted))
                 return VERDICT_FAILED;
-        /* Whoever finishes a paused update reverts these copies, too, if a later one fails. */
+        /* No verdict in a paused update: if a later copy fails, these copies are reverted, too. */
         if (rollout->policy->update && rollout->policy->update->state == UPDATE_PAUSING &&
             !step->service->has_failed && changes_count(rollout->changes, CHANGE_LATER) > 0)
                 return VERDICT_NONE;

@@ -8,24 +8,23 @@
  *            ^                                                                      |
  *            +-------------- rollout_observe() with fresh states <------------------+
  *
- * Instances of one template are replicas: while some are replaced, the others keep serving. One that
- * does not run, or has the new content already, is not a loss if it fails. It goes first, and shows
- * whether the new content works. So a rollout that has failed once breaks no further replica when it is
- * repeated. */
+ * Instances of one template are replicas: while some are replaced, the others keep serving. An instance
+ * that is not running, or already has the new content, is no loss if it fails. So it goes first, and
+ * shows whether the new content works. Repeating a failed rollout thus breaks no further replica. */
 
 #include "fleetctl/client/machines.h"
 #include "fleetctl/rollout/step.h"
 #include "lib/base/buf.h"
 
-/* A launched instance that is left for after the canaries. It has no step, but counts while it is
- * down. */
+/* A launched instance that is not a canary, and so keeps its content for now. It has no step, but while
+ * it is down it counts against the number of replicas that may be replaced at once. */
 typedef struct Later {
         const Change *change; /* borrowed */
         Service *service;
-        bool is_down; /* as in Step */
+        bool is_down; /* the unit was down when the states were last read */
 } Later;
 
-/* A zeroed one is empty. */
+/* The state of one rollout. A zeroed one is empty. */
 typedef struct Rollout {
         const RolloutPolicy *policy; /* borrowed */
         const Changes *changes;      /* borrowed */
@@ -36,8 +35,8 @@ typedef struct Rollout {
         Later *later; /* owned array */
         size_t n_later;
         HashMap steps_by_name, services_by_name;
-        size_t n_turns;         /* how often steps have begun */
-        bool has_further_turns; /* steps were waiting when it stopped */
+        size_t n_turns;         /* number of decisions in which any step began */
+        bool has_further_turns; /* steps were still waiting when the rollout stopped */
         bool is_stopped;        /* nothing more is requested */
 } Rollout;
 
@@ -50,7 +49,7 @@ typedef struct Rollout {
  * global_init(). The caller calls rollout_done(), even after an error. */
 int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *ret_rollout);
 
-/* dependencies.c: find out what each step waits for, and which steps are staged. */
+/* dependencies.c: find the steps that each step waits for, and set Step.is_staged. */
 void rollout_find_dependencies(Rollout *rollout);
 
 /* Does the step wait for itself, through others? */
@@ -62,11 +61,11 @@ Step *rollout_find_step(const Rollout *rollout, const char *name);
 /* Free everything and zero the struct. */
 void rollout_done(Rollout *rollout);
 
-/* Take every step as far as it can go, and append what has to be sent for that. */
+/* Advance every step as far as possible, and append the requests that must be sent. */
 void rollout_decide(Rollout *rollout, Requests *requests);
 
-/* These requests were not carried out, or, if there are none, something else has failed. What is under
- * way is still awaited. */
+/* Stop the rollout after an error. `unsent` are the requests that were not carried out, if any. Steps
+ * that are under way are still awaited. */
 void rollout_stop(Rollout *rollout, const Request *unsent, size_t n_unsent);
 
 /* The result to record in the cluster for the content that a step has deployed or watched. */
@@ -76,8 +75,8 @@ typedef enum StepVerdict {
         VERDICT_FAILED,
 } StepVerdict;
 
-/* A content has passed only when the rollout is over (`is_final`), and has failed for all instances if
- * it has for one. */
+/* The verdict on the step's content. It passes only once the rollout is over (`is_final`). If it fails
+ * for one instance, it fails for all. */
 StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_final);
 
 /* Have all steps ended? */
@@ -89,8 +88,8 @@ bool rollout_has_succeeded(const Rollout *rollout, bool or_excused);
 /* --- observe.c: what a rollout learns from the states that the machines report: which replicas are
  * down before their turn, and whether those that have passed still run. */
 
-/* Append the name prefixes of the units whose states matter to the rollout now; with `and_awaited`,
- * also of those that it waits for. */
+/* Append the name prefixes of the units whose states the rollout needs now. `and_awaited` adds the
+ * units that it is waiting for. */
 void rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes);
 
 /* Called for a copy that has failed after it had passed. The arguments are borrowed. */
@@ -101,11 +100,11 @@ typedef void (*RolloutOnFailure)(const UnitState *state, const char *why, void *
 bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,
                      void *userdata);
 
-/* --- unwatched.c: services that went down with others. */
+/* --- unwatched.c: unchanged services that systemd stopped along with changed ones. */
 
-/* After a rollout has finished, append the services that were up before it, and that it has not
- * watched. Appends nothing if the rollout has replaced nothing, or has left a unit failed. The stop
- * of a pruned unit may have taken any service along, so with `has_pruned` it appends all. */
+/* After a rollout, append the services that were up before it and that it has not watched. Appends
+ * nothing if the rollout has replaced nothing, or has left a unit failed. With `has_pruned`, appends
+ * all that were up, since stopping a pruned unit may have stopped any of them. */
 void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names);
 
 /* For each service in `names` that is not up in this later snapshot, make a change that starts it
@@ -114,7 +113,7 @@ void unwatched_find_changes(const StrList *names, const Snapshot *snapshot, Chan
 
 /* --- summary.c: describes which version runs where after a rollout. These append to `out`. */
 
-/* A line for the units of each service that did not end as they should, and how many did. */
+/* Lines for the units that did not end as they should, and a count of the units that did. */
 void summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out);
 
 /* A line "<prefix> NAME: ..." for each global unit whose new content has failed on a machine. */

@@ -2,7 +2,7 @@
 
 /* Makes room for a revert. Suppose that an update makes unit A give up a port or memory, and starts a
  * new unit B that takes it. If A's new content fails, its former content must run again, so B is
- * unloaded. The leader's own rules say which units are in the way, as for a swap with pruned units. */
+ * unloaded. predict_placement() finds the units that are in the way, as it does for pruned units. */
 
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/predict/predict.h"
@@ -15,7 +15,7 @@ static bool is_newly_placed(const Step *step) {
                change->predecessors.n_items == 0 && (change->is_placed || change_places(change));
 }
 
-/* Fills in the first item. The others are the units that may give way. */
+/* The first item is the unit to revert, and gets the result. The others may be unloaded for it. */
 static int predict(Client *client, Prediction *items, size_t n_items) {
         _cleanup_(snapshot_done) Snapshot cluster = { 0 };
         _cleanup_(page_done) Page machines = { 0 };

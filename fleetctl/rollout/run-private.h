@@ -7,39 +7,39 @@
 #include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run.h"
 
-enum { RUN_FAILURES_MAX = 3 }; /* services whose last lines are shown */
+enum { RUN_FAILURES_MAX = 3 }; /* most services whose last journal lines are shown */
 
 /* The first copy of a service that has failed. The strings are owned. */
 typedef struct Failure {
         char *unit, *machine_id;
 } Failure;
 
-/* One invocation. */
+/* The state of one call of rollout_run(). */
 typedef struct Run {
         const Cli *cli;           /* borrowed */
         const Snapshot *snapshot; /* borrowed */
         Rollout rollout;
         RolloutResult result;
-        WaitTally tally;         /* of the present turn, for the messages of fleet 1.0 */
-        JobState tally_goal;     /* the state that a unit of it has missed */
-        bool is_tally_final;     /* a unit has failed outside of a wait, and is the one to name */
-        uint64_t next_poll_us;   /* when a wait next polls the states... */
-        uint64_t next_report_us; /* ...and reports what it is waiting for */
+        WaitTally tally;         /* outcomes of the latest steps, for the messages of fleet 1.0 */
+        JobState tally_goal;     /* the state that a unit in `tally` has failed to reach */
+        bool is_tally_final;     /* a unit failed outside a wait, and `tally` must name that one */
+        uint64_t next_poll_us;   /* when a wait next polls the states */
+        uint64_t next_report_us; /* when a wait next prints "Waiting for ..." */
         uint64_t began_us;
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
 } Run;
 
-/* send.c: send the requests in order, and print what they mean. `ret_n_sent` is how many were accepted.
- * Returns 0, or a negative errno with a message. */
+/* send.c: send the requests in order, and print the accepted changes. `ret_n_sent` is how many were
+ * accepted. Returns 0, or a negative errno with a message. */
 int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag);
 
 /* Record in the cluster which contents have failed; with `is_final` also which have passed. An error is
  * only a warning. */
 void run_send_verdicts(Run *run, bool is_final);
 
-/* Mark the contents that are about to be replaced, and that have failed after their own rollout was
- * interrupted. */
+/* Before replacing them, mark as failed the contents of interrupted updates that have since failed, or
+ * that reached only some machines of a global unit. */
 void run_mark_bad_versions(Run *run);
 
 /* await.c: wait until an awaited copy has an outcome. Returns as run_send(). */

@@ -79,7 +79,7 @@ static UnitFile *read_former(const Run *run, Step *step) {
         return NULL;
 }
 
-/* A copy that systemd has stopped, or whose start it has cancelled, says nothing about its content. */
+/* Does not blame the content if systemd stopped the copy or cancelled its start. */
 static void excuse_if_stopped(const Run *run, Step *step) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page states = { 0 };
@@ -99,7 +99,7 @@ static void excuse_if_stopped(const Run *run, Step *step) {
         step->service->is_blameless |= state && state->is_stopped && !state->fell;
 }
 
-/* A failed read does not block the revert. */
+/* Finds the content to revert to. A failed read does not block the revert. */
 static void answer_former(const Run *run, Step *step) {
         const Change *change = step->change;
         _cleanup_(unit_done) Unit unit = { 0 };
@@ -140,9 +140,9 @@ static int answer_questions(Run *run, Diag *diag) {
         return any;
 }
 
-/* On a machine with fleet 2.2.0 or earlier, the start of one tied unit would cancel the stop of
- * another. So tied units are updated one after the other on such a machine, and also if the
- * machines cannot be read. */
+/* Tied units depend on each other and share a request. But with fleet 2.2.0 or earlier, the start of
+ * one would cancel the stop of another. So they are updated one after the other on such a machine, and
+ * also if the machines cannot be read. */
 static void run_check_ties(Run *run) {
         _cleanup_(strlist_done) StrList ids = { 0 };
         _cleanup_(page_done) Page machines = { 0 };
@@ -195,8 +195,8 @@ static void print_triggered(Run *run) {
         (void)fflush(stdout);
 }
 
-/* Does all that can be done without waiting. Returns a negative errno only if there is no point in
- * waiting. */
+/* Sends requests and answers the steps' questions until only waiting is left. Returns a negative errno
+ * only if there is no point in waiting. */
 static int act(Run *run, Diag *diag) {
         const RolloutWords *words = run->rollout.policy->words;
 
@@ -228,14 +228,14 @@ static int act(Run *run, Diag *diag) {
         }
 }
 
-/* An error comes up again in the loop's own call. */
+/* Errors are ignored here: the main loop's next call of act() runs into them again. */
 static void act_meanwhile(void *userdata) {
         (void)act(userdata, &(Diag){ 0 });
 }
 
-/* Before the revert, after which the last lines are those of the former version. But a slow machine
- * must not hold that up, nor be waited for twice. The leader's log must not get them, since they may
- * have secrets. */
+/* Prints failed units' last journal lines before the revert adds those of the old version. A slow
+ * machine must not delay the revert, nor be waited for twice. If the leader runs the update, the
+ * failure is only recorded, since the lines may contain secrets and would end up in its log. */
 static void show_failures(Run *run) {
         UpdateRecord *update = run->rollout.policy->update;
 
@@ -273,7 +273,7 @@ static void roll_out(Run *run) {
 
 /* --- services that went down with others --- */
 
-/* Reads the units in the way in which the rollout's own were read. Returns as snapshot_read(). */
+/* Reads the units again, by the same kind of request as the snapshot. Returns as snapshot_read(). */
 static int read_again(const Run *run, const StrList *names, Snapshot *ret_snapshot, Diag *diag) {
         const Changes *changes = run->rollout.changes;
         _cleanup_(strlist_done) StrList prefixes = { 0 };
@@ -294,8 +294,8 @@ static int read_again(const Run *run, const StrList *names, Snapshot *ret_snapsh
         return snapshot_read(run->cli->client, &prefixes, ret_snapshot, diag);
 }
 
-/* systemd restarts the units that need an updated one, and stops those that need one that crashes or is
- * pruned. This waits for the former, and starts the latter. Returns whether all of them run. */
+/* systemd restarts units that need an updated unit, and stops units that need a crashed or pruned one.
+ * This awaits the restarted units and starts the stopped ones. Returns whether all of them run. */
 static bool bring_back(const Run *first, bool has_pruned) {
         const RolloutPolicy policy = { .order = ROLLOUT_BY_DEPENDENCIES,
                                        .on_failure = FAILURE_STOPS_SERVICE,

@@ -9,13 +9,13 @@
 
 /* The result of a rollout. */
 typedef struct RolloutResult {
-        bool has_asked;   /* the cluster has accepted a request */
-        bool has_changed; /* a unit has other content than before, or was created or pruned */
-        bool has_failed;  /* a unit has failed, as opposed to being left out or interrupted */
-        bool has_passed;  /* nothing was left undone, apart from copies that were down before... */
-        bool has_more;    /* ...and from what follows the canaries */
-        int error; /* the first that has stopped the rollout, as a client call returns it; or 0 */
-        Diag why;  /* its message */
+        bool has_asked;     /* the cluster has accepted a request */
+        bool has_changed;   /* a unit has other content than before, or was created or pruned */
+        bool has_failed;    /* a unit has failed, as opposed to being left out or interrupted */
+        bool has_passed;    /* all succeeded, except copies that were down before and `has_more` */
+        bool has_more;      /* only canaries were updated, and other copies remain */
+        int error;          /* the first client error that stopped the rollout, or 0 */
+        Diag why;           /* the message for `error` */
         StrList unfinished; /* owned: the services that are not as they should be */
 } RolloutResult;
 
@@ -24,35 +24,35 @@ static inline void rollout_result_done(RolloutResult *result) {
         strlist_done(&result->unfinished);
 }
 
-/* Carry out the changes with cli->client. `snapshot` is what they were examined with. A unit is written
- * only when its turn comes; so what is left undone, for whatever reason, is found by comparing again.
+/* Carry out the changes with cli->client. `snapshot` is the one given to changes_examine(). A unit is
+ * written only when its turn comes, so a new comparison with the cluster finds any unfinished work.
  * `ret_result` may be NULL; else the caller calls rollout_result_done(). Returns the exit code. */
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result);
 
-/* --- resume.c: continues from what earlier owners of a stored update have done. Pure. */
+/* --- resume.c: continues a stored update that another process has begun. Pure. */
 
-/* Note the new units and the swaps of these changes in an update that has no such progress yet. */
+/* Record in a new update's progress which units get a machine, and which replace pruned units. */
 void resume_note_plan(const Changes *changes, UpdateProgress *progress);
 
 /* Adapt changes that were found by comparing with the cluster as it is now, so that nothing is tried
  * twice. If the update is pausing, those that have not begun are left for later. */
 void resume_adapt_changes(const UpdateRecord *update, Changes *changes);
 
-/* --- interrupt.c: gives a rollout a moment between SIGINT, SIGTERM or SIGHUP and its end. */
+/* --- interrupt.c: gives a rollout time to clean up after SIGINT, SIGTERM or SIGHUP. */
 
 /* From now on, each of these signals ends the process within two seconds. Ctrl-C at a terminal prints
  * `by_user`, and the others print `otherwise`; both are copied. A signal that is ignored stays
  * ignored. */
 void interrupt_catch(const char *by_user, const char *otherwise);
 
-/* Has one arrived? */
+/* Has one of these signals arrived? */
 bool interrupt_is_pending(void);
 
-/* Is it Ctrl-C at a terminal? CI services cancel a job with SIGINT, too, but have no terminal. */
+/* Was the signal Ctrl-C at a terminal? CI services also cancel with SIGINT, but have no terminal. */
 bool interrupt_is_by_user(void);
 
-/* Treat signals as before. If one has arrived, the process ends by it. */
+/* Restore the previous handlers. If a signal has arrived, raise it again to end the process. */
 void interrupt_release(void);
 
 /* Run the command, and return its exit code. With --trace, export one trace for all of its rollouts. */

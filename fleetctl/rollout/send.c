@@ -3,8 +3,8 @@
 /* The requests of a rollout.
  *
  * Each write of apply names the content that it replaces, so the later of two writes to one unit is
- * refused. Instances are changed one by one, though. So before each further one, those that are done
- * are read again: whoever began last continues, and the other one stops at once. */
+ * refused. But instances are changed one by one, so before each next instance, the finished ones are
+ * read again. Of two concurrent applies, the later one continues, and the earlier one stops at once. */
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -19,7 +19,7 @@
 enum {
         /* The most units per request for which the cluster keeps versions (docs/api.md). */
         SEND_MAX_UNITS = 1024,
-        /* The machine that has gone silent may have been the store's leader. */
+        /* How long to retry a revert: the lost machine may have been the store's leader. */
         REVERT_RETRY_MS = 10 * 1000,
 };
 
@@ -72,8 +72,8 @@ static bool add_new(StrList *list, const char *name) {
         return list->n_items > n_before;
 }
 
-/* The next owner must know of a failure before it finds the units reverted, or it would try the version
- * again. A revert is more urgent than that, so only the loss of the update stops it. */
+/* Saves failures before the revert, or a process that takes the update over would retry the failed
+ * version. The revert is more urgent, though: the only error returned is that the update was lost. */
 static int save_failures(const Run *run, Diag *diag) {
         UpdateRecord *update = run->rollout.policy->update;
         bool has_news = false;
@@ -92,7 +92,7 @@ static int save_failures(const Run *run, Diag *diag) {
         return 0;
 }
 
-/* The first requests create all new units. One that is missing from now on has been destroyed. */
+/* Records that the new units exist, so that a unit that is missing later counts as destroyed. */
 static void save_creation(const Run *run) {
         UpdateRecord *update = run->rollout.policy->update;
 
@@ -143,7 +143,7 @@ static size_t count_distinct(const Request *requests, size_t n_requests) {
         return n;
 }
 
-/* A revert names the content that it replaces, so it is safe to repeat. */
+/* Retries only reverts, which name the content that they replace, and so are safe to repeat. */
 static int set_units(const Run *run, const Request *requests, const Unit *units, size_t n_units,
                      Diag *diag) {
         const Deadline deadline = deadline_begin(REVERT_RETRY_MS);
@@ -209,8 +209,8 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
 
 /* --- verdicts --- */
 
-/* The rollout continues without the verdicts. Those of an update that it has lost are up to the next
- * owner. */
+/* An error does not stop the rollout. If another process has taken the update over, that process
+ * records the verdicts. */
 static void put_verdicts(const Run *run, const StrList *names, const VersionVerdict *verdicts) {
         Client *client = run->cli->client;
         Diag diag = { 0 };
@@ -221,7 +221,7 @@ static void put_verdicts(const Run *run, const StrList *names, const VersionVerd
                                        &diag);
 }
 
-/* A rollback would otherwise bring to all machines what only canaries have had. */
+/* Does the change replace content that only some machines got? A rollback must not spread it. */
 static bool leaves_partial_version(const Change *change) {
         return change->kind == CHANGE_CONTENT && change->current->former &&
                change->current->options &&
@@ -256,7 +256,7 @@ void run_send_verdicts(Run *run, bool is_final) {
                 if (verdict == VERDICT_NONE || step->has_verdict)
                         continue;
                 step->has_verdict = true;
-                /* The copies of a global unit that are restarted follow each other. */
+                /* Restarts of a global unit's copies are adjacent steps; send one verdict for them. */
                 if (names.n_items > 0 && streq(names.items[names.n_items - 1], step->change->name))
                         continue;
                 memcpy(verdicts[names.n_items].hash, step->change->becomes, UNIT_HASH_BYTES);

@@ -44,7 +44,7 @@ static bool is_before(const void *state, const void *key) {
         return sort_states(state, key) < 0;
 }
 
-/* The position of the first state that is not before this one. */
+/* The index of the first state that does not sort before this name and machine. */
 static size_t lower_bound(const Page *states, const char *name, const char *machine) {
         const UnitState key = { .name = name, .machine_id = machine };
 
@@ -79,7 +79,7 @@ const UnitState *states_find(const Page *states, const char *name, const char *m
 }
 
 HealthVerdict unit_state_health(const UnitState *state, Expectation expectation) {
-        /* The list has one member for both reasons. */
+        /* The API merges the record's `why` and `waits` into `why`, so separate them again. */
         const bool waits = wait_for_is_reason(state->why) ||
                            (state->why && begins_with(state->why, "waits ") &&
                             streq_optional(state->active, "active"));

@@ -6,15 +6,15 @@
 #include "fleetctl/client/client.h"
 #include "lib/model/health.h"
 
-/* A zeroed one is empty. */
+/* Units and their states. A zeroed snapshot is empty. */
 typedef struct Snapshot {
         Page units;   /* sorted (sort_units()) */
         Page states;  /* sorted (sort_states()) */
-        bool is_part; /* only what a folder depends on (scope_read()) */
+        bool is_part; /* has only the units that a folder depends on (scope_read()) */
 } Snapshot;
 
-/* Read at least the units whose names begin with one of `prefixes`, or with NULL all. Returns 0, or a
- * negative errno with a message. The caller calls snapshot_done(), even after an error. */
+/* Read at least the units whose names begin with one of `prefixes`, or all if it is NULL. Returns 0, or
+ * a negative errno with a message. The caller calls snapshot_done(), even after an error. */
 int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapshot, Diag *diag);
 
 /* Free both lists. */
@@ -23,18 +23,18 @@ void snapshot_done(Snapshot *snapshot);
 /* The unit of this name, or NULL. */
 const Unit *snapshot_unit(const Snapshot *snapshot, const char *name);
 
-/* The same, but "db.service" also means db.container. */
+/* Like snapshot_unit(), but "db.service" also finds db.container. */
 const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name);
 
 /* The states of one unit in a sorted list. Returns the first, borrowed, and sets their number. */
 const UnitState *states_of_unit(const Page *states, const char *name, size_t *ret_n_states);
 
-/* The state of a unit on one machine. With NULL, that of any machine, and if possible one that is up: a
- * unit has two while it moves. Returns NULL if there is none. */
+/* The state of a unit on `machine`, or NULL. If `machine` is NULL, any machine will do, but a state
+ * that is up is preferred, since a unit has two while it moves. */
 const UnitState *states_find(const Page *states, const char *name, const char *machine);
 
-/* Does the copy have content, or run, for a later request than the restored store has? A differing
- * state without a hash does not count: that unit is only waiting for its local data. */
+/* Does the copy come from a later request than the restored store knows? A differing state without a
+ * hash does not count: that unit is only waiting for its local data. */
 static inline bool unit_state_is_newer(const UnitState *state) {
         return state->is_differing && state->hash && *state->hash;
 }

@@ -38,12 +38,12 @@ bool step_is_at_stake(const Step *step, const RolloutPolicy *policy) {
         if (change->kind != CHANGE_CONTENT ||
             (change->difference == UNIT_CHANGE_NOTHING && !change->may_move))
                 return false;
-        /* A job that fails once is not run for the other instances. */
+        /* Instances of a job run in turn, so that after one failure the others are not run. */
         if (change->workload == WORKLOAD_JOB)
                 return change->runs && !step->keeps_running;
         if (change->former_workload == WORKLOAD_ON_DEMAND)
                 return health_is_up(step->health);
-        /* `load` is meant to stop them. */
+        /* `load` is meant to stop running units, so that is no loss. */
         if (policy->order != ROLLOUT_BY_DEPENDENCIES && change->desired != JOB_STATE_LAUNCHED)
                 return false;
         return unit_desired(change->current) == JOB_STATE_LAUNCHED && health_is_up(step->health);
@@ -53,8 +53,8 @@ static bool is_swap(const Step *step) {
         return step->change->predecessors.n_items > 0;
 }
 
-/* If systemd reloads a running unit and misses the present command in the new file, it skips the rest
- * of the list. */
+/* This matters on a reload: if systemd does not find the running command in the new file, it skips the
+ * remaining commands. */
 static bool has_several_commands(const UnitFile *file) {
         static const char *const keys[] = { "ExecStartPre", "ExecStart", "ExecStartPost" };
         size_t n = 0;
@@ -80,7 +80,7 @@ static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
 
 /* --- requests --- */
 
-/* A service that its socket has started, or has tried to, is started again. An idle one is not. */
+/* Must an on-demand service be started again? Yes if it was activated, but not if it is idle. */
 static bool starts_once(const Step *step, Health health) {
         const Change *change = step->change;
 
@@ -93,7 +93,7 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
         const Change *change = step->change;
         const bool has_content = change_brings_content(change) &&
                                  !(step->is_staged && step->is_requested);
-        /* The leader delays the failover of a watched unit, and this one's machine is lost already. */
+        /* If the unit's machine is lost, send no healthy period: that would delay the failover. */
         const bool is_stranded = change->current && change->current->machine_id && !step->has_state;
         Unit unit = {
                 .name = change->name,
@@ -112,8 +112,8 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
 
         if (change->kind != CHANGE_SET && !unit.restart)
                 unit.desired_state = job_state_to_string(change->desired);
-        /* A start would not take those users along, and podman cannot replace a container while
-         * another one is in its network. */
+        /* Restart, because a mere start would not restart the units that need this one, and podman
+         * cannot replace a container while another is in its network. */
         if (change->kind == CHANGE_CONTENT && step->has_running_users &&
             health_is_failing(health) && change->workload == WORKLOAD_SERVICE &&
             change->desired == JOB_STATE_LAUNCHED && !change->is_global)
@@ -173,7 +173,7 @@ static void request_change(Step *step, const RolloutPolicy *policy, Requests *re
         if (needs_request)
                 requests_add(requests, step, REQUEST_CHANGE, &unit);
         step->is_requested |= needs_request;
-        /* A job that is only given its content has no outcome for the rollback to wait for. */
+        /* Nothing to wait for; for example, a rollback gives a job content but does not run it. */
         if (policy->no_block || change->kind == CHANGE_SET ||
             change->desired == JOB_STATE_INACTIVE ||
             (change->workload == WORKLOAD_JOB && policy->runs == RUNS_ARE_LEFT &&
@@ -191,7 +191,7 @@ static void request_change(Step *step, const RolloutPolicy *policy, Requests *re
         step_copy(step, 0)->was_seen = step->has_state;
         step_copy(step, 0)->wait.ends_unplaced = may_lack_machine(step) &&
                                                  step->service->is_replaced;
-        /* A global copy that had failed before blocks nothing. */
+        /* A copy of a global unit that had failed before must not block the other copies. */
         step_copy(step, 0)->was_deferred = change->machine && health_is_failing(step->health);
 }
 
@@ -207,7 +207,7 @@ static void carry_out(Step *step, const RolloutPolicy *policy, Requests *request
 
 /* --- preparing --- */
 
-/* Unloads the step's predecessors, or gives them their desired states back, and awaits that. */
+/* Unloads the pruned units that make room for the step, or restores them, and awaits that. */
 static void request_predecessors(Step *step, const Changes *changes, bool is_return,
                                  Requests *requests) {
         const StrList *names = &step->change->predecessors;
@@ -218,7 +218,7 @@ static void request_predecessors(Step *step, const Changes *changes, bool is_ret
                 const JobState before = change_is_swapped_out(old) ? JOB_STATE_LAUNCHED
                                                                    : unit_desired(old->current);
                 const JobState goal = is_return ? before : JOB_STATE_INACTIVE;
-                /* A healthy period, however short, marks the request as part of a swap; see
+                /* A healthy period, however short, marks the unit as unloaded only to make room; see
                  * change_is_swapped_out(). */
                 const bool is_marked = !is_return && before == JOB_STATE_LAUNCHED;
                 const Unit unit = { .name = old->name,
@@ -226,7 +226,7 @@ static void request_predecessors(Step *step, const Changes *changes, bool is_ret
                                     .healthy_ms = is_marked ? 1 : 0,
                                     .replaces = old->replaces };
 
-                /* A job comes back without another run. */
+                /* Do not launch a job again, since that would repeat its run. */
                 if (is_return && old->former_workload == WORKLOAD_JOB)
                         continue;
                 copy_await(copies_add(&step->others, old->name, NULL, goal), 0, false);
@@ -240,7 +240,7 @@ static void await_run(Step *step) {
 
         copy_await(copy, 0, true);
         copy->wait.voice = WAIT_SAYS_TIMEOUTS;
-        /* A wait also knows of a run that has been requested and has not begun. */
+        /* Poll, except for a placed job: there a wait also covers a run that has yet to begin. */
         if (change->former_workload != WORKLOAD_JOB || !change->current->machine_id)
                 copy->stage = STAGE_POLLED;
 }
@@ -287,8 +287,8 @@ static void advance_preparing(Step *step, const RolloutPolicy *policy, const Cha
         if (run->wait.end == WAIT_END_REACHED && step->change->kind == CHANGE_STATE &&
             step->change->workload == WORKLOAD_JOB && step->change->current->machine_id)
                 step->state = STEP_DONE;
-        /* A job is not run again just for the content of a restored store, which its machine installs
-         * by itself. */
+        /* A global job that only differs from a restored store is not run again: its machines install
+         * the stored content by themselves. */
         else if (run->wait.end != WAIT_END_TIMEOUT && change_only_differs(step->change) &&
                  step->change->is_global && step->change->workload == WORKLOAD_JOB)
                 step->state = STEP_DONE;
@@ -314,7 +314,7 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
             step->global.phase != GLOBAL_NONE)
                 return false;
 
-        /* An earlier command, which was interrupted, may have brought the content. */
+        /* The content is unchanged here, but an interrupted earlier command may have brought it. */
         if (change->kind != CHANGE_CONTENT)
                 return (is_wanted || is_silent) && !change->is_global &&
                        (change->is_unconfirmed ||
@@ -366,7 +366,7 @@ static JobState former_desired(const Step *step) {
 
 static void await_former(Step *step, const Unit *unit, JobState goal) {
         const Copy *before = step->copies.n_items > 0 ? step_copy(step, 0) : NULL;
-        /* systemd stops an unneeded unit. It returns with its users, which are started afterwards. */
+        /* With StopWhenUnneeded=, the unit stays stopped until its users are started afterwards. */
         const bool must_run = before && before->wait.unit.must_run &&
                               !(step->former &&
                                 unit_file_is_true(step->former, "Unit", "StopWhenUnneeded"));
@@ -393,7 +393,7 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
                 .by = step->former ? policy->by : NULL,
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, step->health) && !step->is_overruled,
-                /* A copy that has passed serves clients by now. */
+                /* If this copy has not failed, it serves clients, so start the old version first. */
                 .starts_first = change->starts_first && step->failure == WAIT_END_NONE,
         };
 
@@ -404,7 +404,7 @@ static void request_revert(Step *step, const RolloutPolicy *policy, Requests *re
 
         step->state = STEP_REVERTING;
         requests_add(requests, step, REQUEST_REVERT, &unit);
-        /* systemd stops a socket when its service keeps failing. */
+        /* Start the socket again: systemd stops it when its service keeps failing. */
         if (unit.starts_once && change->activator && step->failure != WAIT_END_NONE)
                 requests_add(requests, step, REQUEST_OTHER,
                              &(Unit){ .name = change->activator->name,
@@ -477,7 +477,7 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy) {
         }
 }
 
-/* Awaits the former content, and after a swap the predecessors. */
+/* Awaits the former content, then restores any pruned units that had made room for the step. */
 static void advance_reverting(Step *step, const Changes *changes, Requests *requests) {
         const bool is_restoring = step->state == STEP_RESTORING;
         const CopiesOutcome outcome = copies_advance(is_restoring ? &step->others : &step->copies);
@@ -490,7 +490,7 @@ static void advance_reverting(Step *step, const Changes *changes, Requests *requ
                 step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
 }
 
-/* Has the wait for it ended only because its machine is still waiting (WaitFor=)? */
+/* Did the step's wait end only because the unit is still held up by WaitFor=? */
 static bool is_still_waiting(const Step *step) {
         bool any = false;
 
@@ -567,7 +567,7 @@ void step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *
                 step_await_former(step, 0, machines->n_items, 0);
         else
                 step_await(step, policy, 0, machines->n_items);
-        /* What ran must run somewhere afterwards. */
+        /* A unit that was running has failed if its new content fits on no machine. */
         if (step->state == STEP_UNDER_WAY && machines->n_items == 0 &&
             step_is_at_stake(step, policy))
                 fail(step, policy, WAIT_END_UNPLACED);

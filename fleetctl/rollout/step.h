@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The parts of a rollout (rollout.h): a step for each unit, its copies, and the service that it is a
- * replica of. Pure. */
+/* The parts of a rollout (rollout.h). A step changes one unit, a copy is that unit on one machine, and
+ * a service groups the steps of one template's instances. Pure. */
 
 #include "fleetctl/rollout/change.h"
 #include "fleetctl/rollout/policy.h"
@@ -17,8 +17,8 @@ typedef struct Step Step;
 typedef enum CopyStage {
         STAGE_UNTOUCHED,
         STAGE_AWAITED,
-        STAGE_POLLED, /* the end of its run is awaited, which only its state shows */
-        /* It is up; its healthy period is watched once the others of its turn are, too. */
+        STAGE_POLLED, /* its state is polled until the run in progress ends */
+        /* It is up. Its healthy period is checked once the copies started with it are up, too. */
         STAGE_ARRIVED,
         STAGE_QUEUED,   /* a container, which is awaited once its pod has passed */
         STAGE_DEFERRED, /* it was down before, and is awaited last */
@@ -29,16 +29,16 @@ typedef enum CopyStage {
 
 /* A unit on one machine, or wherever it is placed. */
 typedef struct Copy {
-        /* What is awaited, and how that has ended; owns `unit.machine_id` and `printed`. */
+        /* The wait for this copy, and its outcome; owns `unit.machine_id` and `printed`. */
         WaitItem wait;
         JobState goal;
         CopyStage stage;
-        Health health;       /* when it was last seen untouched; up once it has passed */
-        uint32_t healthy_ms; /* its period */
+        Health health;       /* as last seen before the change; up once the copy has passed */
+        uint32_t healthy_ms; /* how long it must stay healthy after its start */
         bool was_seen;       /* a machine has reported it */
         bool is_started;     /* the step's request starts it, if it is not running */
         bool was_deferred;
-        bool is_proven;    /* as in RolloutPolicy */
+        bool is_proven;    /* its content passed before, so a lost machine is no failure */
         uint64_t since_us; /* for await.c: when the wait for it began; 0 = not yet */
 } Copy;
 
@@ -62,18 +62,18 @@ typedef struct Copies {
  * A step that fails and cannot be reverted, or whose former content fails too, ends as failed. */
 typedef enum StepState {
         STEP_WAITING,
-        STEP_PREPARING, /* a run in progress is to end, or its predecessors are to go */
+        STEP_PREPARING, /* waits for a run to end, or for pruned units to make room */
         STEP_UNDER_WAY,
         STEP_TO_REVERT,
         STEP_REVERTING,
-        STEP_RESTORING, /* its predecessors come back */
+        STEP_RESTORING, /* the pruned units that made room for it are being restored */
         STEP_DEFERRED,  /* it has the new content but no machine, and is checked last */
         STEP_DONE,      /* it is watched until the rollout ends */
         STEP_EXCUSED,   /* it has the new content, and is down where it was down before */
         STEP_REVERTED,
         STEP_FAILED,
-        STEP_INTERRUPTED, /* the rollout has stopped in the middle of it, or it still waits */
-        STEP_LEFT,        /* it was not touched, because of another one */
+        STEP_INTERRUPTED, /* cut short by a stop of the rollout, or held up by WaitFor= */
+        STEP_LEFT,        /* it was left unchanged, because of another step */
 } StepState;
 
 /* What a step has to know before it can continue. */
@@ -84,44 +84,44 @@ typedef enum StepQuestion {
         QUESTION_RECORD,   /* whether the daemon keeps two contents: global_take_record() */
 } StepQuestion;
 
-/* A step that another one waits for. */
+/* Another step that a step waits for. */
 typedef struct Dependency {
         Step *step;
         bool must_succeed;
-        bool is_awaited; /* by WaitFor= */
-        bool is_pulled;  /* starting the step's unit would start this one, which has to wait */
-        bool is_tied;    /* both start on one machine, so they may be sent together */
+        bool is_awaited; /* the waiting unit names this one in WaitFor= */
+        bool is_pulled;  /* starting the waiting unit would start this one too early */
+        bool is_tied;    /* both start on one machine, so they may share a request */
 } Dependency;
 
 /* The progress of a global unit's replacement (global.c). */
 typedef enum GlobalPhase {
-        GLOBAL_NONE, /* it is changed as a whole */
+        GLOBAL_NONE, /* the unit is not updated machine by machine */
         GLOBAL_NEW,
-        GLOBAL_TAKING_BACK, /* the other content of an unfinished replacement */
-        GLOBAL_COMPLETING,  /* that replacement, because its former content has failed */
+        GLOBAL_TAKING_BACK, /* undoing an earlier, unfinished update to other content */
+        GLOBAL_COMPLETING,  /* completing that update instead, since its old content failed */
         GLOBAL_BEGUN,
         GLOBAL_ADVANCING,
         GLOBAL_ENDING, /* the machines are listed once more */
-        GLOBAL_PAUSED, /* the canaries have it */
-        GLOBAL_ENDED,  /* all machines have it */
+        GLOBAL_PAUSED, /* the canaries have the new content */
+        GLOBAL_ENDED,  /* all machines have the new content */
         GLOBAL_GIVING_BACK,
 } GlobalPhase;
 
-/* Machines are counted in byte order of their IDs. */
+/* The update of a global unit, machine by machine. Machines are in byte order of their IDs. */
 typedef struct Global {
         GlobalPhase phase;
-        char former[UNIT_HASH_BYTES];  /* content of the machines whose turn is yet to come */
-        char content[UNIT_HASH_BYTES]; /* of the others */
-        char *upto;                    /* owned: the last of these in the first request */
-        const char *stored_upto; /* borrowed: the last of these in the cluster's record, or NULL */
-        size_t n_reached;        /* their number */
-        size_t n_kept;           /* how many of them keep it after a failure */
-        size_t i_turn;           /* the first machine of the present turn */
-        size_t i_failed, n_failed; /* where it has failed */
-        size_t n_touched;          /* n_reached at that moment */
+        char former[UNIT_HASH_BYTES];  /* hash of the content on machines not yet updated */
+        char content[UNIT_HASH_BYTES]; /* hash of the content on updated machines */
+        char *upto;                /* owned: ID of the last updated machine in the first request */
+        const char *stored_upto;   /* borrowed: the last updated machine in the record, or NULL */
+        size_t n_reached;          /* number of updated machines */
+        size_t n_kept;             /* how many machines keep the new content after a failure */
+        size_t i_turn;             /* index of the first machine that is being updated now */
+        size_t i_failed, n_failed; /* the range of machines where the update failed */
+        size_t n_touched;          /* `n_reached` at the time of the failure */
 } Global;
 
-/* One unit. */
+/* The rollout of one unit's change. */
 struct Step {
         HashNode node;        /* by name */
         const Change *change; /* borrowed */
@@ -131,38 +131,38 @@ struct Step {
         StepState state;
         StepQuestion question;
         Copies copies; /* for each machine: the unit, then its containers */
-        Copies others; /* what it awaits while preparing or restoring */
+        Copies others; /* the copies awaited in STEP_PREPARING and STEP_RESTORING */
         Global global;
-        Health health;    /* when it was last seen untouched */
-        WaitEnd failure;  /* how it has failed by itself; WAIT_END_NONE = it has not */
+        Health health;    /* the unit's health as last seen before the change */
+        WaitEnd failure;  /* how this unit itself failed; WAIT_END_NONE = it has not */
         UnitFile *former; /* borrowed: the content to revert to */
-        /* The step for whose former content this one is unloaded, or NULL. */
+        /* If this unit is unloaded to make room for another step's revert, that step; else NULL. */
         const Step *gave_way_to;
-        UnitVersions versions; /* owned: read if it had the new content before this command */
-        char former_hash[UNIT_HASH_BYTES]; /* or "none" */
+        UnitVersions versions;             /* owned: read to find content to revert to, if needed */
+        char former_hash[UNIT_HASH_BYTES]; /* hash of the old content, or "none" */
         uint32_t healthy_ms;
         uint64_t timeout_ms; /* 0 = none */
         size_t n_parallel;
-        bool has_state;     /* a machine reported it when it was last seen untouched */
+        bool has_state;     /* a machine reported the unit when `health` was last read */
         bool is_down;       /* it was down when the states were last read, with whatever content */
         bool keeps_running; /* change_keeps_running(), if the policy allows */
-        bool is_staged;     /* it is new, and only loaded until its turn comes */
-        bool is_beginning;  /* its change is to go into the request that is being made */
+        bool is_staged;     /* the unit is new, and is only loaded until the step begins */
+        bool is_beginning;  /* its change goes into the request that is being built */
         bool has_ties; /* later steps on its machine may share its request (Dependency.is_tied) */
-        bool has_running_users; /* units of other steps need it, and are up */
-        bool went_along;        /* it began together with a step that it is tied to */
+        bool has_running_users; /* running units of other steps need this unit */
+        bool went_along;        /* it began in one request with a step that it depends on */
         bool is_visited;        /* scratch of a search */
-        bool is_requested;      /* the cluster has been asked for its change, or for its loading */
-        bool is_accepted;  /* it has accepted one of its requests, even one for a predecessor */
-        bool was_reverted; /* a revert has been tried */
-        bool is_overruled; /* another command has changed its desired state */
-        bool is_announced; /* its start has been printed */
-        bool has_verdict;  /* its result has been recorded in the cluster */
+        bool is_requested;      /* the request for its change, or to load it, has been made */
+        bool is_accepted;       /* the cluster accepted a request of this step, of whatever kind */
+        bool was_reverted;      /* a revert has been tried */
+        bool is_overruled;      /* another command has changed its desired state */
+        bool is_announced;      /* its start has been printed */
+        bool has_verdict;       /* its result has been recorded in the cluster */
 };
 
-/* A unit waits until those of earlier ranks in its service have ended. */
+/* The order of the steps within a service: each waits until all of earlier ranks have ended. */
 typedef enum Rank {
-        RANK_FIRST,    /* nothing that runs is at stake: all at once */
+        RANK_FIRST,    /* no running copy is at risk: all begin at once */
         RANK_AT_STAKE, /* `n_parallel` at a time */
         RANK_TEMPLATE,
         _RANK_MAX,
@@ -170,22 +170,22 @@ typedef enum Rank {
 
 /* A template and its instances, or a unit by itself. */
 struct Service {
-        HashNode node;  /* by `name` */
-        char *name;     /* owned; the template's or the unit's */
-        Service *group; /* itself, or the one that it stops with: they count their turns together */
+        HashNode node;     /* by `name` */
+        char *name;        /* owned; the template's or the unit's */
+        Service *group;    /* shared by services that stop together; may point to itself */
         bool is_replaced;  /* running instances get other content, or are restarted */
         bool had_replicas; /* an instance was up when the rollout began */
         bool has_failed;
-        bool had_failed;   /* under an earlier owner of the update */
-        bool is_blameless; /* it has failed only because systemd stopped it, or a tied unit failed */
+        bool had_failed;   /* it failed before this process took the update over */
+        bool is_blameless; /* it failed only because systemd stopped it or a dependency failed */
 
-        /* Counted again for each decision. */
+        /* Recomputed by each rollout_decide(). */
         size_t n_open[_RANK_MAX]; /* steps that wait or are under way */
         size_t n_up;
-        size_t n_down; /* of a group: replicas that are down, and that no step will bring up... */
-        const char *down; /* ...and the name of one; it stays, for the summary */
-        size_t n_busy;    /* of a group: steps that are under way, or have left their unit down */
-        bool is_broken;   /* a group with a service that has failed */
+        size_t n_down;    /* in `group`: replicas that are down, and that no step will bring up */
+        const char *down; /* name of one such replica; never reset, for the summary */
+        size_t n_busy;    /* in `group`: steps that are under way, or have left their unit down */
+        bool is_broken;   /* in `group`: one of its services has failed */
 };
 
 /* Why a request is sent. */
@@ -202,7 +202,7 @@ typedef struct Request {
         RequestKind kind;
 } Request;
 
-/* What is to be sent, in this order. A name may occur more than once. A zeroed one is empty. */
+/* The requests to send, in order. A name may occur more than once. A zeroed list is empty. */
 typedef struct Requests {
         Request *items; /* owned array */
         size_t n_items;
@@ -211,40 +211,40 @@ typedef struct Requests {
 /* Append a request. */
 void requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit);
 
-/* Is the step finished, unless something fails? */
+/* Is the step finished? A later failure may still reopen it. */
 static inline bool step_has_ended(const Step *step) {
         return step->state >= STEP_DEFERRED;
 }
 
-/* The copies that the step waits for are among these. */
+/* The array that holds the copies for which the step waits in its current state. */
 static inline const Copies *step_awaited(const Step *step) {
         return step->state == STEP_PREPARING || step->state == STEP_RESTORING ? &step->others
                                                                               : &step->copies;
 }
 
-/* Is it a job that the units After= it wait for? */
+/* Is the step a job that must finish before the units that are After= it begin? */
 bool step_is_gate(const Step *step, const RolloutPolicy *policy);
 
-/* Does carrying it out interrupt something that works? */
+/* Would the step interrupt a unit that works? */
 bool step_is_at_stake(const Step *step, const RolloutPolicy *policy);
 
-/* The request for its change. `health` is that of the copy concerned. Members are borrowed. */
+/* The request for the step's change. `health` is that of the copy concerned. Members are borrowed. */
 Unit step_request(const Step *step, const RolloutPolicy *policy, Health health);
 
-/* Begin a waiting step; create a new unit as loaded, for its turn to come later. */
+/* step_begin() begins a waiting step. step_stage() creates its unit as loaded, to start it later. */
 void step_begin(Step *step, const RolloutPolicy *policy, const Changes *changes,
                 Requests *requests);
 void step_stage(Step *step, const RolloutPolicy *policy, Requests *requests);
 
-/* Advance it according to the outcomes of its copies. */
+/* Advance the step according to the outcomes of its copies. */
 void step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
                   Requests *requests);
 
-/* May it be given its former content back, because it or another instance has failed? Then do so. */
+/* Check whether the step may be reverted after it or another instance has failed; begin the revert. */
 bool step_can_revert(const Step *step, const RolloutPolicy *policy);
 void step_revert(Step *step);
 
-/* An earlier owner of the update has begun to revert the waiting step: await the rest. */
+/* Await the rest of a revert that began before this process took the update over. */
 void step_continue_revert(Step *step);
 
 /* Await a deferred step again. */
@@ -256,15 +256,15 @@ void step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *
                         const Page *states);
 
 /* Answer QUESTION_FORMER. `former` is borrowed, and NULL if it is not known. `desired` is the unit's
- * desired state by now. */
+ * current desired state in the cluster. */
 void step_take_former(Step *step, UnitFile *former, JobState desired);
 
-/* Free what it owns. */
+/* Free what the step owns. */
 void step_done(Step *step);
 
-/* --- copies.c: which copies of a step are awaited, how strictly, and what their outcomes add up to. */
+/* --- copies.c: which copies of a step are awaited, how strictly, and their combined outcome. */
 
-/* What the copies of a step add up to. */
+/* The combined outcome of a step's copies. */
 typedef enum CopiesOutcome {
         COPIES_OPEN,
         COPIES_PASSED, /* none has failed; some may be deferred or excused */
@@ -284,13 +284,13 @@ Copy *copies_find(const Copies *copies, CopyStage stage);
 /* Evaluate the copies, and begin to await those that are next. */
 CopiesOutcome copies_advance(Copies *copies);
 
-/* Await a copy, with this period. A quiet one's success is not printed. */
+/* Await a copy, which must stay up for `healthy_ms`. With `is_quiet`, success is not printed. */
 void copy_await(Copy *copy, uint32_t healthy_ms, bool is_quiet);
 
-/* The wait for a copy has ended as `wait.end` says. */
+/* Set the copy's stage from `wait.end`, the outcome of its wait. */
 void copy_conclude(Copy *copy);
 
-/* Append the copies of the step's unit and its containers on one machine, or with NULL anywhere. */
+/* Append a copy for the step's unit and each of its containers, on `machine` (NULL = any). */
 void step_add_machine(Step *step, const char *machine, Health health);
 
 /* Put the machine that was added last at this position. */
@@ -303,8 +303,8 @@ Copy *step_copy(const Step *step, size_t i_machine);
 /* Does `file` have a condition that `other` lacks? Both may be NULL. */
 bool file_has_other_condition(const UnitFile *file, const UnitFile *other);
 
-/* Await the copies on the machines from `begin` to `end`, which have been given the new content; or the
- * former one. */
+/* Await the copies on the machines from `begin` up to `end`: with the new content, or with the former
+ * content after a revert. */
 void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t end);
 void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms);
 
@@ -322,10 +322,10 @@ void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests)
 void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
                           const Page *states);
 
-/* Is the step on its way to a content that is neither of the two in the cluster? */
+/* Is the step clearing away an unfinished update, because it brings a third content? */
 bool global_is_making_way(const Step *step);
 
-/* Does it have copies whose turn is yet to come? If so, record their current health. */
+/* Check whether the step has copies that are not yet updated; record their current health. */
 bool global_is_observed(const Step *step);
 void global_observe(Step *step, const Page *states);
 

@@ -17,7 +17,7 @@ enum {
 
 /* --- steps --- */
 
-/* Does it have the new content, although that has failed elsewhere in its service? */
+/* Does the unit keep the new content, although that has failed elsewhere in its service? */
 static bool is_not_reverted(const Step *step) {
         return step->state == STEP_DONE && step->service->has_failed &&
                step->change->kind == CHANGE_CONTENT && !unit_name_is_template(step->change->name);
@@ -47,7 +47,7 @@ static const char *find_gate(const Step *step, const RolloutPolicy *policy) {
         return step->change->unfinished_job;
 }
 
-/* A unit of its WaitFor= that has not passed, or NULL. */
+/* A unit in the step's WaitFor= that has not passed, or NULL. */
 static const char *find_awaited(const Step *step) {
         for (size_t i = 0; i < step->n_dependencies; i++)
                 if (step->dependencies[i].is_awaited &&
@@ -186,7 +186,7 @@ static void append_line(const Rollout *rollout, const Step *step, Buf *out) {
         xbuf_append_string(out, "\n");
 }
 
-/* The copies of a global unit that are restarted in turn are changes that follow each other. */
+/* Restarts of a global unit's copies are adjacent changes, and count as one unit. */
 static size_t count_units(const Changes *changes) {
         size_t n = 0;
 

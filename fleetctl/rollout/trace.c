@@ -20,7 +20,7 @@
 
 enum { POLLS_MAX = 25, POLL_MS = 200, TIMEOUT_MS = 10000 };
 
-/* What the spans of a unit need of its step. */
+/* The parts of a Step that are needed for its unit's spans. */
 typedef struct TracedStep {
         char *name;
         uint64_t healthy_ms;
@@ -30,25 +30,25 @@ typedef struct TracedStep {
 struct TraceLog {
         enum { TRACE_WANTED, TRACE_BEGUN, TRACE_IMPOSSIBLE } state;
         uint64_t at_ms;    /* when the command began, by our clock */
-        uint64_t since_ms; /* a time before its first change, by the leader's clock */
-        uint64_t revision; /* of the store, then */
-        TracedStep *steps; /* of all its rollouts, in order */
+        uint64_t since_ms; /* a time before the first change, by the leader's clock */
+        uint64_t revision; /* the store's revision before the first change */
+        TracedStep *steps; /* the steps of all of the command's rollouts, in order */
         size_t n_steps;
 };
 
 typedef struct Span {
         const char *name, *parent;
         uint64_t begin_ms, end_ms;
-        const char *error;  /* NULL = it has succeeded */
-        const Event *event; /* names its unit and machine; or NULL */
-        char id[17];        /* empty = any */
+        const char *error;  /* NULL if the span has succeeded */
+        const Event *event; /* supplies the span's unit and machine; or NULL */
+        char id[17];        /* if empty, a random ID is used */
 } Span;
 
 typedef struct Trace {
         JsonOut json;
-        char id[33], parent[17]; /* the second is empty without TRACEPARENT */
+        char id[33], parent[17]; /* `parent` is empty without TRACEPARENT */
         Span root;
-        bool is_revert; /* the spans that are being written */
+        bool is_revert; /* the spans that are being written belong to a revert */
 } Trace;
 
 static void make_id(char *id, size_t n_digits) {
@@ -64,7 +64,7 @@ static const char *variable(const char *name) {
         return value && *value ? value : NULL;
 }
 
-/* The variable that counts: the one for traces if it is set, else the general one. */
+/* The name of the variable to use: the one for traces if it is set, else the general one. */
 #define SETTING_NAME(name)                                                               \
         (variable("OTEL_EXPORTER_OTLP_TRACES_" name) ? "OTEL_EXPORTER_OTLP_TRACES_" name \
                                                      : "OTEL_EXPORTER_OTLP_" name)
@@ -90,8 +90,8 @@ static bool is_valid_pair(const Pairs *pairs, const char *key, const char *value
         return !pairs->are_headers || (*value && !strpbrk(key, "\"(),/:;<>?@[\\]{}"));
 }
 
-/* Returns false at the end. The caller frees both. A malformed entry is skipped with a warning that
- * quotes nothing, since any part of the entry may be a token. */
+/* Returns false at the end. The caller frees key and value. A malformed entry is skipped with a warning
+ * that quotes nothing, since any part of the entry may be a secret. */
 static bool next_pair(Pairs *pairs, char **ret_key, char **ret_value) {
         while (pairs->rest && *(pairs->rest += strspn(pairs->rest, ", \t"))) {
                 const char *key = pairs->rest, *end = pairs->rest += strcspn(key, ",");
@@ -178,7 +178,7 @@ static bool is_same_copy(const Event *state, const Event *other) {
                state->generation == other->generation;
 }
 
-/* The phases that end with this first answer of a machine to a request, and the healthy period. */
+/* Writes a copy's spans "pull", "start" and "health". `answer` is its first state after a request. */
 static void write_copy(Trace *trace, Span *unit, const TracedStep *step, uint64_t begin_ms,
                        const Event *answer, const Event *end) {
         const uint64_t pulled_ms = MIN(begin_ms + answer->facts.pull_ms, answer->at_ms);
@@ -203,7 +203,7 @@ static void write_copy(Trace *trace, Span *unit, const TracedStep *step, uint64_
         write_phase(trace, unit, health);
 }
 
-/* The events are those of one unit, in order. */
+/* Writes the spans of one unit, from its events in order. */
 static void write_unit(Trace *trace, const TracedStep *step, const Event *first, const Event *end) {
         Span unit = { first->unit, trace->root.id, first->at_ms, end[-1].at_ms };
         const Event *request = NULL, *unplaced = NULL;
@@ -333,8 +333,8 @@ static int write_trace(Trace *trace, const TraceLog *log, HistoryPage *page) {
         return json_out_end(json);
 }
 
-/* A collector may quote what it refuses. Secrets can overlap, so each is looked for at every byte.
- * The caller frees the result. */
+/* Replaces secrets with "***", since a collector may quote our headers in an error. Secrets can
+ * overlap, so each is looked for at every byte. The caller frees the result. */
 static char *mask(const char *text, const StrList *secrets) {
         _cleanup_(buf_done) Buf masked = xbuf_make();
 
@@ -352,8 +352,8 @@ static char *mask(const char *text, const StrList *secrets) {
         return xbuf_take_string(&masked);
 }
 
-/* With a failure, the collector sends a Status; a proxy may send plain text instead. With a success, it
- * may have rejected spans, or warn. `r` and `diag` are those of post_json(), and get the verdict. */
+/* Turns post_json()'s `r` and `diag` into the final result. On failure, the collector sends a Status,
+ * and a proxy may send plain text. On success, the collector may still reject spans, or warn. */
 static int read_answer(const Buf *answer, const StrList *secrets, int r, Diag *diag) {
         const char *text = answer->data ?: "";
         _cleanup_(freep) char *message = NULL;
@@ -411,7 +411,7 @@ static int send_trace(const Buf *body, Diag *diag) {
                         SETTING_NAME("PROTOCOL"));
         for (char *key, *value; next_pair(&list, &key, &value); free(key), free(value)) {
                 xstrlist_addf(&headers, "%s: %s", key, value);
-                /* The value, and each word after a scheme such as Bearer. */
+                /* Mask the whole value, and each word after a scheme such as Bearer. */
                 xstrlist_add(&secrets, value);
                 for (const char *word = value; (word = strpbrk(word, " \t")); word++)
                         xstrlist_add_bytes(&secrets, word + 1, strcspn(word + 1, " \t"));
@@ -426,7 +426,7 @@ static int read_events(const Cli *cli, HistoryPage *page, Diag *diag) {
         int r = client_history(cli->client, &(HistoryQuery){ .limit = 1 }, page, diag);
         const uint64_t revision = page->revision;
 
-        /* The revision after `recorded` is that of the batch itself. */
+        /* Writing a batch takes a revision itself, so `recorded` may stay one behind. */
         for (unsigned i = 0;
              r == 0 && page->recorded < MIN(revision, page->revision - 1) && i < POLLS_MAX; i++) {
                 sleep_ms(POLL_MS);

@@ -7,8 +7,8 @@
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/collections/foreach.h"
 
-/* After a failure that stays, starting them would also start the unit that has failed. None of them can
- * need a unit that is new, but such a one may have stopped them by Conflicts=. */
+/* May stopped services be started again? Not while a unit is left failed, since they might start it,
+ * too. A failed new unit is no obstacle: none can need it, and its Conflicts= may have stopped them. */
 static bool may_bring_back(const Rollout *rollout) {
         const RolloutPolicy *policy = rollout->policy;
         bool has_stopped_any = false;
@@ -28,7 +28,7 @@ static bool may_bring_back(const Rollout *rollout) {
         return has_stopped_any;
 }
 
-/* A unit to be pruned still serves if the rollout has failed. */
+/* Was the unit a running service? A unit to be pruned counts only if the rollout has failed. */
 static bool ran_before(const Rollout *rollout, const Change *change) {
         if (change->kind == CHANGE_PRUNE)
                 return !rollout_has_succeeded(rollout, true) &&
@@ -40,7 +40,7 @@ static bool ran_before(const Rollout *rollout, const Change *change) {
 
 void rollout_list_unwatched(const Rollout *rollout, bool has_pruned, StrList *ret_names) {
         const Changes *changes = rollout->changes;
-        const char *last = NULL; /* the changes for the copies of a global unit follow each other */
+        const char *last = NULL; /* to skip further copies of a global unit, which are adjacent */
 
         if (!has_pruned && !may_bring_back(rollout))
                 return;
@@ -67,7 +67,7 @@ static void add_if_down(Changes *changes, const Snapshot *snapshot, const char *
                 return;
         change.file = unit->options;
         health = unit_state_health(state, EXPECT_START).health;
-        /* A unit with a healthy period is still watched, and its failure is one of the update. */
+        /* Do not restart a failed unit in its healthy period: that failure belongs to the update. */
         if (state->is_stopped || (health == HEALTH_FAILED && !unit->healthy_ms))
                 change.kind = CHANGE_STATE;
         else if (health == HEALTH_STARTING)
