@@ -152,8 +152,8 @@ static void add_path_option(StrList *argv, const char *name, const char *path) {
         add_option(argv, value.data);
 }
 
-/* No key is checked or stored. LogLevel=ERROR hides ssh's messages that a key was "added", which
- * would be false. */
+/* With `any_host_key`, no key is checked or stored, and LogLevel=ERROR hides ssh's false message that a
+ * key was "added". */
 static void add_key_checks(const SshCall *call, StrList *argv) {
         static const char *const unchecked[] = { "StrictHostKeyChecking=no",
                                                  "UserKnownHostsFile=/dev/null",
@@ -168,8 +168,7 @@ static void add_key_checks(const SshCall *call, StrList *argv) {
         add_path_option(argv, "UserKnownHostsFile", call->known_hosts_file);
 }
 
-/* A session reaches its host through the tunnel with another ssh as its proxy, over the tunnel's
- * master. */
+/* Sends a session through the tunnel: its ProxyCommand is another ssh that uses the tunnel's master. */
 static void add_proxy(const SshCall *call, StrList *argv) {
         _cleanup_(buf_done) Buf value = xbuf_make();
         _cleanup_(strlist_done) StrList words = { 0 };

@@ -13,7 +13,7 @@
 enum { SSH_TEXT_MAX_BYTES = 128 * 1024 }; /* per argument: the kernel's limit, execve(2) */
 enum { SSH_FAILED = 255 };                /* ssh's exit code for its own failures, ssh(1) */
 
-/* The user if nobody names one. */
+/* The user name if neither a flag nor ssh's configuration gives one. */
 static const char ssh_default_user[] = "core";
 
 /* A host to connect to. A parsed one owns its name; a zeroed one is empty. */
@@ -49,9 +49,9 @@ typedef struct SshCall {
         const char *known_hosts_file; /* path */
         bool any_host_key;            /* neither check nor store host keys */
         uint64_t timeout_ms;          /* limit for establishing the connection */
-        const char *control_path;     /* of the master; a session reaches its host through it */
+        const char *control_path;     /* the master's socket; a session connects through it */
         const SshHost *via;           /* the master's host, for a session through it */
-        const char *marker;           /* session: create this file once connected */
+        const char *marker;           /* session: a file that ssh creates once it is connected */
         bool forward_agent;           /* session */
         bool has_terminal;            /* session: request a terminal on the remote host */
         bool probes_host;             /* session, master: end after 45 s without an answer */

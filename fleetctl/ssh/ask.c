@@ -218,8 +218,8 @@ static int ask_on_terminal(FILE *terminal, const char *question) {
         return EXIT_SUCCESS;
 }
 
-/* Several ssh may ask at once, but there is one terminal. The lock on the scratch folder lasts until
- * the helper ends. */
+/* Several ssh processes may ask at once, but there is one terminal. The lock on the scratch folder
+ * lasts until the helper ends. */
 static void await_turn(const char *folder) {
         int fd = open(folder, O_RDONLY | O_CLOEXEC);
 
@@ -240,7 +240,7 @@ static int ask_secret(const char *folder, char *const *argv, const char *questio
         }
 
         await_turn(folder);
-        if (streq_optional(hint, "none")) /* a notice, such as that a key waits for a touch */
+        if (streq_optional(hint, "none")) /* only a notice, such as "touch your security key" */
                 r = fprintf(terminal, "%s\n", question) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
         else
                 r = ask_on_terminal(terminal, question);

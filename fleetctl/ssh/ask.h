@@ -20,7 +20,7 @@ enum { ASK_POLL_FDS = 2 }; /* number of entries that ask_poll() fills in */
 typedef struct Ask {
         int listen_fd; /* owned; negative while closed */
         int peer_fd;   /* owned; the helper whose question is being handled, or -1 */
-        bool is_put;   /* the question has been printed and the answer is being read */
+        bool is_put;   /* the question has been printed, and the answer is being read */
         Buf text;      /* the question, then the answer */
 } Ask;
 

@@ -29,8 +29,8 @@ enum {
 
 /* --- output
  *
- * The pipes never end, because their other side stays open here. What counts is the end of the
- * program: a process that it leaves behind, such as ssh's ControlPersist, may keep them for long. */
+ * The pipes never reach end of file, because their write ends stay open here. Wait for the program's
+ * exit instead: a process that it leaves behind, as with ControlPersist, may keep the pipes open. */
 
 static FILE *file_of(size_t output) {
         return output == ESCAPER_STDOUT ? stdout : stderr;
@@ -112,7 +112,7 @@ static void escaper_on_poll(Escaper *escaper, const struct pollfd fds[static ESC
                         (void)pass_on(&escaper->outputs[i], file_of(i));
 }
 
-/* Passes on the rest, after the program has ended. */
+/* Passes on the remaining output, after the program has ended. */
 static void escaper_drain(Escaper *escaper) {
         for (size_t i = 0; escaper && i < ESCAPER_OUTPUTS; i++) {
                 EscaperOutput *output = &escaper->outputs[i];
@@ -126,7 +126,6 @@ static void escaper_drain(Escaper *escaper) {
 
 /* --- processes */
 
-/* Tells the user how to get a missing program. */
 static const char *program_remedy(const char *program) {
         if (streq(program, "ssh"))
                 return "install OpenSSH's client, version 8.4 or later (Debian and Ubuntu: apt-get install openssh-client; Fedora: dnf install openssh-clients)";
@@ -239,7 +238,7 @@ int child_run(const Spawn *spawn, char *const *argv, Escaper *escaper, Diag *dia
         return wait.code;
 }
 
-/* ssh can miss a signal that arrives just before it waits for its connections, so it is repeated. */
+/* Repeats SIGTERM, because ssh can miss a signal that arrives just before it polls. */
 void child_end(pid_t pid) {
         while (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0) {
                 (void)kill(pid, SIGTERM);

@@ -9,10 +9,10 @@
 #include "lib/base/diag.h"
 #include "lib/base/system/spawn.h"
 
-enum { ESCAPER_STDOUT, ESCAPER_STDERR, ESCAPER_OUTPUTS }; /* index `outputs` */
-enum { ESCAPER_HELD_BYTES = 3 };                          /* of a character that is not complete */
+enum { ESCAPER_STDOUT, ESCAPER_STDERR, ESCAPER_OUTPUTS }; /* indices into `outputs` */
+enum { ESCAPER_HELD_BYTES = 3 };                          /* longest incomplete UTF-8 character */
 
-/* One output of the program. Both descriptors are owned, and -1 unless ours is a terminal. */
+/* A pipe for one output of the program. Both ends are owned, and -1 unless we print to a terminal. */
 typedef struct EscaperOutput {
         int read_fd;
         int write_fd; /* for the program */
@@ -20,8 +20,8 @@ typedef struct EscaperOutput {
         size_t n_held;
 } EscaperOutput;
 
-/* Stands between a program and the terminal, and escapes what could control it (print/text.h). Output
- * that is redirected does not pass through here, and stays as it is. Starts as ESCAPER_CLOSED. */
+/* Passes a program's output to the terminal, escaping control characters (print/text.h). Redirected
+ * output does not pass through here, and stays as it is. Starts as ESCAPER_CLOSED. */
 typedef struct Escaper {
         EscaperOutput outputs[ESCAPER_OUTPUTS];
 } Escaper;
@@ -32,7 +32,7 @@ typedef struct Escaper {
 /* Make the pipes. Returns 0 or a negative errno. */
 int escaper_open(Escaper *escaper);
 
-/* Close them. */
+/* Close the pipes. */
 void escaper_done(Escaper *escaper);
 
 /* Start a program as spawn_program() does. Returns 0 once it runs, -ENOENT with a message and a

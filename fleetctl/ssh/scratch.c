@@ -30,7 +30,7 @@ static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE };
 
 static char folder[FOLDER_MAX_BYTES]; /* empty while there is no folder */
 static char paths[_SCRATCH_MAX][PATH_MAX_BYTES];
-static ScratchFile first_own; /* those before it are the parent's */
+static ScratchFile first_own; /* after a fork, earlier files belong to the parent */
 
 void scratch_close(void) {
         if (folder[0] == '\0')

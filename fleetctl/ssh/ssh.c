@@ -89,13 +89,13 @@ static void make_folder_of(const char *path) {
 
 /* --- the user, if no flag names one (section 2.1 of tests/compatibility.md, --ssh-username)
  *
- * `ssh -G` prints the user, but not whether it was configured or is just the local one. In that case
- * ssh is asked again, with a file that includes its configuration and then sets the default.
+ * `ssh -G` prints the user, but not whether it was configured. If it prints the local user, ssh is
+ * asked again, with a file that includes its configuration and then sets fleet's default user.
  *
  * Connections do not use that file: ssh treats everything that it includes as the user's configuration,
  * and would look in ~/.ssh for what the system's configuration includes by a relative name. */
 
-/* Does this `ssh -G` print this user? Returns 1, 0 or a negative errno. */
+/* Runs `argv`, an `ssh -G`. Returns 1 if it prints `user`, 0 if not, or a negative errno. */
 static int prints_user(const char *const *argv, const char *user, Diag *diag) {
         static const char key[] = "user ";
         const char *path = scratch_path(SCRATCH_SETTINGS);
@@ -271,7 +271,7 @@ int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
 /* Collects the exit codes of channels that have ended. */
 static void reap_channels(Ssh *ssh) {
         for (size_t i = 0; i < CHANNELS_MAX; i++) {
-                int status = 0; /* stays so if the channel is no child of ours any more */
+                int status = 0; /* stays 0 if waitpid() fails */
 
                 if (ssh->channels[i] == 0 || waitpid(ssh->channels[i], &status, WNOHANG) == 0)
                         continue;
@@ -365,7 +365,6 @@ HttpTunnel *ssh_relay(Ssh *ssh) {
 
 /* --- jobs */
 
-/* Starts ssh and waits until it ends. */
 static int run_call(Ssh *ssh, const SshCall *call, const SshJob *job, Diag *diag) {
         Spawn spawn = { { -1, -1, -1 } };
         ChildWait wait = { .ask = &ssh->ask, .escaper = job->escaper };

@@ -32,17 +32,17 @@ int ssh_open_tunnel(Ssh *ssh, Diag *diag);
 HttpTunnel *ssh_relay(Ssh *ssh);
 
 /* After fork(2): prepare this process for ssh_run(). It shares the parent's tunnel, and the parent
- * answers its questions. It ends with scratch_close() instead of ssh_free(). Returns as ssh_new(). */
+ * answers ssh's questions. End with scratch_close() instead of ssh_free(). Returns as ssh_new(). */
 int ssh_fork(Ssh *ssh, Diag *diag);
 
-/* Where those questions arrive. Owned by `ssh`. */
+/* The listener for ssh's questions, including those from forked processes. Owned by `ssh`. */
 Ask *ssh_ask(Ssh *ssh);
 
 /* A command or login on a machine. --ssh-port and --forward-agent apply to it. */
 typedef struct SshJob {
         const char *address; /* of the machine; reached through the tunnel, if any */
         const char *command; /* for the remote shell; NULL = log in */
-        Escaper *escaper;    /* takes its output; NULL = it goes straight to ours */
+        Escaper *escaper;    /* filters the output; NULL = print it unfiltered */
         bool has_terminal;   /* request a terminal on the remote host */
         bool leaves_stdin;   /* the command does not read our stdin */
         bool probes_host;    /* end with SSH_FAILED once the machine has not answered for 45 s */
