@@ -42,7 +42,7 @@ static void add_line(StrList *page, const char *text) {
         xstrlist_add(page, safe.data ?: "");
 }
 
-/* A page does not follow the cluster, so its heading has its time. */
+/* A page is not updated, so its heading shows when it was made. */
 static void add_heading(StrList *page, const char *what, const char *subject, const char *machine) {
         char when[NEWS_TIME_BYTES];
         Diag heading = { 0 };
@@ -120,7 +120,7 @@ static int show_application(const Acting *acting, const char *set) {
 
 /* --- changes */
 
-/* This only spares the user a question in vain: the server decides. So one that cannot say is asked. */
+/* Saves the user a pointless question; the server enforces the role. If whoami fails, carry on. */
 static int check_role(const Acting *acting, const char *doing) {
         _cleanup_(whoami_done) Whoami whoami = { 0 };
         Diag diag = { 0 };
@@ -191,7 +191,7 @@ static int ask(const Acting *acting, Action action, const Target *target) {
         return r;
 }
 
-/* A restart would start a unit that a colleague has stopped while the question was open. */
+/* Checks the generation, so as not to start a unit that someone stopped while the user was asked. */
 static int restart(const Acting *acting, const Question *question) {
         const Target *target = &question->target;
         const Event *request = request_of(acting, target);

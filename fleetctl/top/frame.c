@@ -23,10 +23,10 @@ enum {
         MEMORY_COLUMNS = 4,
         CPU_COLUMNS = 5,
         PROGRESS_COLUMNS = 6,
-        WIDE_COLUMNS = 110, /* from here on there is room for IDs and times */
-        TALL_LINES = 30,    /* from here on there is always room for empty lines */
+        WIDE_COLUMNS = 110, /* from this width on, there is room for IDs and times */
+        TALL_LINES = 30,    /* from this height on, there is always room for empty lines */
         FOOT_LINES = 2,
-        SLOW_METER_MS = 30000, /* from this interval on, the time of a measurement is shown */
+        SLOW_METER_MS = 30000, /* if measured this rarely, show the time of the measurement */
         MIB_PER_GIB = 1024,
 };
 
@@ -41,14 +41,14 @@ typedef struct Frame {
         View *view;
         StrList *lines;
         Buf line;
-        size_t column;     /* reached in `line` */
-        const char *style; /* of all of `line`, or NULL */
+        size_t column;     /* the next screen column in `line` */
+        const char *style; /* overrides the style for all of `line`; or NULL */
         Rows machines, units;
         bool is_wide;
-        size_t n_name_columns;             /* of each table's first column */
-        size_t n_place_columns[_PANE_MAX]; /* of the second: an address, a machine or a time */
+        size_t n_name_columns;             /* width of each table's first column */
+        size_t n_place_columns[_PANE_MAX]; /* width of column 2: address, machine or time */
         size_t n_state_columns;
-        size_t n_most_units; /* on one machine */
+        size_t n_most_units; /* the highest number of units on one machine */
 } Frame;
 
 /* Draws text in `n_columns` columns, or in those that are left. */
@@ -71,7 +71,7 @@ static void put_cell(Frame *frame, const char *style, const char *text, size_t n
         put(frame, style == heading ? heading : plain, "", GAP_COLUMNS);
 }
 
-/* Aligned to the right, with a space before the next column. */
+/* Draws text right-aligned, with a space before the next column. */
 static void put_figure(Frame *frame, const char *style, const char *text, size_t n_columns) {
         put(frame, style, "", n_columns - MIN(n_columns, strlen(text)));
         put(frame, style, text, MIN(n_columns, strlen(text)));
@@ -103,7 +103,7 @@ static void put_last(Frame *frame, const char *style, const char *text) {
         frame->style = NULL;
 }
 
-/* Says why memory and CPU are missing, or how old they are if that may be much. */
+/* Says why memory and CPU are missing, or when they were measured if that happens rarely. */
 static void draw_meter(Frame *frame) {
         const HashMap *parts = frame->live->picture.parts;
         const Meter *meter = &frame->live->meter;
@@ -141,7 +141,7 @@ static void draw_summary(Frame *frame) {
                 draw_meter(frame);
 }
 
-/* A mark for each unit, or for several if the fullest machine would not fit. */
+/* Draws a mark per unit, scaled down if the fullest machine's bar would not fit. */
 static void put_bar(Frame *frame, const OverviewMachine *machine) {
         static const char marks[_GROUP_MAX] = { 'X', '?', '|', '.' };
         char bar[64];
@@ -158,7 +158,7 @@ static void put_bar(Frame *frame, const OverviewMachine *machine) {
         }
 }
 
-/* At most MEMORY_COLUMNS long, up to petabytes. */
+/* Formats a size such as "1.5G" in at most MEMORY_COLUMNS characters, for sizes below a petabyte. */
 static const char *memory_text(uint64_t mib, char text[static FIGURE_BYTES]) {
         const char *unit = "MGT";
         double amount = (double)mib;
@@ -225,7 +225,7 @@ static bool is_troubled(const OverviewUnit *unit) {
         return unit->verdict.health < GROUP_ACTIVE;
 }
 
-/* A group has the state of its worst unit, and names that one unless all is well. */
+/* A group's row shows the state of its worst unit, and names that unit if it is in trouble. */
 static void draw_group(Frame *frame, const OverviewGroup *group) {
         const OverviewUnit *worst = group->units[0];
         const bool is_updating = group->n_outdated > 0 && worst->verdict.health != GROUP_FAILING;
@@ -331,7 +331,7 @@ static bool has_empty_lines(const Frame *frame) {
                frame->machines.n_items + frame->units.n_items <= n_lines / 3;
 }
 
-/* Ends a heading with its last text, and with which of `n_all` rows are shown unless all are. */
+/* Ends a heading line with `text`, and with "1-20 of 50" unless all rows are shown. */
 static void put_position(Frame *frame, const char *text, size_t first, size_t n, size_t n_all) {
         const size_t n_left = frame->view->n_columns - frame->column;
         char position[80] = "";
@@ -400,7 +400,7 @@ static size_t room_for_rows(const Frame *frame, size_t n_heads) {
         return n_lines - MIN(n_lines, frame->lines->n_items + n_heads + FOOT_LINES);
 }
 
-/* Machines get about 30 % of the room and news 20 %, and each what the units leave. */
+/* Machines get about 30 % of the rows and news 20 %, plus any rows that the units do not need. */
 static void draw_panes(Frame *frame) {
         const View *view = frame->view;
         const size_t n_all[_PANE_MAX] = { 0, frame->machines.n_items, frame->units.n_items,
@@ -422,7 +422,7 @@ static void draw_panes(Frame *frame) {
                 draw_pane(frame, PANE_NEWS, n_all[PANE_NEWS], room - n_machines - n_units);
 }
 
-/* How many bytes of a text go on a line: whole words if that wastes little, else whole characters. */
+/* How many bytes fit on a line. Breaks at a space in its second half, or else between characters. */
 static size_t bytes_that_fit(const char *text, size_t n_columns) {
         size_t n = strnlen(text, n_columns);
 
@@ -462,7 +462,7 @@ static void draw_page(Frame *frame) {
                 put_last(frame, plain, lines.items[view->first_line + i]);
 }
 
-/* The selected row in full, since a narrow table cuts names and reasons. */
+/* Shows the selected row in full, since a narrow table cuts names and reasons. */
 static void put_selection(Frame *frame) {
         const Cursor *cursor = view_cursor(frame->view);
         const Verdict *verdict;
@@ -518,7 +518,7 @@ static const char *keys_of(const View *view) {
         return "q quit  ? help  / filter  Tab table  Enter why  l journal  r restart  d drain";
 }
 
-/* A question or a notice covers as many lines above the last as it needs. */
+/* A question or notice ends just above the last line, and covers as many lines as it needs. */
 static void draw_notice(Frame *frame) {
         _cleanup_(strlist_done) StrList lines = { 0 };
         const View *view = frame->view;
@@ -592,7 +592,7 @@ void frame_draw(const Live *live, View *view, StrList *lines) {
         overview_make(live, view->match, &overview);
         rows_of_machines(&overview, &frame.machines);
         rows_of_units(&overview, view, &frame.units);
-        /* A table's first row is selected when the table first takes the keys. */
+        /* A table's first row is selected when the table first gets the keyboard focus. */
         if (view->n_lines > 0 && view_cursor(view))
                 rows_seek(view->pane == PANE_MACHINES ? &frame.machines : &frame.units,
                           view_cursor(view));
