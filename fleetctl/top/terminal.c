@@ -51,7 +51,7 @@ int terminal_take(Terminal *terminal) {
                 return -errno;
         terminal_mute(terminal);
 
-        /* Without a cursor and without wrapping. */
+        /* Hide the cursor, and turn off line wrapping. */
         (void)fputs("\033[?25l\033[?7l", stdout);
         return 0;
 }

@@ -11,19 +11,19 @@
 /* The terminal; zero it first. */
 typedef struct Terminal {
         struct termios saved;
-        int stderr_fd; /* the real one, while messages are kept off the screen; else 0 */
+        int stderr_fd; /* the real stderr while /dev/null stands in for it; else 0 */
         StrList shown; /* the lines on the screen */
 } Terminal;
 
 /* Is there a terminal that supports full-screen output? */
 bool terminal_is_there(void);
 
-/* Take it over, until terminal_close() gives it back as it was. Returns 0 or a negative errno. */
+/* Switch to full-screen mode until terminal_close() is called. Returns 0 or a negative errno. */
 int terminal_open(Terminal *terminal);
 void terminal_close(Terminal *terminal);
 
-/* Let other code print and read lines, as ssh does to ask about a host, until terminal_take(). That
- * returns 0 or a negative errno. */
+/* Let other code print and read lines, as ssh does to ask about a host, until terminal_take() is
+ * called. terminal_take() returns 0 or a negative errno. */
 void terminal_lend(Terminal *terminal);
 int terminal_take(Terminal *terminal);
 
@@ -33,11 +33,11 @@ enum { TERMINAL_KEYS_BYTES = 4096 }; /* with the NUL */
  * whether the screen must be drawn. */
 bool terminal_poll(Terminal *terminal, View *view, char ret_keys[static TERMINAL_KEYS_BYTES]);
 
-/* Show these lines, and take them. Only those that have changed are sent. */
+/* Show these lines, and take ownership of them. Only lines that have changed are sent. */
 void terminal_show(Terminal *terminal, StrList *lines);
 
 /* Write a text of our own over the last line, and leave the cursor after it. */
 void terminal_say(const View *view, const char *text);
 
-/* Send every line the next time: something else may have written to the screen. */
+/* Make terminal_show() redraw every line: something else may have written to the screen. */
 void terminal_forget(Terminal *terminal);

@@ -82,7 +82,7 @@ static void view_help(View *view) {
         view_read(view, &lines, HELP_INDENT, 0);
 }
 
-/* Skips an escape sequence (ECMA-48 section 5.4). Returns the letter that does the same, or 0. */
+/* Skips an escape sequence (ECMA-48 5.4). Returns the plain key with the same effect, or 0. */
 static char take_sequence(const char **keys) {
         static const struct {
                 const char *tail;
@@ -139,7 +139,7 @@ static void view_move(View *view, int64_t n_down) {
         if (view->mode == VIEW_READING) {
                 scroll(&view->first_line, n_down);
         } else if (cursor) {
-                /* Moves add up until the table is drawn. INT_MAX stands for the way to either end. */
+                /* Moves add up until the table is drawn. +/-INT_MAX jumps to the last or first row. */
                 cursor->n_down = llabs(n_down) == INT_MAX ? n_down : cursor->n_down + n_down;
                 cursor->has_moved = true;
                 view->must_seek = true;
@@ -169,7 +169,7 @@ static void view_browse(View *view, char key) {
         }
 }
 
-/* A new filter selects its first row. Without one, the selection is kept. */
+/* A new filter selects its first row. Clearing the filter keeps the selection. */
 static void view_refilter(View *view) {
         Target *target = &view->units.target;
 
@@ -227,8 +227,6 @@ const char *view_press(View *view, const char *keys) {
         return keys;
 }
 
-/* --- rows */
-
 void rows_of_machines(const Overview *overview, Rows *ret_rows) {
         *ret_rows = (Rows){ xcalloc(overview->n_machines, sizeof(Row)) };
         for (size_t i = 0; i < overview->n_machines; i++)
@@ -247,7 +245,8 @@ static void add_group(Rows *rows, const OverviewGroup *group, const View *view) 
                 rows->items[rows->n_items++] = (Row){ NULL, group->units[i], group };
 }
 
-/* A cluster without sets, domains and updates has no such rows. */
+/* Adds an application's heading above its first group, unless the cluster has no sets, domains or
+ * updates. */
 static void add_application(Rows *rows, const OverviewGroup *group, const Overview *overview) {
         const Application *application = group->application;
 
@@ -332,7 +331,7 @@ void rows_seek(const Rows *rows, Cursor *cursor) {
                 row = last + n_down - INT_MAX;
         else if (n_down < -INT_MAX / 2)
                 row = n_down + INT_MAX;
-        else /* the row below one that is gone has taken its place */
+        else /* if the selected row is gone, the next row has moved up into its place */
                 row += n_down -
                        (n_down > 0 && best == LIKE_NOT && cursor->target.kind != TARGET_NONE);
         if (row > last)

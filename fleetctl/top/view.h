@@ -28,7 +28,7 @@ typedef enum ViewMode {
         VIEW_CLOSED,
 } ViewMode;
 
-/* What a key asks for that depends on the selected row (act.h). */
+/* A command that a key gives for the selected row. act.h carries it out. */
 typedef enum Action {
         ACTION_NONE,
         ACTION_ENTER,
@@ -50,23 +50,23 @@ typedef enum TargetKind {
         TARGET_MACHINE,
 } TargetKind;
 
-/* What a row stands for. The names are copies, which outlast the row; those that it lacks are empty. */
+/* What a row stands for. The names are copies, so they outlive the row. Unused ones are empty. */
 typedef struct Target {
         TargetKind kind;
         char unit[UNIT_NAME_MAX_BYTES + 1];    /* for a group, its worst unit */
-        char group[UNIT_NAME_MAX_BYTES + 1];   /* that it is, or is in; or an application's set */
-        char machine[UNIT_NAME_MAX_BYTES + 1]; /* ID; that of `unit`, if there is one */
+        char group[UNIT_NAME_MAX_BYTES + 1];   /* the row's group; for an application, its set */
+        char machine[UNIT_NAME_MAX_BYTES + 1]; /* ID of the machine, or of the unit's machine */
         bool is_global;
 } Target;
 
 /* The selection in a table. It stays on its target, wherever that row goes. */
 typedef struct Cursor {
         Target target;
-        size_t row;     /* where it was last listed */
+        size_t row;     /* index of the target's row when it was last listed */
         int64_t n_down; /* rows to move, when the table is next drawn */
-        bool is_listed; /* when the table was last drawn */
-        /* The user has moved it. Until then the table does not scroll after it, so that failures stay
-         * on a screen that nobody touches. */
+        bool is_listed; /* the target had a row when the table was last drawn */
+        /* The user has moved the cursor. Until then the table does not scroll to follow it, so that
+         * failures stay visible on a screen that nobody touches. */
         bool has_moved;
 } Cursor;
 
@@ -74,27 +74,27 @@ typedef struct Cursor {
 typedef struct Question {
         Action action;
         Target target;
-        uint64_t generation; /* of the unit's request when it was put */
+        uint64_t generation; /* the unit's generation when the question was asked */
 } Question;
 
 /* The view; initially zeroed, except for its size. */
 typedef struct View {
         ViewMode mode;
         Pane pane;
-        size_t first_row;   /* of the pane; in PANE_ALL, of the units */
-        size_t n_page_rows; /* of that table or of the page, when it was last drawn */
+        size_t first_row;   /* top row shown of the pane; in PANE_ALL, of the units */
+        size_t n_page_rows; /* rows of the table or page that fit, when last drawn */
         Cursor units, machines;
         bool must_seek; /* keys have changed the rows or the cursor since they were drawn */
         char match[64];
         /* The groups that are open; with a filter, those that are closed. */
         StrList toggled;
-        Action action;     /* asked for, and not yet taken */
+        Action action;     /* requested by a key, and not yet carried out */
         Question question; /* in VIEW_CONFIRMING */
         Diag notice;       /* the question, or the outcome of an action; until the next key */
         StrList page;      /* in VIEW_READING: a heading and lines, safe to show */
-        size_t n_indent;   /* of the rest of a line that is wrapped */
+        size_t n_indent;   /* indentation of the continuation of a wrapped line */
         size_t first_line;
-        size_t n_lines; /* of the terminal; 0 = there is none, and every row is shown */
+        size_t n_lines; /* terminal height; 0 = no terminal, so every row is shown */
         size_t n_columns;
         bool has_colours;
 } View;
@@ -114,7 +114,7 @@ bool view_is_open(const View *view, const char *group);
 /* Open or close the group of the selected row. */
 void view_set_open(View *view, bool is_open);
 
-/* Show these lines as a page, from its beginning or (INT_MAX) its end, and take them. */
+/* Show `lines` as a page from `first_line` on (INT_MAX = its end). Takes ownership of them. */
 void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line);
 
 /* --- The rows of the tables that have a selection, and which of them is selected. */
@@ -126,7 +126,7 @@ typedef struct Row {
         const OverviewUnit *unit;
         const OverviewGroup *group;
         bool is_group;
-        const Application *application; /* of the rows below this one */
+        const Application *application; /* set if the row is an application's heading */
 } Row;
 
 /* The rows of a table. */

@@ -31,7 +31,7 @@ static void put_verdict(JsonOut *json, const Verdict *verdict) {
         put_text(json, "word", verdict->word);
 }
 
-/* What is unknown is left out. */
+/* Values that were not measured are left out. */
 static void put_use(JsonOut *json, const Use *use) {
         json_out_open_member(json, "use", '{');
         if (use->has_cpu)
@@ -66,7 +66,7 @@ static void put_machine(JsonOut *json, const void *machines, size_t i) {
         put_verdict(json, &machine->verdict);
 }
 
-/* `units` has positions in the overview's units, as far as the page gets those. */
+/* The member "units" holds indexes into the overview's units, of which DATA_UNITS_MAX are sent. */
 static void put_group(JsonOut *json, const void *overview, size_t i) {
         const Overview *all = overview;
         const OverviewGroup *group = &all->groups[i];
@@ -116,7 +116,7 @@ static void put_news(JsonOut *json, const void *all, size_t i) {
         put_text(json, "text", news->text);
 }
 
-/* The row of the timeline; a gap concerns all rows. */
+/* Names the row of the timeline in which the event is drawn. A gap covers all rows. */
 static const char *timeline_row(const Event *event, const News *news) {
         switch (event->kind) {
         case EVENT_GAP:
@@ -269,7 +269,8 @@ int data_append_unit(Buf *out, const UnitVersions *versions) {
 
 /* --- the timeline */
 
-/* The part of units' names that matches, as they spell it. NULL if there is none; "" if they differ. */
+/* Finds `match` in unit names, ignoring case. Returns it as the names spell it, "" if they spell it in
+ * different ways, or NULL if no name contains it. */
 static const char *find_in_units(const Picture *picture, const char *match) {
         const Event *event = NULL;
         const char *first = NULL;
@@ -295,7 +296,7 @@ static void find_machines(const Picture *picture, const char *match, StrList *ma
 void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines) {
         const char *part;
 
-        /* The name of a group, such as "active", means its state. */
+        /* A word such as "active" selects by state, so it must not filter by name. */
         for (HealthGroup health = 0; health < _GROUP_MAX; health++)
                 if (streq(health_group_to_string(health), match))
                         return;

@@ -9,18 +9,18 @@
 #include "lib/model/entity/history.h"
 
 enum {
-        DATA_UNITS_MAX = 3000, /* of an overview, worst first: a browser renders this many easily */
+        DATA_UNITS_MAX = 3000, /* per overview, worst first: a browser renders this many easily */
         DATA_MACHINES_MAX = 300,
 };
 
 /* A number that changes whenever the overview may have. */
 uint64_t data_edition(const Live *live);
 
-/* Append the overview of what matches, as overview_make() does. */
+/* Append the overview, filtered by `match` as in overview_make(). */
 int data_append_overview(Buf *out, const Live *live, const char *match);
 
-/* Append the events of a page that match, and all its gaps, latest first. `limit` is that of its
- * query. */
+/* Append the page's events that match, and all its gaps, latest first. `limit` is the limit of the
+ * query that returned the page. */
 int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const char *match);
 
 /* Append the lines of `why`, each split into its label and its text. */
@@ -33,7 +33,7 @@ int data_append_unit(Buf *out, const UnitVersions *versions);
 
 enum { TIMELINE_EVENTS_MAX = 2000 }; /* read at a time; the page can ask for earlier ones */
 
-/* The server can filter by units or by machines, but not by any word, as the page does. If `match` is
- * part of the names of only one of the two, add what selects them to that list, so that the limit is
- * not spent on other events. */
+/* The server filters events by units or by machines, but not by an arbitrary word as the page does. If
+ * `match` occurs only in unit names or only in machine names, add a filter to `units` or `machines`, so
+ * that other events do not use up the query's limit. */
 void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The page's files say nothing about the cluster, so they need no token. All data does. The token comes
- * after '#' in the address, which a browser never sends; page.js puts it in a header, which a page of
- * another origin cannot send without a consent that is never given (CORS). No request is passed on to
- * the API, so nothing can be changed from here. */
+/* The page's files say nothing about the cluster, so they need no token. All data does. The token
+ * follows '#' in the URL, a part that browsers never send. page.js puts it in a header, which a page of
+ * another origin could send only if this server allowed it (CORS). No request is passed on to the API,
+ * so nothing can be changed from here. */
 
 #include "fleetctl/ui/site.h"
 
@@ -26,8 +26,8 @@ enum {
         BODY_MAX_BYTES = 64 * 1024 * 1024,
         JOURNAL_LINES = 100,
         UNIT_EVENTS_MAX = 100,
-        LOOK_MS = 15000,  /* after a request of a visible page, it is taken to be looked at */
-        SERVE_TURNS = 64, /* of the loop at a time; each accepts, reads, or writes 16 KiB */
+        LOOK_MS = 15000,  /* a visible page counts as watched for this long after a request */
+        SERVE_TURNS = 64, /* loop turns per site_serve(); each accepts, reads, or writes 16 KiB */
 };
 
 /* The files beside this one, which the build turns into strings. */
@@ -42,7 +42,7 @@ struct Site {
         char url[64];
 };
 
-/* The body stays empty if the page has this edition already. */
+/* The body stays empty if the parameter `seen` shows that the page is up to date. */
 static int get_overview(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
         _cleanup_(freep) char *seen = http_exchange_parameter(exchange, "seen", 0);
@@ -67,13 +67,13 @@ static int get_unit(Site *site, const HttpExchange *exchange, Buf *body, Diag *d
         return r < 0 ? r : data_append_unit(body, &versions);
 }
 
-/* A request to a silent daemon would hold up the page, which has to say that it is out of date. */
+/* Fails at once if fleetd is silent: a request would block the page, which must show the outage. */
 static int check_current(const Site *site, Diag *diag) {
         return live_is_stale(site->live) ? diag_set(diag, -EHOSTUNREACH, "fleetd does not answer.")
                                          : 0;
 }
 
-/* 0 if it is missing. */
+/* The numeric query parameter `name`; 0 if it is missing or invalid. */
 static uint64_t number_of(const HttpExchange *exchange, const char *name) {
         _cleanup_(freep) char *text = http_exchange_parameter(exchange, name, 0);
         int64_t number;
@@ -81,7 +81,7 @@ static uint64_t number_of(const HttpExchange *exchange, const char *name) {
         return text && events_number_parse(text, &number) == 0 ? (uint64_t)number : 0;
 }
 
-/* Of the unit `name`, or of what matches. */
+/* Returns the history of the unit in the parameter `name`, or else the events that match `match`. */
 static int get_timeline(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
         _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
@@ -119,7 +119,7 @@ static int get_why(Site *site, const HttpExchange *exchange, Buf *body, Diag *di
         return r < 0 ? r : data_append_why(body, &why);
 }
 
-/* Only of fleet's units: SSH would read any other, too. */
+/* Allows only the journals of fleet's units: over SSH, any unit's journal could be read. */
 static bool may_have_journal(const Picture *picture, const char *unit, const char *machine) {
         return picture_find(picture, PICTURE_STATES, unit, machine) ||
                (picture_find(picture, PICTURE_UNITS, unit, NULL) &&
@@ -146,7 +146,7 @@ static const char text_type[] = "text/plain; charset=utf-8";
 
 typedef struct Route {
         const char *path, *type;
-        const char *file; /* or NULL: data */
+        const char *file; /* static content, or NULL if `get` produces the reply */
         int (*get)(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag);
 } Route;
 

@@ -15,7 +15,7 @@ int site_new(Site **ret_site, Cli *cli, Live *live, uint16_t port, Diag *diag);
 /* Takes NULL; returns NULL. */
 Site *site_free(Site *site);
 
-/* The page's address, with the token that opens its data. Borrowed. */
+/* The page's URL, with the token that gives access to its data. Borrowed. */
 const char *site_url(const Site *site);
 
 /* Answer the requests that have arrived. Returns 0 or a negative errno. */
