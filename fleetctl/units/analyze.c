@@ -60,7 +60,7 @@ static int run(char *const *argv, char *const *environment, Buf *ret_text, Diag 
         return wait.code;
 }
 
-/* `knows_option`: leave out the faults of other units. */
+/* `knows_option`: systemd-analyze has --recursive-errors=, which hides the faults of other units. */
 static int analyze(const StrList *paths, bool knows_option, char *const *environment, Buf *ret_text,
                    Diag *diag) {
         _cleanup_(freep) char **argv = xcalloc(paths->n_items + 6, sizeof(*argv));
@@ -144,7 +144,8 @@ static bool is_about_unit(const char *line) {
         return unit_name_check(name, NULL) == 0;
 }
 
-/* A value with a newline in it continues on the next lines: `in_value` says that these may follow. */
+/* Appends a line of output without any option's value. `in_value` is true while lines may be the rest
+ * of a quoted value that contains newlines; such lines are dropped. */
 static int append_line(const char *line, bool *in_value, Buf *out) {
         const char *message = find_message(line), *command = strstr(line, ": Command ");
 
@@ -170,7 +171,7 @@ int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Di
         bool in_value = false;
         int r, error = 0;
 
-        /* The final colon stands for the usual folders. */
+        /* A final colon makes systemd append its default search path. */
         for (size_t i = 0; i < places->n_items; i++)
                 xbuf_printf(&path, "%s%s:", i == 0 ? "SYSTEMD_UNIT_PATH=" : "", places->items[i]);
         environment[0] = path.data;

@@ -90,7 +90,7 @@ static void check_key(const char *name, const char *key, StrList *ret_findings) 
                 add(ret_findings, "unrecognized requirement in [X-Fleet] section: \"%.200s\"", key);
 }
 
-/* A template is enabled under the name of a template, a socket under that of a socket. */
+/* An alias must have the unit's type, and contain '@' only if the unit's name does. */
 static bool is_alike(const char *alias, const char *name) {
         return !strchr(alias, '@') == !strchr(name, '@') &&
                streq_optional(strrchr(alias, '.'), strrchr(name, '.'));
@@ -101,7 +101,7 @@ static void check_install_name(const char *name, const UnitOption *option, const
         QuadletName room;
         const char *service = quadlet_service(name, &room);
 
-        /* podman makes a link of any relative path. */
+        /* Skip specifiers and line continuations. A Quadlet's Alias= may be a relative path. */
         if (strchr(other, '%') || streq(other, "\\") ||
             (service != name && streq(option->name, "Alias") && strchr(other, '/')))
                 return;
@@ -178,7 +178,7 @@ static const char *find_rootless_sign(const UnitOption *option) {
         return NULL;
 }
 
-/* Would the machine take the right file for this path (programs/quadlet/files.c)? */
+/* Does an option File= attach the file that `path` means (see programs/quadlet/files.c)? */
 static bool is_attached(const UnitFile *file, const char *path, const char *name) {
         const char *found = name;
         const UnitOption *option = attached_find(file, &found);
@@ -212,7 +212,7 @@ static void check_relative(const UnitFile *file, const char *key, const char *pa
             *name && !begins_with(path, "../") ? "./" : "", path, warning.message);
 }
 
-/* The specifiers of a template stay. */
+/* Checks the paths in option `key`. Specifiers are expanded, except in a template. */
 static void check_paths(const char *name, const UnitFile *file, const char *key,
                         StrList *ret_warnings) {
         const char *section = quadlet_section(quadlet_kind(name));
@@ -251,7 +251,7 @@ static void check_secrets(const UnitFile *file, StrList *ret_warnings) {
                 }
 }
 
-/* systemd-analyze does not read dependencies when it leaves out the faults of other units. */
+/* systemd-analyze misses this mistake: with --recursive-errors=no it does not read dependencies. */
 static void check_dependencies(const UnitFile *file, StrList *ret_warnings) {
         static const char *const keys[] = { "After",     "Before",    "BindsTo", "Conflicts",
                                             "OnFailure", "OnSuccess", "PartOf",  "Requires",
@@ -304,7 +304,7 @@ bool unit_check_is_root(const char *name, const UnitFile *file) {
         return quadlet_kind(name) == QUADLET_NONE && !has_own_user(file);
 }
 
-/* What looks like a variable, and is none. "$$" is for a shell. */
+/* Warns of {{NAME}} and ${NAME:-VALUE}, which will not be expanded. "$${" is meant for a shell. */
 static void check_variables(const UnitFile *file, StrList *ret_warnings) {
         FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
                 const char *name = variables_next_use(option->value),
@@ -348,7 +348,7 @@ static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
         }
 }
 
-/* Names what the drop-in of lib/host/files/guard.c overrides. */
+/* Warns of options that the drop-in for Exclusive units (lib/host/files/guard.c) overrides. */
 static void check_exclusive(const char *name, const UnitFile *file, StrList *ret_warnings) {
         static const char leaves[] =
                 "a PAM session takes processes out of the unit, and they would survive its stop";

@@ -40,7 +40,7 @@ enum {
         ANALYZE_E_ABSENT,   /* systemd-analyze is not installed */
 };
 
-/* Ends a message that replaces one which quoted a value. */
+/* Appended to a message that stands in for one of systemd's that quoted a value. */
 static const char analyze_hint[] = " ('systemd-analyze verify' shows the value)";
 
 /* Is this line of the output about something that works, although systemd advises against it? */
@@ -55,11 +55,11 @@ int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Di
 /* --- services.c: makes the services of Quadlet files in a private directory, as a machine would, for
  * verify. */
 
-/* A zeroed one has none. */
+/* The generated services. A zeroed struct has none. */
 typedef struct Services {
         char directory[PATH_MAX]; /* empty until it is needed */
         StrList paths;            /* of the services, for systemd-analyze */
-        bool lacks_generator;     /* the services lack what podman's options would add */
+        bool lacks_generator;     /* podman's generator is missing, so its options were left out */
 } Services;
 
 /* Make the service of a Quadlet unit of the folder; or append to `ret_findings` why there is none,
@@ -67,11 +67,11 @@ typedef struct Services {
 void services_add(Services *services, const Folder *folder, const FolderUnit *unit,
                   StrList *ret_findings);
 
-/* The same for a unit of systemd's own, whose content is written as it is. */
+/* Like services_add(), for a plain systemd unit, whose content is written unchanged. */
 void services_add_plain(Services *services, const FolderUnit *unit, StrList *ret_findings);
 
-/* Append a line of analyze_units(), unless the list has it. If it is about a line of a service, it
- * gets the Quadlet file and the name of the option instead. */
+/* Append a line of analyze_units() output, unless the list has it. A position in a generated service is
+ * replaced by the name of the Quadlet file and of the option. */
 void services_report(const Services *services, const Folder *folder, const char *line,
                      StrList *ret_lines);
 

@@ -24,7 +24,7 @@ int expand_braces(const char *word, StrList *ret_words, Diag *diag);
 /* A pattern for unit names. Owns its strings; a zeroed one is empty. */
 typedef struct UnitPattern {
         char *glob;    /* in the form that unit_glob_matches() takes */
-        char *service; /* the same followed by ".service"; NULL if it ends in a unit type */
+        char *service; /* `glob` plus ".service"; NULL if `glob` ends in a unit type */
 } UnitPattern;
 
 /* Does the last part of `word` contain '*', '?' or '['? Unit names never do. */
@@ -42,15 +42,15 @@ void unit_pattern_done(UnitPattern *pattern);
 /* Does the pattern match this unit? As in names, a final ".service" may be left out. */
 bool unit_pattern_matches(const UnitPattern *pattern, const char *name);
 
-/* The length of the prefix that a template and its instances share, "web@"; or of any other name. */
+/* Length of the prefix that a template and its instances share ("web@"), or else of the name. */
 size_t name_family_bytes(const char *name);
 
-/* Append that prefix, unless it is the last one already: one query has all instances of a template. */
+/* Append the name's prefix (see name_family_bytes()), unless the list already ends with it. */
 void name_add_family(const char *name, StrList *prefixes);
 
-/* Append what all names begin with that the word matches, as a name or as a pattern. */
+/* Append the prefix shared by all unit names that `word`, a name or a pattern, can match. */
 void unit_pattern_add_prefix(const char *word, StrList *prefixes);
 
-/* The reverse: append several names in a few words, after sorting them naturally (2 before 10). That is
- * up to two of them, a gapless range ("web@1.service .. web@5.service"), or two and how many more. */
+/* Append a summary of `names`, after sorting them naturally (2 before 10): one or two names, a range
+ * without gaps ("web@1.service .. web@5.service"), or two names and how many more. */
 void names_print(const char **names, size_t n_names, Buf *out);

@@ -13,12 +13,12 @@
 /* What a row must match. A zeroed filter matches every row. */
 typedef struct Filter {
         UnitPattern *names; /* owned array: any of these, or any name if empty */
-        size_t n_names;     /* how many */
-        StrList prefixes;   /* what the names that match begin with */
-        StrList machines;   /* any of these; as typed, until passed to machines_look_up() */
-        StrList states;     /* any of these */
-        StrList desired;    /* any of these */
-        Metadata metadata;  /* all of these */
+        size_t n_names;
+        StrList prefixes;  /* literal prefixes of the patterns in `names` */
+        StrList machines;  /* any of these; as typed, until passed to machines_look_up() */
+        StrList states;    /* any of these */
+        StrList desired;   /* any of these */
+        Metadata metadata; /* all of these */
 } Filter;
 
 /* Create the filter for lists of units from --state, --dstate, --machine and `words`, which are

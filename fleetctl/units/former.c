@@ -7,7 +7,7 @@
 #include "fleetctl/units/found.h"
 #include "lib/unit/quadlet.h"
 
-/* Returns 1, 0, or a negative errno. */
+/* Returns 1 if the cluster has the unit, 0 if not, or a negative errno. */
 static int cluster_has(Client *client, const char *word) {
         _cleanup_(unit_done) Unit unit = { 0 };
         int r = client_get_unit(client, basename(word), &unit, &(Diag){ 0 });
@@ -43,7 +43,7 @@ int former_complete_args(Cli *cli) {
                                args == COMMAND_ARGS_PATHS;
         int code = EXIT_OK;
 
-        /* After a place comes a command for ssh. */
+        /* With COMMAND_ARGS_PLACES only the first argument can be a unit; the rest is a command. */
         for (size_t i = 0; code == EXIT_OK && i < cli->args.n_items; i++)
                 if (are_units || (args == COMMAND_ARGS_PLACES && i == 0))
                         code = complete(cli, &cli->args.items[i]);

@@ -19,7 +19,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
 
-enum { LIST_FROM_NAMES = 1000 }; /* a page of the list holds hundreds of units */
+enum { LIST_FROM_NAMES = 1000 }; /* from this many names on, listing beats a request per unit */
 
 void resolved_done(Resolved *resolved) {
         for (size_t i = 0; resolved->units && i < resolved->names.n_items; i++)
@@ -136,8 +136,6 @@ void resolved_drop_matches(Resolved *resolved, bool (*is_unwanted)(const char *n
         resolved->names.n_items = resolved->paths.n_items = n_kept;
 }
 
-/* --- reading --- */
-
 /* Moves the units out of the list. All are looked up before any is moved, because moving a unit
  * clears the name that the search compares. */
 static void take_listed(Resolved *resolved, Unit *ret_units) {
@@ -185,8 +183,6 @@ int resolved_read_units(Resolved *resolved, Client *client, Diag *diag) {
         take_listed(resolved, resolved->units);
         return 0;
 }
-
-/* --- units that exist --- */
 
 void found_done(Found *found) {
         for (size_t i = 0; i < found->n_units; i++)

@@ -26,10 +26,9 @@ void resolved_done(Resolved *resolved);
  * calls resolved_done(), even after an error. */
 int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, Diag *diag);
 
-/* Read the units into `units`. Call this only once. A unit that the
- * cluster does not have, or whose name is invalid, stays zeroed. For very many names the whole list
- * is read, which is faster. The caller may take them. Returns as
- * client_get_units(). */
+/* Read the units into `units`, from which the caller may take them. Call this only once. A unit that
+ * the cluster does not have, or whose name is invalid, stays zeroed. For very many names the whole list
+ * is read, which is faster. Returns as client_get_units(). */
 int resolved_read_units(Resolved *resolved, Client *client, Diag *diag);
 
 /* Drop the units that only a pattern selected and for which `is_unwanted` returns true. Their
@@ -46,13 +45,12 @@ typedef struct Found {
 /* Free everything and zero the struct. */
 void found_done(Found *found);
 
-/* Connect, and look up the units that the command's arguments mean, with braces and patterns.
- * Unknown units are left out; a pattern that matches nothing is reported on stderr. With --strict
- * both are errors. Returns 0, with
- * cli->client set, or a negative errno after printing the error. */
+/* Connect, and look up the units that the command's arguments mean, with braces and patterns. Unknown
+ * units are left out; a pattern that matches nothing is reported on stderr. With --strict both are
+ * errors. Returns 0, with cli->client set, or a negative errno after printing the error. */
 int found_look_up(Cli *cli, Found *ret_found);
 
-/* The same, but a unit that is damaged in the store is not an error: it has only its name. */
+/* Like found_look_up(), but a unit whose record is damaged is returned too, with only its name. */
 int found_look_up_even_damaged(Cli *cli, Found *ret_found);
 
 /* The last line of an error about a unit that the cluster does not have. */
@@ -68,8 +66,8 @@ bool found_is_global(const Unit *unit);
 /* --- former.c: before Quadlet files were units, "db.volume" on the command line was short for
  * db.volume.service. It still is where only that service exists, as a file or in the cluster. */
 
-/* Complete such arguments of the command. Asks the cluster only about words with a suffix of
- * podman's that match no local file. Returns the exit code. */
+/* Append ".service" to each argument that is short for such a service. Asks the cluster only about
+ * words with a Quadlet suffix that match no local file. Returns the exit code. */
 int former_complete_args(Cli *cli);
 
 /* --- service-name.c: people call a service "app" or "app@", while the cluster has app@1.service
@@ -91,12 +89,12 @@ typedef enum ServiceNameUse {
         SERVICE_NAME_PAST,    /* add the pattern: the history may have either */
 } ServiceNameUse;
 
-/* Put patterns for the instances into `words`. Returns how many. */
+/* Put patterns for the instances of such templates into `words`. Returns how many. */
 int service_name_expand(Client *client, ServiceNameUse use, StrList *words);
 
 /* Remember that the command could do nothing with the unit that this word names. */
 void service_name_note_miss(Client *client, const char *word);
 
-/* Print on stderr what each such word may have meant: the instances of a template, or a container
- * or pod of that name. If there is no suggestion and the command has failed, print FOUND_ADVICE. */
+/* For each word given to service_name_note_miss(), suggest on stderr the instances of a template, or a
+ * container or pod of that name. Without a suggestion, print FOUND_ADVICE if `has_failed`. */
 void service_name_suggest(Client *client, bool has_failed);

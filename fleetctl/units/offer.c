@@ -40,8 +40,8 @@ bool offer_instances(const Plan *plan) {
         return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
 }
 
-/* Prints the command for the instances with one desired state, if there are any. It names paths
- * beside the template's file, so that they get the same content. */
+/* Prints the command that replaces the instances with this desired state, if there are any. It names
+ * them by paths in the template's folder, so that they get the template's new content. */
 static void print_command(const Plan *plan, const char *desired, const char *command) {
         size_t n = 0;
 

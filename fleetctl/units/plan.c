@@ -76,7 +76,6 @@ static PlanEntry *find_entry(const Plan *plan, const char *name) {
         return container_of_optional(hash_map_get(&plan->by_name, name), PlanEntry, node);
 }
 
-/* With skip_templates, a pattern does not select templates; only a template's own name does. */
 static int gather_names(Plan *plan, Client *client, const StrList *words,
                         const PlanOptions *options, Diag *diag) {
         Resolved *resolved = &plan->resolved;
@@ -105,7 +104,7 @@ static int gather_names(Plan *plan, Client *client, const StrList *words,
                 resolved->names.n_items, PLAN_MAX_UNITS);
 }
 
-/* Replacing is how a damaged unit is repaired. */
+/* With --replace, a damaged record (-ENODATA) is no error: replacing the unit repairs it. */
 static int excuse_damage(int error, const PlanOptions *options, Diag *diag) {
         if (error != -ENODATA || !options->replace)
                 return error;
@@ -195,8 +194,8 @@ static int gather_templates(Plan *plan, const PlanOptions *options, Client *clie
 
 /* --- deciding --- */
 
-/* The new content of a template that the command names, too. If its file is the one beside the
- * instance, that is what was read for the instance, with the instance's own drop-ins. */
+/* The new content of the instance's template, if the command writes that too; else NULL. If both come
+ * from the same file, this returns the instance's copy, which has its own drop-ins. */
 static const UnitFile *template_in_plan(const Plan *plan, const char *template,
                                         const PlanEntry *instance) {
         const PlanEntry *entry = find_entry(plan, template);
@@ -321,7 +320,7 @@ static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *optio
                         diag, -ENODATA,
                         "%s is damaged in the store, and submit would stop it if it runs: use start --replace, or destroy it first",
                         entry->name);
-        /* A global unit with a former content has this one on some machines only. */
+        /* With `former` set, a global unit has this content on some machines only: replace it. */
         if (entry->current.options && unit_file_equals(source, entry->current.options) &&
             (options->only_inactive || !entry->current.former)) {
                 xstrlist_addf(&plan->notes, "Found same Unit(%s) in Registry, nothing to do",

@@ -58,18 +58,18 @@ typedef struct Plan {
         StrList templates;       /* names of templates looked up in the cluster */
         Unit *cluster_templates; /* owned array, parallel to templates; zeroed if unknown */
         Page listed;             /* the instances of the templates that are replaced */
-        PlanInstance *instances; /* owned array, by name; without units in the plan itself */
-        size_t n_instances;      /* number of instances */
-        StrList notes;           /* for stdout: units that are already the same */
-        StrList warnings;        /* for stderr: units that differ but are kept */
-        StrList spelling;        /* for the log: unknown options and sections */
-        Pins pins;               /* for the local files */
+        PlanInstance *instances; /* owned array, sorted; omits units that are in `entries` */
+        size_t n_instances;
+        StrList notes;    /* for stdout: units that are already the same */
+        StrList warnings; /* for stderr: units that differ but are kept */
+        StrList spelling; /* for the log: unknown options and sections */
+        Pins pins;        /* pins the secrets' versions in the local files */
 } Plan;
 
 /* Options for planning. */
 typedef struct PlanOptions {
         bool replace;        /* replace units that differ */
-        bool only_inactive;  /* but only those whose desired state is inactive */
+        bool only_inactive;  /* with `replace`: only units whose desired state is inactive */
         bool skip_templates; /* let patterns match no templates */
 } PlanOptions;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The caller has read each unit's machine first, because after the removal only that shows where to
- * wait for the unit's end. */
+/* The caller has looked up each unit's machine beforehand: once the unit is removed, nothing else shows
+ * on which machine to wait for it to stop. */
 
 #include <assert.h>
 #include <stdio.h>
@@ -18,7 +18,7 @@ int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t tim
         };
         _cleanup_(strlist_done) StrList names = { 0 }, replaces = { 0 };
         _cleanup_(freep) Diag *faults = xcalloc(n_units, sizeof(*faults));
-        _cleanup_(freep) Unit *removed = xcalloc(n_units, sizeof(*removed)); /* these borrow */
+        _cleanup_(freep) Unit *removed = xcalloc(n_units, sizeof(*removed)); /* shallow copies */
         size_t n_removed = 0;
         Diag diag = { 0 };
         int r;

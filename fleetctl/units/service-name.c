@@ -6,7 +6,7 @@
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
-enum { MISSES_MAX = 8 }; /* each costs requests, and so many come from a script */
+enum { MISSES_MAX = 8 }; /* each costs requests; this many suggest a script, which gets no hints */
 
 static bool has_service(const Page *page, const char *prefix, const char *suffix) {
         for (size_t i = 0; i < page->n_units; i++)
@@ -16,7 +16,7 @@ static bool has_service(const Page *page, const char *prefix, const char *suffix
         return false;
 }
 
-/* `name` is valid, and no instance. */
+/* Implements service_name_template() for a valid unit name that is not an instance. */
 static char *find_template(Client *client, const char *name, bool *ret_exists) {
         static const char *const suffixes[] = { ".service", ".container", ".pod" };
         const char *dot = strrchr(name, '.');
@@ -57,7 +57,7 @@ static char *plain_name(const char *word) {
 char *service_name_template(Client *client, const char *word, bool *ret_exists) {
         _cleanup_(freep) char *name = plain_name(word);
 
-        /* Whoever writes the type means that very unit. */
+        /* A word with a suffix, such as "app.service", means exactly that unit. */
         if (!name || streq(name, word))
                 return NULL;
         return find_template(client, name, ret_exists ?: &(bool){ false });

@@ -32,8 +32,8 @@ static const FolderUnit *find_named(const Folder *folder, const char *name) {
         return folder_find(folder, service_name(name).text);
 }
 
-/* A machine gets only instances, so the unit's own template becomes one. What it names by its
- * specifiers is not known then. */
+/* Appends a file to the generator's input. Machines get only instances, so if the checked unit is a
+ * template, it becomes the instance "i". Files that it names with specifiers are left out. */
 static int append_source(const char *name, const UnitFile *file, Buf *out, StrList *named) {
         _cleanup_(unit_file_freep) UnitFile *known = NULL;
         const bool is_template = out->n_bytes == 0 && unit_name_is_template(name);
@@ -55,7 +55,7 @@ static int append_source(const char *name, const UnitFile *file, Buf *out, StrLi
         return r < 0 ? r : quadlet_named(known, name, named);
 }
 
-/* Is its image that of a .build file beside it? unit_check_warnings() reports that. */
+/* Does Image= name a .build file in the same folder? unit_check_warnings() reports that. */
 static bool is_built(const FolderUnit *unit) {
         _cleanup_(freep) char *image = NULL, *path = NULL;
 
@@ -66,7 +66,7 @@ static bool is_built(const FolderUnit *unit) {
         return access(path, F_OK) == 0;
 }
 
-/* Each file is checked separately, so the faults of those that `unit` names are not reported here. */
+/* Collects `unit` and all files that it names. Faults in those are left to their own checks. */
 static int gather(const Folder *folder, const FolderUnit *unit, Buf *out, StrList *ret_findings) {
         _cleanup_(strlist_done) StrList named = { 0 };
         size_t n_own = 0;
@@ -105,9 +105,9 @@ static bool is_in_a_value(const UnitFile *file, const char *word) {
         return false;
 }
 
-/* They quote values, with or without quotation marks, and differ from version to version. This keeps
- * the words before the first quotation mark or colon that consist of letters and are in no value. The
- * message about an unknown key has no value, but ends in a temporary path. */
+/* Appends a message of the generator without the values that it may quote. Messages differ between
+ * versions, so this keeps only words before the first quotation mark or colon that consist of letters
+ * and occur in no value. "unsupported key" quotes no value, but ends in a temporary path. */
 static void append_without_values(char *message, const UnitFile *file, Buf *out) {
         static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
         const char *path = strstr(message, " in /"), *word;
@@ -137,7 +137,7 @@ static void report_refusal(const Task *task, const FolderUnit *unit, char *messa
         }
         message = colon + strlen(": ");
 
-        /* It begins with the name of the file, in quotation marks. */
+        /* The message begins with a quoted file name. Only those about `unit` are reported. */
         for (size_t i = 0; i < task->n_sources; i++) {
                 char label[sizeof(QuadletName) + 4];
                 char *found;
@@ -157,7 +157,7 @@ static void report_refusal(const Task *task, const FolderUnit *unit, char *messa
 
 /* --- services --- */
 
-/* Without a generator: the sections that podman would pass on. */
+/* Stands in for a missing generator: writes the sections that podman would pass through. */
 static int write_remainder(const Task *task, const char *path) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         UnitFile *file = task->sources->file;

@@ -29,7 +29,7 @@ enum { WAIT_OVER = 1 }; /* positive result of a callback: stop waiting */
 typedef enum AwaitedState {
         AWAITED_OPEN,
         AWAITED_UNPLACED, /* no machine takes it */
-        AWAITED_BLOCKED,  /* it waits until somebody acts */
+        AWAITED_BLOCKED,  /* a WaitFor= unit is missing, stopped or failed */
         AWAITED_OVER,     /* the outcome is final */
 } AwaitedState;
 
@@ -59,11 +59,11 @@ typedef struct Wait {
         HashMap awaited;
         size_t n_units;
         size_t n_done;
-        uint64_t done_us;          /* when the first one finished */
-        size_t n_failed;           /* of the finished units */
-        size_t n_unplaced;         /* of the open units; blocked ones count, too */
-        uint64_t only_unplaced_us; /* since when no machine takes any open unit; 0 = not so */
-        bool is_cut_short;         /* by an outcome, or by the caller */
+        uint64_t done_us;          /* when the first unit finished */
+        size_t n_failed;           /* finished units that did not reach the state */
+        size_t n_unplaced;         /* open units that are unplaced or blocked */
+        uint64_t only_unplaced_us; /* since when all open units are unplaced or blocked; else 0 */
+        bool is_cut_short;         /* ended early, by spec->until or spec->on_tick */
         Progress progress;
 } Wait;
 
@@ -117,7 +117,7 @@ void wait_print_failed(const WaitResult *result) {
                         result->why ?: "its machine gave no reason");
 }
 
-/* Every wait for the item receives the same reason again. */
+/* Is `why` new for this item? Each wait receives the reason again, but it is printed once. */
 static bool is_news(WaitItem *item, const char *why) {
         if (item->printed && streq(item->printed, why))
                 return false;
@@ -185,7 +185,7 @@ static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
         WaitItem *item = unit->item;
         const bool waits = is_waiting_for_others(result->why);
 
-        /* A limit that the user has given is for the whole wait. */
+        /* Time spent on WaitFor= earns more time, unless the user has set --block-attempts. */
         item->has_more_time = !item->outlasts_wait && item->has_waited && !waits &&
                               !wait->spec->block_attempts.is_given;
         item->has_waited &= !item->has_more_time;
@@ -237,7 +237,7 @@ static void on_waiting(Wait *wait, Awaited *unit, const WaitResult *result) {
         set_state(wait, unit, wait_for_is_blocked(result->why) ? AWAITED_BLOCKED : AWAITED_OPEN);
 }
 
-/* A machine is named again if the reply broke off. */
+/* Adds the machine only once: the server names it again after a reply broke off. */
 static void on_scheduled(Wait *wait, Awaited *unit, const WaitResult *result) {
         StrList *machines = wait->spec->ret_machines;
 
@@ -273,7 +273,8 @@ static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
         return wait->n_done == wait->n_units ? WAIT_OVER : 0;
 }
 
-/* No outcome says that a unit has stopped waiting. The entity of a global unit has no reason. */
+/* Asks the cluster, because no outcome reports that a unit is no longer blocked. A global unit has its
+ * reasons in its states, not in `entity`. */
 static bool is_still_blocked(const Wait *wait, const Awaited *unit, const Unit *entity) {
         _cleanup_(page_done) Page states = { 0 };
         char *name = (char *)unit->node.key;
@@ -290,8 +291,8 @@ static bool is_still_blocked(const Wait *wait, const Awaited *unit, const Unit *
         return false;
 }
 
-/* Units that have found a machine by now no longer count as unplaced. Returns WAIT_OVER if there are
- * none, 0, or a negative errno. */
+/* Reopens the units that have found a machine or are no longer blocked. Returns 0 if there were any,
+ * WAIT_OVER if not, or a negative errno. */
 static int find_placed(Wait *wait) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(freep) Unit *units = xcalloc(wait->n_unplaced, sizeof(*units));
@@ -406,7 +407,7 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
 
         for (size_t i = 0; i < n_items; i++) {
                 units[i] = items[i]->unit;
-                /* 0 stands for the request's period. */
+                /* healthy_ms 0 means the request's period, so a real 0 is sent as 1. */
                 units[i].healthy_ms = units[i].healthy_ms == request.healthy_ms
                                               ? 0
                                               : MAX(units[i].healthy_ms, 1);
@@ -414,7 +415,7 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
         r = client_wait_units(client, &request, &wait.waiter, diag);
         progress_clear(&wait.progress);
 
-        /* Otherwise the wait has ended because no machine takes the units that are open. */
+        /* Unless the wait was cut short, the units without an outcome are unplaced or blocked. */
         for (size_t i = 0; r >= 0 && !wait.is_cut_short && i < n_items; i++)
                 if (wait.all[i].state != AWAITED_OVER)
                         items[i]->end = wait.all[i].state == AWAITED_BLOCKED ? WAIT_END_WAITING

@@ -10,8 +10,8 @@
 #include "lib/base/diag.h"
 
 enum {
-        WAIT_MAX_UNITS = 4096,   /* per request (docs/api.md); more are waited for in turn */
-        WAIT_ATTEMPT_MS = 2000,  /* one of --block-attempts (tests/compatibility.md 2.7) */
+        WAIT_MAX_UNITS = 4096,  /* per request (docs/api.md); more are waited for in turn */
+        WAIT_ATTEMPT_MS = 2000, /* time for each of --block-attempts (tests/compatibility.md 2.7) */
         WAIT_UNPLACED_MS = 2000, /* how long to keep waiting if no machine takes a unit */
 };
 
@@ -40,19 +40,19 @@ typedef enum WaitVoice {
 
 /* A unit that may be awaited several times. */
 typedef struct WaitItem {
-        Unit unit; /* only `name`, `machine_id`, `healthy_ms` and `must_run` count */
+        Unit unit; /* only name, machine_id, healthy_ms and must_run are used */
         WaitVoice voice;
         bool ends_unplaced; /* give up at once if no machine takes it */
-        bool outlasts_wait; /* its own deadline is later than the wait's */
-        bool has_waited;    /* for the units of its WaitFor=, since its deadline was set */
-        bool has_more_time; /* set by a wait: its deadline has passed, but only because of that */
+        bool outlasts_wait; /* the item's deadline is later than this wait's timeout */
+        bool has_waited;    /* it has waited for its WaitFor= units since its deadline was set */
+        bool has_more_time; /* set by the wait: it timed out only because of WaitFor= */
         char *printed;      /* owned by the caller: the last reason printed, to avoid repeats */
         WaitEnd end;
 } WaitItem;
 
-/* When a wait for items is over, at the latest once all units have an outcome. */
+/* When wait_for_items() returns. It always does once all units have an outcome. */
 typedef enum WaitUntil {
-        WAIT_UNTIL_ALL,    /* not before */
+        WAIT_UNTIL_ALL,    /* only when all units have an outcome */
         WAIT_UNTIL_MISSED, /* once a unit has missed the state */
         WAIT_UNTIL_ANY,    /* once a unit has an outcome */
 } WaitUntil;
@@ -61,12 +61,12 @@ typedef enum WaitUntil {
 typedef struct WaitSpec {
         const char *state; /* "inactive", "loaded", "launched" or "gone" */
         const char *done;  /* word for finished units in the progress line: "launched", "stopped" */
-        uint64_t timeout_ms;   /* if not 0, in place of `block_attempts` */
+        uint64_t timeout_ms;   /* if not 0, overrides `block_attempts` */
         StrList *ret_machines; /* see wait_find_machines(); else NULL */
         WaitUntil until;       /* for wait_for_items() */
         uint64_t gather_ms;    /* with WAIT_UNTIL_ANY: how long to wait for more after the first */
-        size_t n_before;       /* other units that the progress line counts as finished... */
-        size_t n_after;        /* ...and as unfinished */
+        size_t n_before; /* units of earlier waits, which the progress line counts as finished */
+        size_t n_after;  /* units of later waits, which it counts as unfinished */
         bool unplaced_is_done; /* a unit that no machine takes counts as finished */
         Count block_attempts; /* how long to wait; if not given, give up units that no machine takes
                                  after WAIT_UNPLACED_MS */
@@ -90,18 +90,18 @@ typedef struct WaitSpec {
 /* --no-block and --block-attempts with the usual help texts. */
 extern const FlagTable wait_flags;
 
-/* Those and --strict, for commands that take units down. */
+/* The same two flags and --strict, for commands that stop, unload or destroy units. */
 extern const FlagTable down_flags;
 
-/* Wait for `units` (names; for "gone" and for copies of global units also machine IDs, copies of one
- * unit side by side) and print each outcome as it arrives: successes on stdout, everything else on
- * stderr. If stderr is a terminal, it shows how many units are done. Returns 0 if all units reached
- * the state, WAIT_E_UNITS with a summary in `diag`, or a negative errno with a message. */
+/* Wait for `units` and print each outcome as it arrives: successes on stdout, everything else on
+ * stderr, where a terminal also shows progress. Each unit needs its name, and for "gone" or a copy of a
+ * global unit also its machine ID; copies of one unit must be adjacent. Returns 0 if all reached the
+ * state, WAIT_E_UNITS with a summary in `diag`, or a negative errno with a message. */
 int wait_for_units(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
                    Diag *diag);
 
-/* Wait for at most WAIT_MAX_UNITS items of different names, print what happens in the same way, and set
- * the `end` of those that have one. Returns 0, or a negative errno with a message. */
+/* Wait for at most WAIT_MAX_UNITS items with distinct names, printing as wait_for_units() does. Sets
+ * `end` in each item that has an outcome. Returns 0, or a negative errno with a message. */
 int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items, size_t n_items,
                    Diag *diag);
 
@@ -109,12 +109,12 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
 typedef struct WaitTally {
         size_t n_units;
         size_t n_missed;
-        size_t n_unplaced;  /* how many of these no machine takes */
-        size_t n_waiting;   /* how many of them wait for the units of their WaitFor= */
-        const char *missed; /* borrowed; one of those that missed the state */
+        size_t n_unplaced;  /* missed units that no machine takes */
+        size_t n_waiting;   /* missed units that wait for their WaitFor= units */
+        const char *missed; /* borrowed; the name of a unit that missed the state */
 } WaitTally;
 
-/* Count an item that has an end. */
+/* Add an item to the tally, after its `end` has been set. */
 void wait_tally_add(WaitTally *tally, const WaitItem *item);
 
 /* Returns 0 if all have reached `state`; else WAIT_E_UNITS with a summary in `diag`, after printing
@@ -124,9 +124,9 @@ int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag);
 /* Print that a unit has failed, where, and why. */
 void wait_print_failed(const WaitResult *result);
 
-/* Wait until it is known which machines are to run a global unit, and add their IDs. If there are
- * none, the reason is printed, but that is no failure: machines that fit may join. The 2.0.0
- * preview names none, either. Returns as wait_for_units(). */
+/* Wait until it is known which machines will run a global unit, and add their IDs. If there are none,
+ * the reason is printed, but the call succeeds: machines that fit may join. A fleetd of the 2.0.0
+ * preview never names any. Returns as wait_for_units(). */
 int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
                        StrList *ret_machines, Diag *diag);
 

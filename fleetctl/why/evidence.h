@@ -13,30 +13,29 @@
 typedef struct Evidence {
         uint64_t now_ms;
         char *name;          /* of the unit; or the ID of the machine */
-        char *only;          /* ID of the one machine of a global unit that is asked about */
+        char *only;          /* machine ID, if one copy of a global unit is asked about */
         HistoryPage history; /* oldest first */
-        Diag unread;         /* why there is no history */
-        Page machines;       /* sorted; those that are named, if they are members or keep units */
+        Diag unread;         /* error from reading the history; else empty */
+        Page machines;       /* sorted; the machines to be named, unless gone without units */
         Page states;         /* of the unit, of a template's instances, or on the machine */
-        bool has_more;       /* `states` are only the first ones */
+        bool has_more;       /* `states` or `instances` holds only the first page */
 
-        /* Of a unit. */
+        /* The following members are set when a unit is explained. */
         Unit unit; /* zeroed if it was destroyed; only the name if it is damaged */
         bool is_global, is_exclusive;
         UnitVersions versions;
-        ReleasesRecord releases; /* of its set */
-        UpdateList updates;      /* of the cluster */
-        Page instances;          /* of a template: the first ones */
+        ReleasesRecord releases; /* the releases of the unit's set */
+        UpdateList updates;      /* all updates in the cluster */
+        Page instances;          /* for a template: the first page of its instances */
         char *activator;         /* the timer, socket or path that starts it */
-        char *activated;       /* the unit that it starts, whose events are in `history`, too... */
-        Page activated_states; /* ...and the state of that on the same machine */
+        char *activated;         /* the unit that it starts; `history` has its events, too */
+        Page activated_states;   /* the state of `activated` on the same machine */
 
-        /* Of a machine. */
+        /* Set when a drained machine is explained. */
         ProgressRecord drain;
 } Evidence;
 
-/* The latest event of one of these kinds (HISTORY_KIND()), and of this unit unless that is NULL; or
- * NULL. */
+/* The latest event of one of `kinds` (HISTORY_KIND()), or NULL. `unit` NULL matches any unit. */
 const Event *evidence_last(const Evidence *evidence, uint32_t kinds, const char *unit);
 
 /* The kinds of events that are about a machine itself. */
@@ -58,7 +57,7 @@ enum { WHY_ITEMS_MAX = 3 }; /* failures, copies or units under one label */
 typedef struct Lines {
         const Evidence *evidence;
         Why *why;
-        const char *label; /* of the last line */
+        const char *label; /* the label of the last line added */
         StrList scratch;   /* the strings that the functions below have returned */
 } Lines;
 
@@ -73,9 +72,9 @@ const char *lines_format(Lines *lines, const char *format, ...)
 const char *lines_time(Lines *lines, uint64_t at_ms);
 /* " since Dec 25 03:12:04 (5 min ago)"; empty for 0. */
 const char *lines_since(Lines *lines, uint64_t at_ms);
-/* The host name of a machine, as far as anything has it; else its short ID. */
+/* A machine's host name from the machine list or the history; else its short ID. */
 const char *lines_machine(Lines *lines, const char *id);
-/* "m2 (539e425f)": host names need not be unique, and not all machines are read to find out. */
+/* "m2 (539e425f)". The ID is added because machines that were not read may have the same name. */
 const char *lines_machine_and_id(Lines *lines, const char *id);
 /* The time of an event and what has happened. */
 const char *lines_event(Lines *lines, const Event *event);
@@ -87,7 +86,7 @@ typedef enum StateKind {
         STATE_WAITING,
         STATE_STOPPED,
         STATE_IDLE,  /* it is inactive until its timer, socket or path starts it */
-        STATE_ENDED, /* by itself, or with a failure */
+        STATE_ENDED, /* it has exited by itself, or has failed */
 } StateKind;
 
 /* A Verdict with its kind, so that no decision depends on the word. */
@@ -104,11 +103,11 @@ StateVerdict lines_judge(Lines *lines, const UnitState *state, Expectation expec
 /* Count the states by their words: "17 running, 1 failed". */
 const char *lines_count(Lines *lines, const Page *states, Expectation expectation);
 
-/* Add the worst of the states that are not in order. Returns the first of them, or NULL. */
+/* Add a line for each of the worst failing or unsettled states. Returns the worst, or NULL. */
 const UnitState *lines_add_worst(Lines *lines, const Page *states, Expectation expectation);
 
 /* Add the last failures in the history. Returns the very last, or NULL. */
 const Event *lines_add_failures(Lines *lines);
 
-/* Add what the history lacks. */
+/* Add lines that say where the history is missing or incomplete. */
 void lines_add_gaps(Lines *lines);

@@ -13,8 +13,6 @@
 
 enum { WORDS_MAX = 16 };
 
-/* --- the evidence */
-
 const Event *evidence_last(const Evidence *evidence, uint32_t kinds, const char *unit) {
         for (size_t i = evidence->history.n_events; i-- > 0;) {
                 const Event *event = &evidence->history.events[i];
@@ -113,7 +111,7 @@ const char *lines_event(Lines *lines, const Event *event) {
 
 /* --- states */
 
-/* The API has one member for why a request has failed and for what it waits for. */
+/* A state's `why` holds either a failure or what the unit waits for. Is it the latter? */
 static bool is_wait(const char *reason) {
         return reason && (begins_with(reason, "waits ") || wait_for_is_reason(reason) ||
                           health_reason_is_differs(reason));
@@ -202,7 +200,7 @@ const UnitState *lines_add_worst(Lines *lines, const Page *states, Expectation e
 
 /* --- the history */
 
-/* The states after a failure keep its facts until the next run ends. */
+/* Do two events report one failure? Later states repeat its facts until the next run ends. */
 static bool is_same_failure(const Event *a, const Event *b) {
         if (!streq_optional(a->unit, b->unit) || !streq(a->machine, b->machine))
                 return false;
@@ -245,7 +243,7 @@ const Event *lines_add_failures(Lines *lines) {
                         continue;
                 while (k < n_found && !is_same_failure(found[k], event))
                         k++;
-                /* The earliest report of a failure has its time and its count. */
+                /* Prefer the earliest report of a failure, which has its time and count. */
                 if (k < n_found ? event->count >= found[k]->count : k < WHY_ITEMS_MAX)
                         found[k] = event;
                 n_found += k == n_found && k < WHY_ITEMS_MAX;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The answer for a machine. Of one that is missing and keeps no units, only the history knows. */
+/* What `why` says about a machine. A missing machine without units is only in the history. */
 
 #include <inttypes.h>
 
@@ -8,7 +8,7 @@
 
 enum { EVENTS_MAX = 5 };
 
-/* A new name or address does not change what it is. */
+/* The last event in which the machine came or went. A new name or address is skipped. */
 static const Event *last_change(const HistoryPage *history) {
         for (size_t i = history->n_events; i-- > 0;) {
                 const Event *event = &history->events[i];
@@ -21,7 +21,7 @@ static const Event *last_change(const HistoryPage *history) {
         return NULL;
 }
 
-/* When it became what it is; 0 = not known. */
+/* Since when the machine has been a member, or missing; 0 if unknown. */
 static uint64_t since_ms(const Evidence *evidence, const Machine *machine) {
         const Event *event = last_change(&evidence->history);
         const bool is_missing = !machine || machine->missing_since_s > 0;
@@ -116,7 +116,7 @@ static void add_moves(Lines *lines) {
         }
 }
 
-/* The short ID is unique where a host name may not be. */
+/* The commands use the short ID, because a host name may be ambiguous. */
 static void add_advice(Lines *lines, const Machine *machine, const UnitState *worst) {
         const char *id = lines->evidence->name;
 

@@ -34,9 +34,9 @@ typedef struct Story {
         Standing standing;
         Expectation expectation;
         const char *machine;    /* the ID of its one machine, or NULL */
-        const UnitState *state; /* there; of several, the worst or NULL */
-        StateVerdict verdict;   /* of STANDING_REPORTED */
-        const Event *failure;   /* the last */
+        const UnitState *state; /* its state on `machine`; with several copies, the worst or NULL */
+        StateVerdict verdict;   /* set only for STANDING_REPORTED */
+        const Event *failure;   /* the latest failure in the history, or NULL */
 } Story;
 
 static const UnitState *state_on(const Page *states, const char *machine) {
@@ -87,8 +87,8 @@ static const char *time_of(Lines *lines, uint64_t at_s) {
 
 /* --- the present */
 
-/* With RemainAfterExit=, the run of a timer's service has succeeded, and systemd calls the timer
- * running for as long as the service stays active. */
+/* Is this a timer whose service has succeeded but stays active, by RemainAfterExit=? systemd reports
+ * such a timer as running, and does not fire it again. */
 static bool is_held_by_service(const Story *story) {
         const UnitState *other = state_on(&story->evidence->activated_states, story->machine);
 
@@ -231,12 +231,12 @@ static const char *describe_activated(Lines *lines, const UnitState *state) {
         return lines_format(lines, ", which is %s", lines_judge(lines, state, EXPECT_FINISH).word);
 }
 
-/* Of a job, and of a timer or socket and what it starts. */
+/* Adds the last and next run of a job, or of the unit that a timer or socket starts. */
 static void add_runs(Story *story) {
         const Evidence *evidence = story->evidence;
         const UnitState *other = state_on(&evidence->activated_states, story->machine);
         const UnitFacts *facts = &story->state->facts;
-        const UnitFacts *run = NULL; /* the last that has ended */
+        const UnitFacts *run = NULL; /* the last run that has ended */
         Lines *lines = &story->lines;
         char span[SPAN_TEXT_BYTES];
 
@@ -268,7 +268,7 @@ static void add_runs(Story *story) {
 
 /* --- the past */
 
-/* An update that was reverted needs its request, its verdict and the revert to be understood. */
+/* Adds the last few requests: a reverted update takes three lines (request, failure, revert). */
 static void add_requests(Story *story) {
         const Evidence *evidence = story->evidence;
         const UnitVersions *versions = &evidence->versions;
@@ -359,7 +359,7 @@ static const char *machine_trouble(Lines *lines, const Machine *machine) {
         return machine->is_drained ? ", is drained" : "";
 }
 
-/* The last reboot or return of its machine since that time explains a start that nobody asked for. */
+/* Adds the machine's last reboot or join after `after_ms`, which explains an unrequested start. */
 static void add_return(Story *story, uint64_t after_ms) {
         const HistoryPage *history = &story->evidence->history;
 
@@ -493,7 +493,8 @@ static void add_advice(Story *story) {
 
 /* --- all of it */
 
-/* After the revert of a failed pull, only the history knows of it. */
+/* Did the last failure precede the start, as a failed pull does? After a revert, only the history shows
+ * this. */
 static bool is_unprepared(const Story *story) {
         const UnitState *state = story->state;
         const Event *failure = story->failure;
@@ -504,7 +505,8 @@ static bool is_unprepared(const Story *story) {
                (!state || state->facts.since_s <= failure->at_ms / 1000);
 }
 
-/* A timer logs nothing of interest itself. A missing machine would only be waited for. */
+/* Picks the journal to show: for a timer or socket, that of the unit it starts. None is picked on a
+ * missing machine, where the read would only time out. */
 static void choose_journal(Story *story) {
         const Evidence *evidence = story->evidence;
         const Event *last = evidence_last(

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads the evidence. The number of requests, and the size of each reply, do not grow with the cluster.
- * What merely adds to the answer may fail. */
+/* Reads the evidence. The number of requests and the size of each reply do not grow with the cluster.
+ * Errors are ignored in requests that only add detail to the answer. */
 
 #include "fleetctl/why/why.h"
 
@@ -20,7 +20,7 @@
 enum {
         STATES_MAX = 200, /* the latest events of states that are searched for failures */
         OTHERS_MAX = 20,  /* the latest other events */
-        MACHINES_MAX = 8, /* that are read by their IDs */
+        MACHINES_MAX = 8, /* most machines that are read by ID for one answer */
         MACHINE_ID_DIGITS = 32,
 };
 
@@ -50,7 +50,7 @@ static void evidence_done(Evidence *evidence) {
 
 /* --- the history */
 
-/* Adds to the events that were read before. A failure becomes a line of the answer. */
+/* Adds to the events that were read before. An error is kept in `unread`, to be shown as a line. */
 static void read_history(Client *client, const HistoryQuery *query, Evidence *evidence) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         HistoryPage *all = &evidence->history;
@@ -66,7 +66,7 @@ static void read_history(Client *client, const HistoryQuery *query, Evidence *ev
         ARRAY_SORT(all->events, all->n_events, history_event_compare);
 }
 
-/* Several queries, lest the many states push out the last request. */
+/* Uses separate queries, so that many state events cannot push the last request past the limit. */
 static void read_unit_history(Client *client, Evidence *evidence) {
         _cleanup_(strlist_done) StrList units = { 0 };
         const char *name = evidence->name, *at = strchr(name, '@');
@@ -99,7 +99,7 @@ static void read_unit_history(Client *client, Evidence *evidence) {
 
 /* --- a unit */
 
-/* A service that is only loaded may be waiting for a unit with the same name. */
+/* Finds a launched timer, socket or path with the service's name, which would start it. */
 static void read_activator(Client *client, Evidence *evidence) {
         static const char *const suffixes[] = { "timer", "socket", "path" };
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -159,7 +159,7 @@ static void want_machine(StrList *ids, const char *id) {
                 xstrlist_add_once(ids, id);
 }
 
-/* Those that the answer is likely to name, or to read a journal on. */
+/* Reads the machines that the answer is likely to name, or whose journal it may show. */
 static int read_machines(Client *client, Evidence *evidence, Diag *diag) {
         const Event *last = evidence_last(
                 evidence, HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED), evidence->name);
@@ -241,7 +241,7 @@ static void find_in_history(Client *client, const char *word, Evidence *evidence
                 evidence->name = (char *)TAKE(page.events[i].machine);
 }
 
-/* The 2.0.0 preview lists the states of all machines. */
+/* Drops other machines' states: a fleetd of the 2.0.0 preview ignores the filter. */
 static void keep_states_on(Page *page, const char *id) {
         size_t n_kept = 0;
 
