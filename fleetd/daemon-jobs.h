@@ -10,19 +10,19 @@
 
 /* ---- jobs/check.c */
 
-/* Begin to judge the state on disk: before the store is made, and once the registry knows
- * the epoch. Both return 0 or -ENOMEM. Stop, before the store is closed. */
+/* Check the state on disk. Call daemon_make_state() before the store is made, daemon_start_state() once
+ * the registry knows the epoch (both return 0 or -ENOMEM), and stop before closing the store. */
 int daemon_make_state(Daemon *daemon);
 int daemon_start_state(Daemon *daemon);
 void daemon_stop_state(Daemon *daemon);
 
-/* Judge it again if a file has changed, or at once; and keep the witness current. */
+/* Check the state again if a file has changed or `is_urgent`. Also keeps the witness file current. */
 void daemon_check_state(Daemon *daemon, bool is_urgent);
 
-/* BuiltinOptions.check. */
+/* Implements BuiltinOptions.check: may the built-in store's file be used? */
 int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag);
 
-/* The latest judgement. */
+/* The latest verdict on the state on disk. */
 StateJudgement daemon_judge(const Daemon *daemon);
 
 /* Returns the cause and remedy of the latest judgement, borrowed until the next call. Both are NULL
@@ -35,27 +35,26 @@ bool daemon_may_join(const Daemon *daemon);
 
 /* ---- jobs/locate.c */
 
-/* While the store is away, ask the authority soon whether it has moved or this machine was removed;
- * and stop asking. Both may be repeated. */
+/* Start, or stop, asking the authority whether an unreachable store has moved, or this machine was
+ * removed. Both may be called repeatedly. */
 void daemon_start_search(Daemon *daemon);
 void daemon_stop_search(Daemon *daemon);
 
 /* ---- jobs/backups.c */
 
-/* Have the automatic backups looked after soon, if this machine has a part in them; and
- * stop that. */
+/* Schedule a run of `fleet-admin backups`, if this machine makes or keeps backups; or stop the runs. */
 void daemon_check_backups(Daemon *daemon);
 void daemon_stop_backups(Daemon *daemon);
 
-/* Tell them that a key of the cluster has changed; and that a client has
- * fetched a backup, which may be a new generation (ApiOptions.on_backup). */
+/* Schedule a run because a key of the cluster has changed; or because a client has fetched a backup,
+ * which may be a new generation (ApiOptions.on_backup). */
 void daemon_note_backup_keys(Daemon *daemon);
 void daemon_on_backup(void *userdata);
 
-/* Add them to the daemon's report. */
+/* Add the state of the backups to the daemon's report. */
 void daemon_report_backups(const Daemon *daemon, ReportRecord *report);
 
-/* Delete the copies on a machine that has left. It blocks: only after the loop has ended. */
+/* Delete the backups of a machine that has left the cluster. Blocks: call it after the loop ends. */
 void daemon_delete_backups(const Daemon *daemon);
 
 /* ---- jobs/succession.c */
@@ -64,11 +63,11 @@ void daemon_delete_backups(const Daemon *daemon);
  * Returns 0 or a negative errno; logs errors. */
 int daemon_take_restored_store(void);
 
-/* On a machine that has joined by token, believe only stores of its epoch or a higher one. Returns 0 or
- * -ENOMEM. */
+/* On a machine that has joined by token, reject a store whose epoch (raised by each restore) is lower
+ * than the last one known. Returns 0 or -ENOMEM. */
 int daemon_start_epoch(Daemon *daemon);
 
-/* Ask whether this machine's store was restored elsewhere, if that is due. Cheap. Stop asking. */
+/* Find out, when due, whether this machine's store was restored elsewhere (cheap); or stop that. */
 void daemon_check_succession(Daemon *daemon);
 void daemon_stop_succession(Daemon *daemon);
 

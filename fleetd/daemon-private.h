@@ -33,8 +33,8 @@ typedef struct Succession Succession;
 /* Lives on the stack of daemon_run(). */
 struct Daemon {
         /* Borrowed from the caller of daemon_run() */
-        Config *config;          /* the one in force */
-        const char *config_path; /* or NULL */
+        Config *config;          /* the configuration in force */
+        const char *config_path; /* NULL = the default file */
         Identity *identity;
         const Runtime *runtime;
 
@@ -54,7 +54,7 @@ struct Daemon {
         Engine *engine;
         Membership *membership;
         Doctor *doctor;
-        Reboot *reboot;   /* NULL until this machine is first notified */
+        Reboot *reboot;   /* NULL until a request first notifies this machine */
         Answers *answers; /* NULL unless this machine has a resolver */
         Child *reader;    /* reads the files of a reload; NULL = none is under way */
         void *signals[5];
@@ -62,10 +62,10 @@ struct Daemon {
         /* The jobs (fleetd/jobs/): owned */
         struct DiskState *state;
         Renewal *renewal; /* NULL unless this machine has its certificate from the authority */
-        struct StoreSearch *search; /* NULL unless the store is away */
+        struct StoreSearch *search; /* NULL unless the store is unreachable */
         Backups *backups;       /* NULL unless this machine makes automatic backups, or has some */
         Succession *succession; /* NULL unless the store and the authorities are here */
-        List updates;           /* that this machine has taken over */
+        List updates;           /* updates that this machine has taken over */
 
         /* The daemon's own state, by concern */
         DaemonBackend backend;
@@ -78,10 +78,10 @@ struct Daemon {
         Notify notify;
 
         /* This machine in the cluster */
-        char pin[FINGERPRINT_BYTES]; /* of the cluster's authority, if there is a `disk`; or empty */
-        bool is_removed;       /* the store or the authority has said that its key is revoked */
+        char pin[FINGERPRINT_BYTES]; /* the authority's fingerprint if `disk` is set; or empty */
+        bool is_removed; /* the store or the authority says that this machine's key is revoked */
         uint64_t heartbeat_us; /* when the store last renewed our lease; before that, our start */
-        LoopTimer health;      /* set while the machine's record is to get its health */
+        LoopTimer health;      /* set while the machine's record needs a health update */
 
         /* Closing */
         LoopTimer deadline;
@@ -107,14 +107,14 @@ int listen_inherited(HttpServer *server, const char *link);
  * negative errno. */
 int listen_at(HttpServer *server, const char *address);
 
-/* With keep_schedule, make the disk and add it to the agent's options; else remove its file. Returns 0
- * or -ENOMEM. */
+/* With keep_schedule, create the object that saves the schedule on disk, and add it to `options`;
+ * otherwise delete the saved schedule. Returns 0 or -ENOMEM. */
 int daemon_make_disk(Daemon *daemon, AgentOptions *options);
 
-/* Free that disk, and end its task. */
+/* Free daemon->disk, and end its child process. */
 void daemon_free_disk(Daemon *daemon);
 
-/* Tell the agent what the configuration says about booting from that disk. */
+/* Pass the agent the configured rules for booting from the schedule on disk. */
 void daemon_apply_boot_rules(Daemon *daemon);
 
 /* Handler of SIGURG: serve the resolver, if there is one. */
@@ -123,7 +123,7 @@ void daemon_on_resolver(void *userdata);
 /* Have the resolver's answers kept with the schedule on disk. The userdata must be the daemon. */
 void daemon_keep_answers(AgentOptions *options);
 
-/* Tell the answers for the resolver, if there are any, about the store and agent_ttl. */
+/* Pass the store's availability and agent_ttl to daemon->answers, if it exists. */
 void daemon_update_answers(Daemon *daemon);
 
 /* Handler of SIGHUP: reload the configuration, or keep the one in force if the new one is

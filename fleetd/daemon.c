@@ -28,8 +28,8 @@
 #include "lib/registry/registry.h"
 
 enum {
-        /* From the signal to the end: under 2 s in all. Without the store there is no answer to
-         * wait for. */
+        /* Time allowed from the signal to the exit, under 2 s in all. The second value applies while
+         * the store is unreachable, when no answer can come. */
         DAEMON_END_US = 1800 * US_PER_MS,
         DAEMON_END_CUT_OFF_US = 300 * US_PER_MS,
 
@@ -37,7 +37,7 @@ enum {
          * store. */
         HTTP_BODY_MAX_BYTES = 4 * 1024 * 1024,
         HTTP_HEADER_MAX_BYTES = 64 * 1024,
-        HTTP_CONNECTIONS_MAX = 512, /* each wait takes one */
+        HTTP_CONNECTIONS_MAX = 512, /* each waiting client holds one */
         HTTP_OUTPUT_MAX_BYTES = 64 * 1024 * 1024,
         HTTP_INPUT_MAX_BYTES = 64 * 1024 * 1024,
         HTTP_IDLE_TIMEOUT_S = 60, /* four times a waiting reply's keep-alive interval */
@@ -51,7 +51,7 @@ enum {
         DAEMON_DESCRIPTORS = 32,
 };
 
-/* The end */
+/* --- shutdown */
 
 static void on_part_closed(void *userdata) {
         Daemon *daemon = userdata;
@@ -114,7 +114,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         engine_close(daemon->engine, on_part_closed, daemon);
 }
 
-/* The start */
+/* --- start-up */
 
 static void on_bad_record(const char *key, const char *why, void *userdata) {
         (void)userdata;
@@ -128,7 +128,7 @@ static rlim_t descriptors_max(void) {
         return getrlimit(RLIMIT_NOFILE, &limit) < 0 ? RLIM_INFINITY : limit.rlim_cur;
 }
 
-/* The descriptors that our own work and the other listeners leave. */
+/* Descriptors left for clients of the API's socket, after our own and the other listeners'. */
 static rlim_t descriptors_left(const Daemon *daemon) {
         unsigned n_ours = DAEMON_DESCRIPTORS + (daemon->serve ? SERVE_CONNECTIONS_MAX : 0);
         rlim_t n_max = descriptors_max();
@@ -151,7 +151,7 @@ static unsigned connections_max(const Daemon *daemon) {
         return (unsigned)n;
 }
 
-/* The pipes of journalctl and systemctl get what the connections leave. */
+/* How many journalctl or systemctl may run: their pipes get the descriptors that clients leave. */
 static unsigned logs_requests_max(const Daemon *daemon) {
         rlim_t n = descriptors_left(daemon);
 
@@ -202,7 +202,7 @@ static void on_units_changed(void *userdata) {
                 answers_review(daemon->answers);
 }
 
-/* Makes the agent, which takes over the lease of the run before. */
+/* Makes the agent, which takes over the lease of fleetd's previous run. */
 static int make_agent(Daemon *daemon) {
         const char *machine = daemon->identity->machine;
         EarlierRun run = lease_file_read(daemon->runtime->lease_path, machine,
@@ -345,7 +345,6 @@ static void daemon_done(Daemon *daemon) {
         access_done(&daemon->access.rules);
 }
 
-/* Starts the daemon and runs it to its end. */
 static int daemon_serve(Daemon *daemon) {
         int r = daemon_start(daemon);
 

@@ -12,7 +12,7 @@
 #include "fleetd/daemon-private.h"
 #include "machine/address.h"
 
-/* The first link stays. */
+/* Links `link` to the socket if it is a unix socket. An existing link is kept. */
 static void link_socket(int fd, const char *link) {
         struct sockaddr_un address = { 0 };
         socklen_t size = sizeof(address) - 1;

@@ -29,7 +29,7 @@
 #include "lib/base/collections/pool.h"
 #include "lib/loop/stream-tls.h"
 
-/* The sanitizer knows only the heap. */
+/* AddressSanitizer checks only malloc()'s heap, so the pool stays off in such builds. */
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer)
 #define IS_SANITIZED
@@ -43,18 +43,18 @@ enum {
         HEAP_GROWTH_BYTES = 4096,         /* added to each request for more heap */
         HEAP_MAPPED_BYTES = 64 * 1024,    /* larger allocations get a mapping of their own */
         STACK_MARGIN_BYTES = 1024,        /* for release_stack() itself, and its call */
-        STACK_RELEASE_BYTES = 128 * 1024, /* less than the kernel keeps free below a stack */
-        HEADERS_MAX = 16, /* of an object; those of its segments are among the first */
+        STACK_RELEASE_BYTES = 128 * 1024, /* within the kernel's guard gap below a stack */
+        HEADERS_MAX = 16, /* program headers read per object; PT_LOAD ones come early */
 };
 
 enum {
-        /* A window with fewer turns than this is idle; heartbeats at the shortest ttl take half of
-         * them. */
+        /* A window of WINDOW_US with at most IDLE_TURNS loop turns is idle. Heartbeats at the shortest
+         * TTL take half that many. */
         WINDOW_US = 10000 * US_PER_MS,
         IDLE_TURNS = 200,
-        TRIM_TURNS = 40, /* of a window, at most, end with memory_trim() */
+        TRIM_TURNS = 40, /* with TLS, at most this many turns per window call memory_trim() */
 
-        /* By then the work of starting is done, and its memory can be released. */
+        /* This long after the start, the memory that start-up needed is released. */
         SETTLED_US = 1000 * US_PER_MS,
 };
 
@@ -106,7 +106,7 @@ static int release_code(struct dl_phdr_info *object, size_t n_bytes, void *userd
         if (has_changed_code(object))
                 return 0;
 
-        /* The headers lie in the first segment: reading on there would bring it back. */
+        /* Copy the headers: they lie in the first segment, and reading them would map it again. */
         memcpy(headers, object->dlpi_phdr, n_headers * sizeof(*headers));
         for (size_t i = 0; i < n_headers; i++) {
                 const ElfW(Phdr) *header = &headers[i];

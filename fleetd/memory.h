@@ -5,12 +5,12 @@
 
 #include "lib/loop/loop.h"
 
-/* Tells an idle daemon from a busy one, by the turns of its loop in a window of time. */
+/* Detects whether the daemon is idle or busy, by counting loop turns in a window of time. */
 typedef struct IdleMemory {
         LoopTimer settled;      /* set until the work of starting is done */
         uint64_t window_us;     /* start of the current window */
-        unsigned n_turns;       /* since then */
-        unsigned n_tls_clients; /* in the previous turn */
+        unsigned n_turns;       /* loop turns since window_us */
+        unsigned n_tls_clients; /* TLS connections in the previous turn */
         unsigned n_tls_uses;    /* stream_tls_uses(), in the previous turn */
         bool was_busy;          /* in the previous window */
 } IdleMemory;
@@ -18,7 +18,7 @@ typedef struct IdleMemory {
 /* Make freed memory return to the kernel early. Call it before the first allocation. */
 void memory_save(void);
 
-/* Release the memory that starting has needed, in a moment; or cancel that. */
+/* Schedule the release of the memory that start-up needed; or cancel that release. */
 void idle_memory_start(IdleMemory *memory, Loop *loop);
 void idle_memory_stop(IdleMemory *memory);
 

@@ -11,7 +11,7 @@
 #include "fleetd/daemon-private.h"
 #include "lib/base/system/file.h"
 
-/* The rules */
+/* --- the rules */
 
 static int rules_read(Access *ret_access, const char *path, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
@@ -76,7 +76,7 @@ static int rules_renew(Daemon *daemon, Diag *diag) {
         return 0;
 }
 
-/* The API over TLS */
+/* --- the API over TLS */
 
 static StreamTlsServer api_files(const Config *config) {
         return (StreamTlsServer){ .cert_path = config->api_certfile,
@@ -128,7 +128,7 @@ void daemon_renew_access(Daemon *daemon) {
                 log_line(LOG_ERR, "API: %s", fault->message);
 }
 
-/* The certificate from the authority */
+/* --- the certificate from the authority */
 
 bool daemon_is_own_certificate(const char *path) {
         return state_is_path(STATE_MACHINE_CERTIFICATE, path);
@@ -155,7 +155,7 @@ void daemon_start_renewal(Daemon *daemon) {
                         "Out of memory: the certificate of this machine is not renewed until fleet is reloaded");
 }
 
-/* All certificates */
+/* --- all certificates */
 
 /* A chain expires with its first certificate to expire, a file of authorities with its last. Returns 0
  * if the file cannot be read: its users report why. */

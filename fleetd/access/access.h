@@ -10,13 +10,13 @@
 typedef struct KeyWatch KeyWatch;
 
 enum {
-        HTTPS_CONNECTIONS_MAX = 128, /* at api_listen */
+        HTTPS_CONNECTIONS_MAX = 128, /* most clients at api_listen */
         CERTIFICATES_MAX = 6,
 };
 
 /* A file of certificates that the configuration names. */
 typedef struct Certificate {
-        const char *key;  /* static */
+        const char *key;  /* the configuration key; static */
         const char *path; /* borrowed from the configuration */
         bool is_authority;
         uint64_t expires_s; /* since 1970 */
@@ -26,7 +26,7 @@ typedef struct Certificate {
 typedef struct DaemonAccess {
         Access rules;               /* those in force */
         char hash[UNIT_HASH_BYTES]; /* of the rules; empty if their file is missing or broken */
-        Diag fault;                 /* why people are locked out, until the next reload */
+        Diag fault;                 /* why clients are locked out; kept until the next reload */
         KeyTable keys;              /* the roles and revocations of the cluster */
         KeyWatch *key_watch;        /* owned; updates `keys`; NULL without a TLS listener */
         uint64_t expires_s[CERTIFICATES_MAX]; /* cache of daemon_certificates() */
@@ -37,8 +37,8 @@ typedef struct DaemonAccess {
  * is done already. Logs what fails. */
 void daemon_renew_access(Daemon *daemon);
 
-/* List the files of certificates that can be read; they are read again if the last time is
- * `max_age_us` ago. Returns how many there are. */
+/* List the configured certificate files that can be read, with their expiry. Results younger than
+ * `max_age_us` are reused. Returns how many there are. */
 size_t daemon_certificates(Daemon *daemon, uint64_t max_age_us,
                            Certificate ret_certificates[static CERTIFICATES_MAX]);
 
@@ -49,8 +49,8 @@ void daemon_report_access(Daemon *daemon, ReportRecord *report);
  * Returns 0 or -ENOMEM. */
 int daemon_start_keys(Daemon *daemon);
 
-/* Stop following them; save what is unsaved, after the loop has ended; free them, after the store has
- * closed. */
+/* Stop watching the keys. Save unsaved changes, after the loop has ended. Free the table, after the
+ * store has closed. */
 void daemon_stop_keys(Daemon *daemon);
 void daemon_save_keys(Daemon *daemon);
 void daemon_free_keys(Daemon *daemon);
@@ -64,7 +64,7 @@ const char *daemon_key_refusal(const char *fingerprint, void *userdata);
 /* Has `fleetd init` left the keys of the authorities on this machine? */
 bool daemon_has_authority(const Daemon *daemon);
 
-/* Read the pin and the addresses of the authority, which `fleetd init` or `fleetd join` has saved
+/* Read the authority's pin (fingerprint) and addresses, as saved by `fleetd init` or `fleetd join`
  * (ApiAuthorityFn). `userdata` is the daemon, or NULL if the order of the addresses does not matter. */
 int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
                           void *userdata);
@@ -73,8 +73,8 @@ int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addre
  * from fleet's authority. If the last renewal has failed, try again now. */
 void daemon_start_renewal(Daemon *daemon);
 
-/* Is `path` the certificate that `fleetd init` or `fleetd join` has installed? Does the configuration
- * name it? */
+/* Is `path` the certificate that `fleetd init` or `fleetd join` has installed? And does `config` use
+ * that certificate, which means that this machine has joined by token? */
 bool daemon_is_own_certificate(const char *path);
 bool daemon_has_joined(const Config *config);
 

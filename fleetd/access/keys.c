@@ -38,16 +38,16 @@ struct KeyWatch {
         RegistryFollow follow;
         ListState list;
         LoopTimer expel;
-        LoopTimer work; /* saves, repairs the store, or lists again */
+        LoopTimer work; /* saves the table, repairs the store, or lists again */
 
-        Child *saver;    /* owned, or NULL */
-        int saver_error; /* its answer */
-        int save_error;  /* of the last attempt */
+        Child *saver;    /* owned; the child that saves the table, or NULL */
+        int saver_error; /* the result that `saver` sends back */
+        int save_error;  /* result of the last attempt to save */
         bool is_unsaved; /* the table has changed since the last saver began */
 
         RegistryRead read;
         RegistryWrite write;
-        char repaired[FINGERPRINT_BYTES]; /* the key that these are about */
+        char repaired[FINGERPRINT_BYTES]; /* the key that `read` and `write` are restoring */
 };
 
 static void work_in(KeyWatch *watch, uint64_t delay_us) {
@@ -55,9 +55,9 @@ static void work_in(KeyWatch *watch, uint64_t delay_us) {
                 timer_set_in(watch->daemon->loop, &watch->work, delay_us);
 }
 
-/* The copy on disk */
+/* --- the copy on disk */
 
-/* Waits for the disk. */
+/* Writes the key table and the record `cluster` to the state directory. Blocks. */
 static int save(const Daemon *daemon) {
         _cleanup_(buf_done) Buf keys = buf_make(KEY_TABLE_TEXT_MAX_BYTES),
                                 cluster = buf_make(RECORD_MAX_BYTES);
@@ -121,7 +121,7 @@ static void load(KeyTable *table) {
                         r < 0 ? strerror(-r) : "it is damaged");
 }
 
-/* Revocations that the store lacks. The watch reports the write, which leads to the next one. */
+/* --- restoring lost revocations, one at a time: the watch reports each write, which starts the next */
 
 static void repair_on_written(RegistryWrite *write, int status, int64_t revision) {
         KeyWatch *watch = container_of(write, KeyWatch, write);
@@ -172,7 +172,7 @@ static void repair(KeyWatch *watch) {
 static void on_work(LoopTimer *timer) {
         KeyWatch *watch = container_of(timer, KeyWatch, work);
 
-        /* A saved table would pass for complete at the next start. */
+        /* Never save an incomplete table: the next start would take it for complete. */
         if (watch->is_unsaved && !watch->saver && !watch->daemon->access.keys.is_incomplete)
                 saver_start(watch);
         if (watch->list == LIST_COMPLETE)
@@ -181,7 +181,7 @@ static void on_work(LoopTimer *timer) {
                 registry_follow_restart(&watch->follow);
 }
 
-/* Open connections */
+/* --- open connections */
 
 static bool is_lowered(const HttpPeer *peer, void *userdata) {
         const KeyTable *table = userdata;
@@ -220,7 +220,7 @@ const char *daemon_key_refusal(const char *fingerprint, void *userdata) {
                 "it was removed from the cluster, and can return with 'fleetd join' and a token";
 }
 
-/* The watch */
+/* --- the watch */
 
 static void on_reset(RegistryFollow *follow) {
         KeyWatch *watch = container_of(follow, KeyWatch, follow);
@@ -278,7 +278,7 @@ static void on_synced(RegistryFollow *follow) {
         work_in(watch, 0);
 }
 
-/* For the other files */
+/* --- public functions */
 
 int daemon_start_keys(Daemon *daemon) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,

@@ -27,7 +27,7 @@ static void want(const char *key, void *userdata) {
 
         if (hash_map_get(&answers->names, key))
                 return;
-        /* If there is no room, the resolver has removed a name, and we are about to hear of it. */
+        /* If the table is full, the resolver has just removed a name. Read its directory again. */
         if (answers->names.n_nodes >= ANSWER_NAMES_MAX || name_add(answers, key) < 0)
                 answers->is_unsure = true;
 }
@@ -39,8 +39,8 @@ static bool is_asked_for(const Answers *answers, const char *key) {
         return !path || lstat(path, &status) == 0;
 }
 
-/* A name is not dropped when its file goes, since all files go when the resolver ends. It is dropped
- * when the file is missing a moment later, in a directory that is still there. */
+/* A file has changed in the resolver's directory. A name is not dropped at once, as all files vanish
+ * when the resolver exits, but only if its file is still missing later while the directory exists. */
 static void on_asked(DirectoryWatch *watch, const char *key) {
         Answers *answers = container_of(watch, Answers, asked);
         const bool is_new = key && answer_key_is_valid(key) && is_asked_for(answers, key);
@@ -71,7 +71,8 @@ static void read_asked(Answers *answers) {
         /* Without a watch, the directory is read at every retry. */
         answers->is_unsure = r < 0;
         answers->ended_us = 0;
-        /* Without the store, an answer could not be read again. After a boot, nobody has asked yet. */
+        /* Drop no names while the store is away (they could not be read again), or before the resolver
+         * has asked for the names of its previous run. */
         if (!answers->is_store_away && is_asked_for(answers, ANSWER_READY_FILE))
                 FOREACH_IN_MAP_SAFE (Name, name, &answers->names, node)
                         if (!is_asked_for(answers, name->key))
@@ -91,7 +92,7 @@ static bool end_if_unneeded(Answers *answers) {
                 return false;
         }
 
-        /* A resolver may have started, whose signal is still to come. */
+        /* A resolver may have started whose SIGURG has not arrived yet. */
         read_asked(answers);
         if (answers->ended_us == 0)
                 return false;

@@ -14,7 +14,7 @@ enum {
 
 typedef struct Answers Answers;
 
-/* What it needs; everything is borrowed for its whole life. */
+/* Options of answers_new(). All pointers are borrowed until answers_free(). */
 typedef struct AnswersOptions {
         Registry *registry;
         const char *asked_directory;
@@ -22,7 +22,7 @@ typedef struct AnswersOptions {
         void (*on_unneeded)(void *userdata); /* the resolver has ended for good: free the answers */
         /* Is it known without the store that this copy has stopped, or fails its check? */
         bool (*is_down)(const char *machine, const char *unit, void *userdata);
-        /* A saved answer (saved.h) has changed; NULL = save none. */
+        /* Called when a saved answer (saved.h) has changed. If NULL, no answers are saved. */
         void (*on_saved)(void *userdata);
         void *userdata;
 } AnswersOptions;
@@ -30,7 +30,8 @@ typedef struct AnswersOptions {
 /* Is there a resolver, or has one left answers behind? Allocates nothing. */
 bool answers_are_needed(const AnswersOptions *options);
 
-/* Continue with the files that are there. Call answers_set_store() next. Returns 0 or -ENOMEM. */
+/* Create the object, loading existing answer files. Call answers_set_store() next. Returns 0 or
+ * -ENOMEM. */
 int answers_new(Answers **ret_answers, const AnswersOptions *options);
 
 /* Stop and free; the files stay. Takes NULL; returns NULL. */
@@ -39,7 +40,7 @@ Answers *answers_free(Answers *answers);
 /* A resolver has started: look at its directory again. */
 void answers_resume(Answers *answers);
 
-/* What AnswersOptions.is_down() says may have changed. */
+/* Call this when the result of AnswersOptions.is_down() may have changed. */
 void answers_review(Answers *answers);
 
 /* Say whether this machine is a member of a store that it reaches, and its agent_ttl. */

@@ -11,7 +11,7 @@
 #include "lib/base/address.h"
 
 enum {
-        /* The pause before a search for a name that has no answer yet, and for any other. */
+        /* The pause between searches: FIRST_* for a name that has no answer yet, else PAUSE_*. */
         FIRST_PAUSE_US = 100 * US_PER_MS,
         FIRST_PAUSE_PER_MACHINE_US = US_PER_MS,
         PAUSE_US = 700 * US_PER_MS,
@@ -29,7 +29,7 @@ bool hosts_key(const MachineRecord *record, char ret_key[static ANSWER_KEY_BYTES
         return true;
 }
 
-/* A name whose machine is only retained is sought, too: another machine may have replaced it. */
+/* A host name needs a search if none of its machines is present: another one may have the name now. */
 static bool needs_search(const Name *name) {
         for (size_t i = 0; i < name->n_entries; i++)
                 if (name->entries[i].state != ENTRY_MISSING)
@@ -49,7 +49,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (!name || !name->is_sought)
                 return;
 
-        /* It is started again, with this machine among its keys. */
+        /* name_follow() restarts the watch, with this machine among its keys. */
         registry_follow_stop(&name->follow);
         name_on_record(name, record);
 }

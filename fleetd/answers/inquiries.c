@@ -1,28 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Gathers what is known about endpoints whose records are gone, and decides how long they stay.
+/* Gathers what is known about endpoints whose records are gone, and decides how long they stay in DNS.
  *
- * An inquiry reads the machine's record, which is all that a withdrawal costs. Only if the machine is
- * lost are its assignments and the eviction pause followed, until its last endpoint is back or gone. */
+ * An inquiry first reads the machine's record, which is enough if the machine withdrew the endpoint. If
+ * the machine is lost, its assignments and the eviction pause are watched until its last endpoint is
+ * back or gone. */
 
 #include "fleetd/answers/private.h"
 
-/* How many machines' schedules are watched; the endpoints of further ones go a little later. */
+/* Most machines whose schedules are watched. Beyond that, endpoints are removed a little later. */
 enum { SCHEDULES_MAX = 128 };
 
 /* What is known about one machine. */
 typedef struct Inquiry {
         HashNode node; /* its key is the ID of the machine */
         Answers *answers;
-        RegistryFollow record;   /* stopped once it is read */
-        RegistryFollow schedule; /* of a lost machine */
-        int64_t lease;           /* of its record, or 0 */
+        RegistryFollow record;   /* reads the machine's record once */
+        RegistryFollow schedule; /* watches its assignments, if the machine is lost */
+        int64_t lease;           /* the lease of the machine's record, or 0 */
         StrList assigned;        /* names of units */
         bool has_schedule;       /* `assigned` is complete */
         bool is_used;            /* scratch of inquiries_work() */
 } Inquiry;
 
-/* The eviction pause */
+/* --- the eviction pause */
 
 static void pause_clear(PauseView *pause) {
         strlist_done(&pause->retained);
@@ -88,7 +89,7 @@ static PauseVerdict pause_verdict(const PauseView *pause, const char *machine) {
                                                                             : PAUSE_VERDICT_NONE;
 }
 
-/* A machine's assignments */
+/* --- a machine's assignments */
 
 static void on_schedule_reset(RegistryFollow *follow) {
         Inquiry *inquiry = container_of(follow, Inquiry, schedule);
@@ -128,7 +129,7 @@ static void follow_schedule(Inquiry *inquiry) {
                                             &fns);
 }
 
-/* A machine's record */
+/* --- a machine's record */
 
 static void on_machine_record(RegistryFollow *follow, const Record *record) {
         container_of(follow, Inquiry, record)->lease = record->lease;
@@ -137,7 +138,8 @@ static void on_machine_record(RegistryFollow *follow, const Record *record) {
 static Presence presence_of(const Inquiry *inquiry, const Entry *entry) {
         if (registry_follow_is_empty(&inquiry->record))
                 return PRESENCE_ABSENT;
-        /* A machine cannot withdraw itself: its record was deleted by hand, and written again. */
+        /* Unit "-" is the machine itself, which cannot withdraw: if its record is back under the same
+         * lease, someone had deleted it by hand. */
         return inquiry->lease == entry->lease && !streq(entry->unit, "-") ? PRESENCE_SAME_LEASE
                                                                           : PRESENCE_NEW_LEASE;
 }
@@ -157,7 +159,7 @@ static void on_machine_synced(RegistryFollow *follow) {
         answers_work_at(inquiry->answers, 0);
 }
 
-/* A read that is under way may be older than the end of the record, so it starts again. */
+/* Restarts any pending read, whose result may predate the deletion of the entry's record. */
 static int read_machine(Inquiry *inquiry) {
         static const RegistryFollowFns fns = { .on_record = on_machine_record,
                                                .on_synced = on_machine_synced };
@@ -188,7 +190,7 @@ static void inquiry_free(Inquiry *inquiry) {
         free(inquiry);
 }
 
-/* Deciding */
+/* --- deciding */
 
 /* The conditions are in the order of their precedence. */
 uint64_t retention_until_us(const RetentionCase *c) {
@@ -224,7 +226,8 @@ static uint64_t entry_until_us(const Inquiry *inquiry, const Name *name, Entry *
         const bool is_unassigned = inquiry->has_schedule && !streq(entry->unit, "-") &&
                                    !strlist_has(&inquiry->assigned, entry->unit);
 
-        /* A machine leaves the pause when it returns, a moment before it announces its units again. */
+        /* Restart the grace period, because a machine that returns leaves the eviction pause a moment
+         * before it announces its units again. */
         if (entry->was_retained)
                 entry->lost_us = loop_now_us(answers->loop);
         if (pause != PAUSE_VERDICT_UNKNOWN)
@@ -242,7 +245,7 @@ static uint64_t entry_until_us(const Inquiry *inquiry, const Name *name, Entry *
         });
 }
 
-/* Returns whether the entry stays. */
+/* Decides on an entry whose record is gone. Returns whether it stays in the answer. */
 static bool decide(Answers *answers, const Name *name, Entry *entry) {
         Inquiry *inquiry = inquiry_get(answers, entry->machine);
         uint64_t until_us;

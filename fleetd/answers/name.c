@@ -15,7 +15,7 @@
 
 enum {
         DATA_MAX_BYTES = 2048,
-        HOST_MACHINES_MAX = 4, /* with one host name; each takes a watch */
+        HOST_MACHINES_MAX = 4, /* most machines per host name; each takes a watch */
 };
 
 static void make_path(const Name *name, char ret_path[static PATH_MAX]) {
@@ -23,7 +23,7 @@ static void make_path(const Name *name, char ret_path[static PATH_MAX]) {
                        name->key);
 }
 
-/* Entries */
+/* --- entries */
 
 static size_t entries_max(const Name *name) {
         return answer_key_is_host(name->key) ? HOST_MACHINES_MAX : ANSWER_ENDPOINTS_MAX;
@@ -74,7 +74,7 @@ static void lose_entry(Name *name, Entry *entry) {
         entry->lost_us = loop_now_us(name->answers->loop);
 }
 
-/* Records */
+/* --- records */
 
 static int format_endpoint(const Record *record, Buf *data) {
         const EndpointRecord *endpoint = &record->endpoint;
@@ -159,7 +159,7 @@ int name_follow(Name *name) {
         const bool is_host = answer_key_is_host(name->key);
         const size_t n_keys = is_host ? name->n_entries : 1;
 
-        /* Lists again once a tenth of the room is free, and not for every endpoint that goes. */
+        /* After an overflow, list again once a tenth of the room is free, not after every removal. */
         if (n_keys == 0 || (name->is_incomplete && name->n_entries < entries_max(name) * 9 / 10)) {
                 registry_follow_stop(&name->follow);
                 name->is_incomplete = false;
@@ -173,7 +173,7 @@ int name_follow(Name *name) {
                                      &fns);
 }
 
-/* The file */
+/* --- the file */
 
 static void find_down_entries(Name *name) {
         const AnswersOptions *options = &name->answers->options;
@@ -223,7 +223,7 @@ static int set_saved(const Name *name, const char *lines) {
         return r < 0 ? r : 0;
 }
 
-/* A unit of this machine that is down now may run after a boot. */
+/* Saves the answer for the next boot. It includes local units that are down, as they may run then. */
 static int save_answer(Name *name) {
         _cleanup_(buf_done) Buf text = buf_make(ANSWER_FILE_MAX_BYTES);
         int r = format_entries(name, true, &text);
@@ -265,7 +265,7 @@ static int load_line(Name *name, char *line) {
         return put_entry(name, rest, unit, (int64_t)strtoull(lease, NULL, 16), line);
 }
 
-/* The first list then shows which of these records are gone. */
+/* Loads the entries from the name's answer file. The first list from the store drops stale ones. */
 static int load(Name *name) {
         _cleanup_(freep) char *text = NULL;
         char path[PATH_MAX];

@@ -4,7 +4,7 @@
 /* Shared by answers.c (which names are followed), name.c (the endpoints of one name, and its file),
  * hosts.c (finding machines by their host names) and inquiries.c (endpoints whose records are gone).
  *
- * Events only mark; Answers.work then decides and writes. */
+ * Callbacks only note what has changed; the timer Answers.work then decides and writes the files. */
 
 #include "fleetd/answers/answers.h"
 #include "lib/base/collections/foreach.h"
@@ -14,13 +14,13 @@
 
 /* What the store says about the endpoint's machine. */
 typedef enum Presence {
-        PRESENCE_UNKNOWN,    /* it was not read since the endpoint's record went */
-        PRESENCE_SAME_LEASE, /* it has the lease that the record was on: it withdrew the endpoint */
-        PRESENCE_NEW_LEASE,  /* it was lost and is back; it may be about to announce it again */
+        PRESENCE_UNKNOWN,    /* not read since the endpoint's record was deleted */
+        PRESENCE_SAME_LEASE, /* its lease is unchanged, so it withdrew the endpoint */
+        PRESENCE_NEW_LEASE,  /* it was lost and is back, and may announce the endpoint again */
         PRESENCE_ABSENT,
 } Presence;
 
-/* What the eviction pause says about that machine. */
+/* Whether the eviction pause keeps the units of the endpoint's machine. */
 typedef enum PauseVerdict {
         PAUSE_VERDICT_UNKNOWN,
         PAUSE_VERDICT_NONE,
@@ -34,7 +34,7 @@ typedef struct RetentionCase {
         bool is_unassigned; /* the leader has taken the unit from the machine */
         bool is_store_away;
         uint64_t back_us; /* when the store last returned; 0 = it was never away */
-        uint64_t lost_us; /* when the record went; or later, when the machine was last retained */
+        uint64_t lost_us; /* when the record was deleted, or the machine was last retained */
         uint64_t ttl_us;  /* agent_ttl */
         bool is_replaced; /* it is unassigned, and another machine announces the unit */
 } RetentionCase;
@@ -49,10 +49,10 @@ uint64_t retention_until_us(const RetentionCase *c);
 /* What is known of an endpoint's record. */
 typedef enum EntryState {
         ENTRY_ANNOUNCED,
-        ENTRY_UNSEEN,  /* the list that is under way has not had it yet */
-        ENTRY_GONE,    /* its machine must be read */
-        ENTRY_ASKED,   /* its machine is being read */
-        ENTRY_MISSING, /* Entry.presence is known */
+        ENTRY_UNSEEN,  /* the running list has not returned the record yet */
+        ENTRY_GONE,    /* the record is gone; its machine must be read next */
+        ENTRY_ASKED,   /* the record is gone; its machine is being read */
+        ENTRY_MISSING, /* the record is gone, and Entry.presence is known */
 } EntryState;
 
 /* An endpoint; or, for a host name, a machine. */
@@ -75,10 +75,10 @@ typedef struct Name {
         RegistryFollow follow; /* stopped for a host name without machines */
         Entry *entries;        /* owned */
         size_t n_entries;
-        bool is_known;      /* it was listed, by this fleetd or an earlier one */
+        bool is_known;      /* it has an answer, from the store or from its file */
         bool is_dirty;      /* its file is outdated */
-        bool is_saved;      /* its saved answer is not */
-        bool is_incomplete; /* it has lost a record, for lack of room */
+        bool is_saved;      /* its saved answer (saved.h) is up to date */
+        bool is_incomplete; /* a record was dropped, for lack of room */
         bool is_sought;     /* a host name that the scan under way looks for */
         char key[];
 } Name;
@@ -94,11 +94,11 @@ typedef struct PauseView {
 /* The search for host names. */
 typedef struct HostScan {
         RegistryFollow follow;
-        uint64_t ended_us; /* when the last one ended; 0 = there was none */
-        size_t n_machines; /* that it read */
+        uint64_t ended_us; /* when the last search ended; 0 = there was none */
+        size_t n_machines; /* machine records that the last search read */
 } HostScan;
 
-/* The names of this machine, and what their retention depends on. */
+/* The names that this machine's resolver asks for, and what their retention depends on. */
 struct Answers {
         AnswersOptions options;
         Loop *loop;
@@ -108,8 +108,8 @@ struct Answers {
         HostScan scan;
         DirectoryWatch asked;
         LoopTimer work;
-        LoopTimer sweep;   /* set from the removal of a name by the resolver until ours */
-        int error;         /* of the last work */
+        LoopTimer sweep;   /* delays dropping names that the resolver has removed */
+        int error;         /* error of the last run of `work`, or 0 */
         uint64_t ended_us; /* when the resolver's directory was found missing; 0 = it is there */
         bool is_unsure;    /* the directory must be read again */
         bool is_store_away;
@@ -120,7 +120,7 @@ struct Answers {
 /* Make Answers.work run at this time or earlier; 0 = in the next turn, UINT64_MAX = no need. */
 void answers_work_at(Answers *answers, uint64_t at_us);
 
-/* The same, for something that has failed and is tried again. */
+/* Make Answers.work run within a second, to retry something that has failed. */
 void answers_retry(Answers *answers);
 
 /* Add a name, with the entries of its file if it has one. Returns 0 or -ENOMEM. */
@@ -129,7 +129,7 @@ int name_add(Answers *answers, const char *key);
 /* Remove and free a name, and its file if `with_file`. */
 void name_free(Name *name, bool with_file);
 
-/* Start to follow the name's records, unless that is done. Returns 0 or a negative errno. */
+/* Start to follow the name's records, if not started yet. Returns 0 or a negative errno. */
 int name_follow(Name *name);
 
 /* Take note of an endpoint's or a machine's record. */
@@ -147,8 +147,8 @@ bool hosts_key(const MachineRecord *record, char ret_key[static ANSWER_KEY_BYTES
 /* Start a search if a host name needs one, and it is time. */
 void hosts_work(Answers *answers);
 
-/* Remove the entries that are not retained, and find out what that depends on. */
+/* Remove the entries whose retention has ended, and start the reads that the others need. */
 void inquiries_work(Answers *answers);
 
-/* Stop finding out. */
+/* Cancel and free all inquiries, and stop watching the eviction pause. */
 void inquiries_done(Answers *answers);

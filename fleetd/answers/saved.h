@@ -11,7 +11,7 @@
 
 #include "lib/base/buf.h"
 
-enum { SAVED_MAX_BYTES = 2 * 1024 * 1024 }; /* of that text; names that do not fit are left out */
+enum { SAVED_MAX_BYTES = 2 * 1024 * 1024 }; /* limit of the packed text; more names are left out */
 
 /* Make these lines the saved answer of a name; NULL removes it. Returns 1 if that changed it, 0, or an
  * error of file_write(). */
@@ -20,11 +20,11 @@ int saved_set(const char *directory, const char *key, const char *lines);
 /* Append the text of all saved answers. Returns 0, or as buf_append(). */
 int saved_pack(const char *directory, Buf *out);
 
-/* Call `fn` for each name in such a text, which may be anything. `lines` is not terminated. */
+/* Call `fn` for each name in a text of saved_pack(), even a damaged one. `lines` has no final NUL. */
 void saved_each(const char *text,
                 void (*fn)(const char *key, const char *lines, size_t n_bytes, void *userdata),
                 void *userdata);
 
-/* Write each entry of such a text both as an answer and as a saved answer. Returns the number of
- * names, or the error of the last file that could not be written. */
+/* Write each entry of a text of saved_pack() both as an answer and as a saved answer. Returns the
+ * number of names, or the error of the last file that could not be written. */
 int saved_unpack(const char *directory, const char *text);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Gives the agent a disk for its schedule (agent/boot/disk.h): a file, and a child process for each
- * task. Also tells it what only the daemon knows: which cluster this is. */
+/* Implements the agent's disk for its schedule (agent/boot/disk.h): a file, and a child process for
+ * each task. Also tells the agent what only the daemon knows: which cluster this is. */
 
 #include <assert.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 
 enum { WORDS_MAX_BYTES = 64 * 1024 };
 
-/* What precedes the answer of a task. */
+/* The header that the child writes before a task's answer. */
 typedef struct Outcome {
         int64_t status;
         uint64_t n_bytes;
@@ -25,12 +25,12 @@ typedef struct ScheduleDisk {
         Loop *loop;          /* borrowed */
         AgentDiskTask *task; /* borrowed; or NULL */
         Child *child;        /* owned; or NULL */
-        /* Owned; a mapping, since few of its pages are used, and none is to stay in the heap. */
+        /* Owned. From mmap(), since few of its pages are used, and none should stay in the heap. */
         Outcome *outcome;
         size_t n_mapped_bytes;
 } ScheduleDisk;
 
-/* In the child */
+/* --- in the child */
 
 static int disk_read(AgentDisk *base, Buf *out) {
         _cleanup_(fd_closep) int fd = open(state_path(STATE_SCHEDULE).text,
@@ -56,7 +56,7 @@ static void child_run(int fd, void *userdata) {
                 (void)file_write_all(fd, answer.data, answer.n_bytes);
 }
 
-/* In the daemon */
+/* --- in the daemon */
 
 static void disk_cancel(AgentDisk *base) {
         ScheduleDisk *disk = container_of(base, ScheduleDisk, base);
@@ -109,9 +109,9 @@ void daemon_free_disk(Daemon *daemon) {
         free(container_of(TAKE(daemon->disk), ScheduleDisk, base));
 }
 
-/* The rules for the agent */
+/* --- the rules for the agent */
 
-/* Without the store, the cluster's TTL is not known. */
+/* How long a boot waits for the store. With agent_ttl=auto, the cluster's TTL is not known yet. */
 static uint64_t boot_wait_us(const Daemon *daemon) {
         return daemon->config->agent_ttl_us ?: (uint64_t)CLUSTER_TTL_MIN_S * US_PER_S;
 }
@@ -136,8 +136,8 @@ int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
         return daemon_read_authority(daemon->pin, &addresses, daemon);
 }
 
-/* The authority stays the same when the store moves or is restored. A cluster that was set up by hand
- * has only the addresses of its store. */
+/* Names the cluster by its authority's fingerprint, which survives a move or restore of the store. A
+ * cluster that was set up by hand has only the addresses of its store. */
 static int name_cluster(const Daemon *daemon, Buf *out) {
         const StrList *servers = daemon_servers(daemon);
         int r = 0;

@@ -14,10 +14,10 @@
 #include "programs/admin/commands.h"
 
 enum {
-        FIRST_S = 60,          /* so that the first backup has the units of a new cluster */
+        FIRST_S = 60,          /* delay of the first run, so that it finds a new cluster's units */
         RUN_MAX_S = 60 * 60,   /* a longer run counts as hung */
-        FAILURES_REPORTED = 4, /* after about 15 s */
-        FAILURES_PROMPT = 20, /* these are retried within RETRY_S, further ones after RETRY_MAX_S */
+        FAILURES_REPORTED = 4, /* failures in a row before a warning; about 15 s */
+        FAILURES_PROMPT = 20, /* until this many failures, retry within RETRY_S; then RETRY_MAX_S */
         RETRY_S = 16,
         RETRY_MAX_S = 600,
 };
@@ -26,9 +26,9 @@ struct Backups {
         Daemon *daemon; /* borrowed */
         Periodic periodic;
         BackupRole role;
-        uint64_t at_s;       /* of the newest backup here */
+        uint64_t at_s;       /* time of the newest backup on this machine */
         unsigned n_failures; /* in a row */
-        char *failure;       /* owned: the last one, or NULL */
+        char *failure;       /* owned: message of the last failure, or NULL */
 };
 
 static void run_in(Backups *backups, uint64_t delay_s) {
@@ -54,7 +54,7 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
         char *rest;
         const uint64_t delay_s = strtoull(result->output, &rest, 10);
 
-        /* A run that has died says nothing about the backups. */
+        /* A run that has failed without output leaves the known role and time as they are. */
         if (*result->output || result->code == 0) {
                 backups->role = (BackupRole)strtoul(rest, &rest, 10);
                 backups->at_s = strtoull(rest, NULL, 10);

@@ -2,9 +2,9 @@
 
 /* The daemon's part in judging the state on disk (judge.h).
  *
- * The daemon itself judges the store, by the witness (machine/witness.h), which a child process
- * writes after changes. Judging the keys needs OpenSSL, so `fleet-admin check` does that, at the
- * start and whenever a file has changed. */
+ * The daemon judges the store by the witness (machine/witness.h): a file with the last change seen
+ * there, which a child process writes. The keys need OpenSSL, so `fleet-admin check` judges those, at
+ * the start and whenever a file has changed. */
 
 #include <glob.h>
 #include <stdio.h>
@@ -16,27 +16,27 @@
 #include "lib/loop/periodic.h"
 
 enum {
-        POLL_US = 3 * US_PER_S,   /* at most this often, and only when the loop is awake */
-        AGAIN_US = 10 * US_PER_S, /* while something is wrong */
+        POLL_US = 3 * US_PER_S,   /* least time between looks at the files; never wakes the loop */
+        AGAIN_US = 10 * US_PER_S, /* interval of the checks while something is wrong */
 };
 
 typedef struct DiskState {
         Daemon *daemon;
-        StateFacts facts;    /* of the store */
-        StateJudgement keys; /* the last answer of `check` */
+        StateFacts facts;    /* what is known about the store */
+        StateJudgement keys; /* the last verdict of `fleet-admin check` */
         StateVerdict logged;
         bool has_joined; /* caches daemon_has_joined(), which needs too much stack when idle */
-        bool may_join;   /* it is known to be no clone, or the store would notice that */
+        bool may_join;   /* this machine is no clone, or the store would notice */
         Periodic check;
-        uint64_t stamp, polled_us; /* of the files that it judges */
-        LoopTimer save;            /* set while the witness has changed */
+        uint64_t stamp, polled_us; /* digest of the files' ctimes; time of the last poll */
+        LoopTimer save;            /* set while the witness file is out of date */
         Child *saver;              /* owned; or NULL */
         uint64_t cluster;          /* as in Witness */
         int64_t saved_revision;
         char why[STATE_WHY_BYTES];
 } DiskState;
 
-/* ---- the witness */
+/* ---- the witness: the file that records the last change seen in the store */
 
 /* Identifies the cluster by the pin of its authority, which stays the same when the store moves. A
  * cluster that was set up by hand has no pin, so its URLs are used. */
@@ -110,7 +110,7 @@ static bool has_failed_to_serve(const Daemon *daemon) {
         return daemon->sqlite && daemon->config->store_listen.n_items > 0 && !daemon->serve;
 }
 
-/* The folder may be a mount point, or have been made beforehand. */
+/* Looks for files: the folder alone proves nothing, as it may be a mount point or made in advance. */
 static bool has_backups(void) {
         _cleanup_(freep) char *pattern = state_has(STATE_BACKUPS)
                                                  ? text_format("%s/*.backup",
@@ -128,10 +128,10 @@ int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
         DiskState *state = ((Daemon *)userdata)->state;
         const char *remedy;
 
-        /* With the store to itself, this machine would take the units of all others. */
+        /* Other machines could not reach the store, so this one would take all their units. */
         if (has_failed_to_serve(state->daemon))
                 return diag_set(diag, -ENODATA, "it stays closed until it can be served");
-        /* `fleetd store restore` removes the witness while this daemon waits. */
+        /* Read it again: `fleetd store restore` may have removed it while this daemon waited. */
         read_witness(state);
         state->facts.has_builtin = true;
         state->facts.has_backups = position.identity == 0 && has_backups();
@@ -167,7 +167,7 @@ static int check_words(Periodic *periodic, StrList *words) {
         return r ?: strlist_add(words, address);
 }
 
-/* Without an answer the machine joins: `fleetd join` waits for that while it has the lock. */
+/* With no verdict the machine joins anyway: `fleetd join` blocks the check while it waits for that. */
 static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         DiskState *state = container_of(periodic, DiskState, check);
         const bool has_answer = result->code == 0 && *result->output;
@@ -216,8 +216,8 @@ int daemon_make_state(Daemon *daemon) {
         return 0;
 }
 
-/* Restarting fleetd is how an admin accepts an etcd of their own after its restore, or the survivor of
- * several members that lacks the last changes. A boot never does. */
+/* Does restarting fleetd accept a store that lacks the last changes? It does for the admin's own etcd
+ * after a restore, and for the survivor of several members. A boot never does. */
 static bool accepts_on_restart(const Daemon *daemon) {
         return !config_names_fleet_store(daemon->config) || daemon->backend.cluster.n_members > 1;
 }

@@ -15,11 +15,11 @@
 #include "programs/admin/commands.h"
 
 enum {
-        /* A store is closed for a move, and Exclusive units have little time. */
+        /* First pause if the store was closed for a move: Exclusive units cannot wait long. */
         CLOSED_FIRST_US = 500 * US_PER_MS,
-        OPEN_FIRST_US = 4 * US_PER_S, /* longer than a restart of the store */
+        OPEN_FIRST_US = 4 * US_PER_S, /* otherwise; longer than a restart of the store */
         PAUSE_MAX_US = 60 * US_PER_S,
-        TRIES_PER_STEP = 8, /* before the pause doubles */
+        TRIES_PER_STEP = 8, /* tries before the pause doubles */
         REPLICATED_PAUSE_MAX_US = 600 * US_PER_S,
 };
 
@@ -65,7 +65,7 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
         log_line(
                 LOG_NOTICE,
                 "The store has moved, and is replicated now. Restarting to use it; units keep running");
-        /* Otherwise the new record on disk might be overwritten. */
+        /* Keep access/keys.c from saving the old record `cluster` over the new one on disk. */
         daemon->backend.is_cluster_current = false;
         daemon_stop_search(daemon);
         if (daemon->leave.stage == LEAVE_NOT)

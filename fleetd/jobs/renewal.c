@@ -13,7 +13,7 @@ enum {
         MINUTE_S = 60,
         HOUR_S = 60 * MINUTE_S,
         DAY_S = 24 * HOUR_S,
-        FAILURES_REPORTED = 4, /* after about 15 s */
+        FAILURES_REPORTED = 4, /* failures in a row before a report; about 15 s */
 };
 
 struct Renewal {
@@ -21,7 +21,7 @@ struct Renewal {
         const char *path; /* borrowed */
         char address[ADDRESS_BYTES];
         unsigned n_failures; /* in a row */
-        Diag failure;        /* the last one */
+        Diag failure;        /* message of the last failure */
         Diag fault;          /* scratch of renewal_fault() */
 };
 
@@ -30,7 +30,8 @@ uint64_t renewal_delay_s(unsigned n_failures, uint64_t lifetime_s, uint64_t due_
 
         if (n_failures > 0)
                 return n_failures < 12 && 1U << n_failures < max_s ? 1U << n_failures : max_s;
-        /* A new certificate is due at once if our clock is far ahead of the authority's. */
+        /* Never return 0: if our clock is far ahead of the authority's, a new certificate is due at
+         * once. */
         return due_s > 0 ? due_s : max_s;
 }
 

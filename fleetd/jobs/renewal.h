@@ -16,10 +16,10 @@ int renewal_new(Renewal **ret_renewal, Loop *loop, const char *program);
 /* Free it, and end a run. Takes NULL; returns NULL. */
 Renewal *renewal_free(Renewal *renewal);
 
-/* Tell it the machine's address, or "". */
+/* Set the machine's address, or "". A change starts a run. */
 void renewal_set_address(Renewal *renewal, const char *address);
 
-/* Have it look now whether a renewal is due, as after a step of the clock. */
+/* Check now whether a renewal is due, for example after a step of the wall clock. */
 void renewal_run_soon(Renewal *renewal);
 
 /* If the last run has failed, try again now. */

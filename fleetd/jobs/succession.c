@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The daemon's part in a restore: it checks the epoch, and takes over a restored file.
+/* The daemon's part in a restore: it checks the store's epoch, and puts a restored file in place.
  *
- * A machine that runs the store must also find out whether the store was restored on another
- * machine. Nobody will tell it, because machines that know of the restore no longer connect to it.
- * So the daemon runs `fleet-admin succession` when it has become a member, and when the number of
- * members changes. Until the first answer, this machine takes no Exclusive unit. */
+ * A machine that runs the store must also find out whether the store was restored on another machine.
+ * Nobody will tell it, because machines that know of the restore no longer connect to it. So the daemon
+ * runs `fleet-admin succession` when it has joined the cluster, and when the number of machines
+ * changes. Until the first answer, this machine takes no Exclusive unit. */
 
 #include <unistd.h>
 
@@ -37,7 +37,7 @@ int daemon_take_restored_store(void) {
 
         if (access(staged.text, F_OK) < 0)
                 return 0;
-        /* The former fleetd may have written its witness once more. */
+        /* The previous fleetd may have written the witness file again, for the old store. */
         r = state_remove(STATE_WITNESS, NULL) ?: state_set_aside(STATE_STORE, &aside, NULL)
                     ?: durable_rename(staged.text, path.text, false);
         if (r < 0)

@@ -26,7 +26,7 @@ static void resumed_free(Resumed *resumed) {
         free(resumed);
 }
 
-/* The engine ignores the failure if fleetctl has ended the update, or has lost it. */
+/* Reports the run as failed. The engine ignores that if the update has ended or has another owner. */
 static void resumed_fail(Resumed *resumed, const char *why) {
         engine_takeover_failed(resumed->daemon->engine, resumed->number, resumed->term, why);
         resumed_free(resumed);
@@ -80,7 +80,7 @@ static int start(Resumed *resumed) {
         return r ?: program_read(resumed->program);
 }
 
-/* Without memory, the update falls silent, and is taken over again. */
+/* If memory runs out, the update stays without an owner, and the leader takes it over again. */
 void daemon_on_takeover(uint32_t number, uint64_t term, void *userdata) {
         Daemon *daemon = userdata;
         Resumed *resumed;

@@ -4,12 +4,11 @@
 /* Decides what happens to a log line whose target is slow, full or hangs: a log line may be lost, a
  * heartbeat may not.
  *
- * The target gets LOG_FLOW_LINE_MS to take a line, so a reader that keeps reading loses nothing in
- * a burst. If that time runs out, lines are dropped and counted until one goes through, and nothing
- * waits meanwhile. That one says how many were lost. A reader that takes each line just in time
- * would still delay the daemon, so all waiting together has a limit, too. No line is kept:
- * the queue of the journal, pipe or terminal is the only one.
- */
+ * The target gets LOG_FLOW_LINE_MS to take a line, so a reader that keeps reading loses nothing in a
+ * burst. If that time runs out, lines are dropped and counted, without waiting, until the target takes
+ * a line that says how many were lost. A reader that takes each line just in time would still delay the
+ * daemon, so all waiting together has a limit, too. No line is kept: the queue of the journal, pipe or
+ * terminal is the only one. */
 
 #include "lib/base/env.h"
 #include "lib/base/log.h"
@@ -35,7 +34,7 @@ typedef struct LogFlow {
         void *userdata;
         uint64_t n_lost;    /* lines that were dropped and not reported yet */
         uint64_t period_us; /* when the current period began */
-        uint64_t waited_us; /* since then */
+        uint64_t waited_us; /* time spent waiting since period_us */
 } LogFlow;
 
 /* Write a line, or drop it. If lines were lost before, report that first. */

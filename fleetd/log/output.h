@@ -9,7 +9,7 @@
 #include "lib/base/buf.h"
 #include "lib/loop/loop.h"
 
-/* Private, except for `fd`, which a loop may watch. */
+/* A descriptor that never blocks on writes. Private, except for `fd`, which a loop may watch. */
 typedef struct Nonblock {
         int fd;
         bool is_socket;
@@ -27,7 +27,7 @@ ssize_t nonblock_write(const Nonblock *nonblock, const void *data, size_t n_byte
  * past only checks. Returns whether it is writable or has failed; the next write tells which. */
 bool nonblock_wait(int fd, uint64_t until_us);
 
-/* Release it; `fd` stays open. */
+/* Release the Nonblock. The descriptor given to nonblock_open() stays open. */
 void nonblock_close(Nonblock *nonblock);
 
 /* The text being written; embed it, and zero it before the first use. The members are private. */

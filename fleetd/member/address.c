@@ -21,7 +21,8 @@ enum {
         ADDRESS_LOOK_US = 60 * US_PER_S,
         CLOCK_STEP_S = 60,
 
-        /* Routes appear after an address does, and a new address after the old one is gone. */
+        /* Delay of the look-up after a change: routes appear after their address does, and a new
+         * address after the old one is gone. */
         ADDRESS_SETTLE_US = 500 * US_PER_MS,
 };
 
@@ -125,7 +126,7 @@ static void on_address_change(LoopTimer *timer) {
                 daemon_check_state(daemon, true);
 }
 
-/* Drops the details: every change leads to the same look-up. */
+/* Discards the netlink messages unread: every change leads to the same look-up. */
 static void on_addresses(LoopIo *io) {
         Daemon *daemon = container_of(io, Daemon, address.netlink);
         char news[256];

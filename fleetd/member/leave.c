@@ -33,7 +33,7 @@
 
 enum {
         LEAVE_BEAT_US = US_PER_S,
-        LEAVE_EXTEND_US = 5 * US_PER_S, /* requested at every tick */
+        LEAVE_EXTEND_US = 5 * US_PER_S, /* extra time requested from systemd at every tick */
         LEAVE_STORE_US = 5 * US_PER_S,  /* how long to go without the store or the membership */
         LEAVE_STOP_US = 120 * US_PER_S, /* for units to stop; a unit's default is 90 s */
 };
@@ -62,7 +62,7 @@ static void on_left(Agent *agent, void *userdata) {
         daemon->leave.stage = LEAVE_SERVES;
 }
 
-/* Stops waiting for successors. */
+/* Stops waiting for other machines to start this machine's units. */
 static void leave_stop(Daemon *daemon) {
         daemon->leave.takeover = takeover_free(daemon->leave.takeover);
         if (daemon->leave.stage == LEAVE_SERVES) {

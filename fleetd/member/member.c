@@ -212,7 +212,7 @@ int daemon_update_member(Daemon *daemon) {
         return membership_update(daemon->membership, &record, daemon->config->agent_ttl_us);
 }
 
-/* The store */
+/* --- the store */
 
 void daemon_note_removal(Daemon *daemon) {
         if (daemon->is_removed)
@@ -272,7 +272,7 @@ static void log_trouble(const Daemon *daemon, const char *why) {
                  daemon->sqlite ? "The built-in store" : daemon->backend.name, why);
 }
 
-/* Logs each endpoint and cause once. Right after the start they are delayed: etcd may be
+/* Logs why an endpoint fails. Right after the start the messages are delayed, since etcd may be
  * starting, too. */
 static void on_trouble(StoreListener *listener, const char *why) {
         Daemon *daemon = container_of(listener, Daemon, connection.listener);
@@ -304,7 +304,7 @@ void daemon_start_member(Daemon *daemon) {
         store_listen(daemon->store, &daemon->connection.listener, on_connection);
         daemon->connection.deadline.fn = on_connect_deadline;
 
-        /* An error in our own file is not transient, so it is logged at once. */
+        /* An error in the built-in store's file is not transient, so it is logged at once. */
         if (!daemon->sqlite)
                 timer_set_in(daemon->loop, &daemon->connection.deadline, MEMBER_TIMEOUT_US);
 }

@@ -12,11 +12,11 @@
 /* What is known of the connection to the store. */
 typedef struct DaemonConnection {
         StoreListener listener;
-        LoopTimer deadline; /* set until the store is first reached */
+        LoopTimer deadline; /* delays the first warning that the store is unreachable */
         StrList unlogged;   /* why etcd cannot be reached; logged at that deadline */
         char trouble[512];  /* the latest reason; empty while the store is reachable */
         char endpoint[512]; /* the endpoint of etcd that is connected, or why none is */
-        bool was_connected; /* ever */
+        bool was_connected; /* the store was reached at least once */
 } DaemonConnection;
 
 /* Watch the connection to the store, and join the cluster when it is first reached. */
@@ -32,10 +32,10 @@ void daemon_try_joining(Daemon *daemon);
  * errno, and then nothing changes. */
 int daemon_update_member(Daemon *daemon);
 
-/* The lease under which this machine is a member; 0 if it is none. */
+/* The lease under which this machine is a member of the cluster; 0 if it is not a member. */
 int64_t daemon_lease(const Daemon *daemon);
 
-/* Why the store is closed, borrowed; NULL if it is not known to be. */
+/* Why the store is closed, borrowed; NULL if it is open, or its state is unknown. */
 const char *daemon_why_closed(const Daemon *daemon);
 
 /* Is this machine a member, of a store that is reachable? */
@@ -44,10 +44,10 @@ bool daemon_is_member(const Daemon *daemon);
 /* Is this machine a member, of a store that is reachable and open? */
 bool daemon_is_available(const Daemon *daemon);
 
-/* After how long a silence this machine counts as lost: agent_ttl, or for auto what its lease has. */
+/* The time without a renewal after which this machine is lost: agent_ttl, or with auto its lease's. */
 uint64_t daemon_ttl_us(const Daemon *daemon);
 
-/* The same for other machines that have the same agent_ttl setting. With auto, they may already
+/* Like daemon_ttl_us(), for other machines with the same agent_ttl setting. With auto, they may already
  * have a longer lease than this machine. */
 uint64_t daemon_others_ttl_us(const Daemon *daemon);
 
@@ -57,9 +57,9 @@ uint64_t daemon_others_ttl_us(const Daemon *daemon);
 typedef struct DaemonAddress {
         OwnAddress own;
         LoopIo netlink;          /* reports changes of the machine's addresses */
-        LoopTimer settle;        /* set from such a report until the next look-up */
+        LoopTimer settle;        /* delays the look-up after a report from `netlink` */
         uint64_t looked_us;      /* when the address was last looked up */
-        unsigned n_seen_clients; /* of the store that we serve, at that time */
+        unsigned n_seen_clients; /* connections to the store served here, at looked_us */
         uint64_t named_us;       /* when the host name was last read */
         int64_t clock_s;         /* the wall clock minus the monotonic one, after its last step */
 } DaemonAddress;
@@ -73,8 +73,8 @@ bool daemon_find_address(Daemon *daemon);
 /* Look up the address, and update the machine's record if it has changed. */
 void daemon_renew_address(Daemon *daemon);
 
-/* The same, but only if there may be a change; and likewise for the host name. Cheap enough for every
- * turn of the loop. */
+/* Call daemon_renew_address() if the address may have changed, and check the host name and the clock.
+ * Cheap enough for every turn of the loop. */
 void daemon_check_address(Daemon *daemon);
 
 /* Start, and stop, watching the machine's addresses, and renewing the certificate that names them. */

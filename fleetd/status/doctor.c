@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* This daemon's report in a doctor run: to the cluster when it asks (agent/requests/doctor.h), and
- * over its own API, even without a store. The same record notifies it of a reboot request. */
+/* This daemon's report in a doctor run: to the cluster when it asks (agent/requests/doctor.h), and over
+ * its own API, even without a store. The record that asks for a report also signals reboot requests. */
 
 #include <stdio.h>
 
@@ -30,7 +30,7 @@ static const char *full_remedy(const Daemon *daemon) {
                 return check_remedy_quota;
         if (daemon->sqlite)
                 return "make room on the disk of the built-in store. This machine then joins by itself";
-        /* A machine that is no member does not ask which store it has. */
+        /* This machine has not joined, so it does not know which kind of store it is connected to. */
         return "make room on the disk of the built-in store; or compact and defragment etcd, and run 'etcdctl alarm disarm'. This machine then joins by itself";
 }
 
@@ -149,7 +149,7 @@ static const char *etcdctl(const Daemon *daemon) {
         return text;
 }
 
-/* What the units of the entry (units/entry) have found on this machine; a static buffer, as above. */
+/* The faults that the proxy units (units/entry) report on this machine, or NULL. A static buffer. */
 static const char *entry_faults(void) {
         static const char paths[][48] = { "/run/fleet-entry/faults",
                                           "/run/fleet-entry-certificates/faults" };
@@ -194,7 +194,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
         daemon_report_backups(daemon, ret_report);
 }
 
-/* A quick doctor run also needs what the leader knows. */
+/* Adds the engine's report, which a quick doctor run needs from the leader. Returns the lease. */
 static int64_t on_doctor(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
         const int64_t lease = daemon->membership ? membership_held_lease(daemon->membership) : 0;

@@ -119,8 +119,8 @@ static int append_agent(const Agent *agent, Buf *out) {
         return metrics_append(out, samples, ELEMENTSOF(samples));
 }
 
-/* ---- units. Only those in trouble are named, and only so many: each name is a series that the monitor
- * has to keep. */
+/* ---- units. Only units in trouble get a series of their own, and at most NAMED_UNITS_MAX, because the
+ * monitor has to store every series. */
 
 enum { NAMED_UNITS_MAX = 100 /* per family */ };
 
@@ -166,7 +166,7 @@ static double has_failed(const DumpUnit *unit, const HostUnit *host_unit) {
         return health_of(unit) == HEALTH_FAILED;
 }
 
-/* A plain kill(1) is not a failure for systemd. Jobs never were active, so they do not count. */
+/* Catches a kill(1), which is no failure for systemd. Jobs are never active, so they are left out. */
 static double has_ended(const DumpUnit *unit, const HostUnit *host_unit) {
         return health_of(unit) == HEALTH_ENDED && host_unit && host_unit->was_active;
 }

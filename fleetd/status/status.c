@@ -14,7 +14,8 @@
 #include "lib/store/space.h"
 
 enum {
-        /* Maximum age of the store's space usage, for people and for monitors. */
+        /* Maximum age of the store's space usage: while the store is full or a client is following
+         * events or waiting, and while it is needed only for metrics_listen. */
         SPACE_FOLLOWED_US = 5 * US_PER_S,
         SPACE_MONITORED_US = 30 * US_PER_S,
 
@@ -22,10 +23,9 @@ enum {
         PHASE_TEXT_BYTES = 256,
 };
 
-/* Writes the status text of a phase. */
 static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_TEXT_BYTES]) {
         static const struct {
-                /* around the store's name, if `after` is set */
+                /* the store's name goes between the two, if `after` is set */
                 const char *before, *after;
         } texts[] = {
                 [PHASE_WAITING] = { "Waiting for ", "; units run, the API answers 503" },
@@ -69,7 +69,6 @@ DaemonPhase daemon_phase(const Daemon *daemon) {
         return engine_is_leading(daemon->engine) ? PHASE_LEADER : PHASE_MEMBER;
 }
 
-/* Reports how many units are still here while leaving. */
 static void report_leaving(Daemon *daemon) {
         uint64_t n = agent_stats(daemon->agent).n_leaving;
         char text[96];
@@ -84,7 +83,7 @@ static void report_leaving(Daemon *daemon) {
         notify_status(&daemon->notify, text, 0);
 }
 
-/* Runs only when the loop is awake anyway, and a daemon that nobody monitors sends no request. */
+/* Updates the store's space usage only if the store is full or monitored. Never wakes the loop. */
 static void refresh_space(Daemon *daemon) {
         if (daemon->is_closing)
                 return;
@@ -94,7 +93,7 @@ static void refresh_space(Daemon *daemon) {
                 store_space_refresh(daemon->store, SPACE_MONITORED_US);
 }
 
-/* `fleetd init` and `join` wait for membership, and give up on these errors (programs/admin/join/). */
+/* Sends STATUS=. `fleetd init` and `join` stop waiting on the errnos sent (programs/admin/join/). */
 static void report_phase(Daemon *daemon, DaemonPhase phase) {
         const bool is_in = phase == PHASE_MEMBER || phase == PHASE_LEADER;
         const bool is_lost = daemon->sqlite && daemon_judge(daemon).verdict == VERDICT_STORE_LOST;

@@ -8,7 +8,7 @@
 #include "fleetd/daemon.h"
 #include "fleetd/log/output.h"
 
-enum { MONITOR_CONNECTIONS_MAX = 16 /* at metrics_listen */ };
+enum { MONITOR_CONNECTIONS_MAX = 16 /* most clients at metrics_listen */ };
 
 /* What the daemon is doing, as shown by the service manager; the texts are in phase_text(). */
 typedef enum DaemonPhase {
@@ -19,7 +19,7 @@ typedef enum DaemonPhase {
         PHASE_MEMBER,
         PHASE_LEADER,
         PHASE_CUT_OFF,
-        PHASE_KEPT_OUT, /* by the state on disk */
+        PHASE_KEPT_OUT, /* a fault in the state on disk keeps it out */
         PHASE_ID_CONFLICT,
         PHASE_CLOSED,
         PHASE_FULL,
@@ -30,7 +30,7 @@ typedef enum DaemonPhase {
 typedef struct DaemonStatus {
         LoopHook hook;       /* compares `phase` with the current one */
         DaemonPhase phase;   /* as last reported to the service manager */
-        bool is_outdated;    /* the reason that was reported with it has changed */
+        bool is_outdated;    /* the reason in the status text has changed */
         uint64_t n_leaving;  /* units still here, as last reported while leaving */
         uint64_t started_us; /* env_wall_us() */
         Output output;       /* writes dumps of the state to standard output */
