@@ -10,7 +10,7 @@
 #include "lib/etcd/client.h"
 #include "machine/store-choice.h"
 
-/* ---- the choice */
+/* ---- choosing the store */
 
 /* Does the built-in store have records that a user made? If it cannot be read, assume that it has,
  * so that the daemon does not abandon them by switching to etcd. */
@@ -64,9 +64,9 @@ static void load_cluster(Daemon *daemon) {
                 log_line(LOG_WARNING, "Using only the configured servers: %s", diag.message);
 }
 
-/* Does the record `cluster` give this machine's member an address that the machine no longer has?
- * The daemon must then keep using the configured servers, because `fleetd init` corrects the record
- * through it. */
+/* Does the record `cluster` list this machine under an address that it no longer has? The daemon must
+ * then keep using the configured servers, because `fleetd init` needs the daemon to correct the record.
+ */
 static bool has_lost_member_address(const Daemon *daemon) {
         const ClusterMember *own = cluster_record_member(&daemon->backend.cluster,
                                                          daemon->identity->machine);
@@ -81,8 +81,8 @@ static int list_members(const Daemon *daemon, const Config *config, StrList *url
         const StrList *configured = &config->etcd_servers;
         int r = 0;
 
-        /* A machine that is configured with another certificate than fleet's uses the admin's own
-         * etcd, so the members do not apply. */
+        /* The members apply only with fleet's own certificate. A machine that is configured with
+         * another one uses an etcd that the admin runs. */
         if (config_names_fleet_store(config))
                 r = cluster_record_urls(&daemon->backend.cluster, urls);
         if (urls->n_items == 0 ||
@@ -265,7 +265,7 @@ static int make_builtin(Daemon *daemon, const StoreChoice *choice) {
         return r;
 }
 
-/* ---- for the other files */
+/* ---- the functions of backend.h */
 
 int daemon_make_store(Daemon *daemon) {
         _cleanup_(freep) char *remembered = store_recall();
