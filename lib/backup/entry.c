@@ -26,7 +26,7 @@ int backup_entry_encode(const BackupEntry *entry, Buf *out) {
         return r ?: buf_append(out, "\n", 1);
 }
 
-/* Takes a number without leading zeros, and the character after it. */
+/* Parses a number up to `max`, without leading zeros and followed by `after`, and skips both. */
 static bool take_size(const char **text, char after, size_t max, size_t *ret_size) {
         size_t n_digits = strspn(*text, "0123456789");
 

@@ -12,8 +12,8 @@
 /* The limits of an entry. */
 enum {
         BACKUP_NAME_MAX_BYTES = 1024,
-        BACKUP_VALUE_MAX_BYTES = 16 * 1024 * 1024, /* ten times what etcd takes by default */
-        BACKUP_LINE_MAX_BYTES = 32,                /* the first one of an entry */
+        BACKUP_VALUE_MAX_BYTES = 16 * 1024 * 1024, /* ten times etcd's default request limit */
+        BACKUP_LINE_MAX_BYTES = 32, /* an entry's first line, with the type and the sizes */
         BACKUP_ENTRY_MAX_BYTES = BACKUP_LINE_MAX_BYTES + BACKUP_NAME_MAX_BYTES +
                                  BACKUP_VALUE_MAX_BYTES + 2,
 };
@@ -22,13 +22,13 @@ enum {
 typedef enum BackupType {
         BACKUP_HEAD,      /* a fact about the backup */
         BACKUP_RECORD,    /* a record without a lease; the name is its key, without the prefix */
-        BACKUP_MEMBER,    /* likewise the record machine/ID of a member. It is not to be restored */
+        BACKUP_MEMBER,    /* the record machine/ID of a machine in the cluster; never restored */
         BACKUP_ENCRYPTED, /* a file of the state directory (programs/admin/backup/authority.c) */
         BACKUP_END,       /* the checksum */
         _BACKUP_TYPE_MAX,
 } BackupType;
 
-/* An entry. Both parts are borrowed bytes, which no NUL ends. */
+/* An entry. Its name and value are borrowed, and are not NUL-terminated. */
 typedef struct BackupEntry {
         BackupType type;
         const char *name;
@@ -37,15 +37,16 @@ typedef struct BackupEntry {
         size_t n_value_bytes;
 } BackupEntry;
 
-/* An entry of two strings. */
+/* Make an entry whose name and value are NUL-terminated strings. */
 static inline BackupEntry backup_entry(BackupType type, const char *name, const char *value) {
         return (BackupEntry){ type, name, strlen(name), value, strlen(value) };
 }
 
-/* Has it this type and name? */
+/* Does the entry have this type and name? */
 bool backup_entry_is(const BackupEntry *entry, BackupType type, const char *name);
 
-/* Append it. Returns 0, -EFBIG if a part is too long, or an error of buf_append(). */
+/* Append the entry to `out`. Returns 0, -EFBIG if its name or value is too long, or an error of
+ * buf_append(). */
 int backup_entry_encode(const BackupEntry *entry, Buf *out);
 
 /* Decode the entry at the start of `bytes`, and set `*ret_n_bytes` to its size. Returns 0; -EBADMSG; or

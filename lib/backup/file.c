@@ -19,7 +19,7 @@ enum { CHECKSUM_BYTES = 2 * SHA256_DIGEST_LENGTH + 1, PIECE_BYTES = 16 * 1024 };
 
 struct BackupWriter {
         char *path;
-        char *temporary; /* NULL unless a file has this name */
+        char *temporary; /* path of the temporary file; NULL while it does not exist */
         FILE *file;
         EVP_MD_CTX *digest;
         Buf entry;
@@ -65,7 +65,7 @@ static bool take_text(const BackupEntry *entry, char *ret_text, size_t n_bytes) 
 }
 
 static bool take_number(const BackupEntry *entry, uint64_t *ret_number) {
-        char text[19]; /* so that it fits an int64_t */
+        char text[19]; /* at most 18 digits, so that the number fits an int64_t */
 
         if (!take_text(entry, text, sizeof(text)) || !*text || text[strspn(text, "0123456789")])
                 return false;

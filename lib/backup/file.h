@@ -10,23 +10,24 @@
 #include "lib/backup/entry.h"
 #include "lib/base/diag.h"
 
-/* What a backup says of itself. */
+/* The metadata of a backup. */
 typedef struct BackupHead {
-        uint64_t at_s;     /* when it was made, in seconds since 1970 */
-        uint64_t revision; /* of the store plus its `origin`; no record has a higher generation */
-        char prefix[257];  /* of the keys, with its slash */
-        size_t n_records;  /* these three are counted */
+        uint64_t at_s; /* when it was made, in seconds since 1970 */
+        /* The store's revision plus `origin` (docs/records.md); no record has a higher generation. */
+        uint64_t revision;
+        char prefix[257]; /* the prefix of the keys, including its slash */
+        size_t n_records; /* these three are not stored, but counted from the entries */
         size_t n_units;
         size_t n_encrypted;
 } BackupHead;
 
-/* Take an entry into the head: count it, or note its fact. Unknown facts are ignored. Returns false if
- * the fact is malformed. */
+/* Update the head with an entry: count a record or file, or store the value of a BACKUP_HEAD entry.
+ * Unknown names are ignored. Returns false if the value is malformed. */
 bool backup_head_take(BackupHead *head, const BackupEntry *entry);
 
 /* ---- reading */
 
-/* Gets an entry, borrowed. Returns 0, or a negative errno that ends the reading. */
+/* Called for each entry, which is borrowed. Returns 0, or a negative errno to stop reading. */
 typedef int (*BackupVisitFn)(const BackupEntry *entry, void *userdata, Diag *diag);
 
 /* Check the whole file, and fill `ret_head` unless it is NULL. If the file is sound and `visit` is
@@ -36,7 +37,7 @@ typedef int (*BackupVisitFn)(const BackupEntry *entry, void *userdata, Diag *dia
 int backup_read(const char *path, BackupHead *ret_head, BackupVisitFn visit, void *userdata,
                 Diag *diag);
 
-/* The same for an open file, which must be able to seek. `name` is for messages. */
+/* As backup_read(), for an open file, which must be seekable. `name` is used in messages. */
 int backup_read_stream(FILE *file, const char *name, BackupHead *ret_head, BackupVisitFn visit,
                        void *userdata, Diag *diag);
 
@@ -44,14 +45,14 @@ int backup_read_stream(FILE *file, const char *name, BackupHead *ret_head, Backu
 
 typedef struct BackupWriter BackupWriter;
 
-/* Begin a file for its owner only, beside `path` and under a name with ".partial-" in it. */
+/* Create the temporary file PATH.partial-XXXXXX, which only its owner can read. */
 int backup_writer_new(BackupWriter **ret_writer, const char *path, Diag *diag);
 
-/* Free it, and remove the file unless it was committed. Takes NULL; returns NULL. */
+/* Free the writer, and remove its file unless that was committed. Accepts NULL; returns NULL. */
 BackupWriter *backup_writer_free(BackupWriter *writer);
 DEFINE_CLEANUP(BackupWriter, backup_writer_free)
 
-/* Write the first line and the facts of the head. */
+/* Write the line with the format's version, and the BACKUP_HEAD entries. */
 int backup_write_head(BackupWriter *writer, const BackupHead *head, Diag *diag);
 
 /* Write an entry. */
@@ -60,7 +61,7 @@ int backup_write_entry(BackupWriter *writer, const BackupEntry *entry, Diag *dia
 /* Write the checksum. */
 int backup_write_end(BackupWriter *writer, Diag *diag);
 
-/* Instead of these three: write the next bytes of another backup's file. */
+/* Write raw bytes. To copy an existing backup, use this instead of the three functions above. */
 int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes, Diag *diag);
 
 /* Sync the file, verify it as backup_read() does, and rename it atomically. Returns -EEXIST if the
@@ -70,12 +71,12 @@ int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Dia
 /* pages.c: makes a backup from the pages of GET backup (docs/api.md), for fleetctl and fleet-admin. It
  * blocks. */
 
-/* Where the pages come from. Functions return 0, or a negative errno with a message. */
+/* Where the pages come from. The callbacks return 0, or a negative errno with a message. */
 typedef struct BackupSource {
-        /* Replace the content of `page` by the answer to GET backup<query>. -ESTALE for the status
-         * 410. */
+        /* Replace the content of `page` with the reply to GET backup<query>. Returns -ESTALE for HTTP
+         * status 410. */
         int (*get)(const char *query, Buf *page, void *userdata, Diag *diag);
-        /* Write further entries, after the records; or NULL. */
+        /* Optional: write further entries after the records. */
         int (*add)(BackupWriter *writer, void *userdata, Diag *diag);
         void *userdata;
 } BackupSource;

@@ -5,12 +5,12 @@
 
 enum { ATTEMPTS_MAX = 3, PAGE_MAX_BYTES = 64 * 1024 * 1024, TOKEN_MAX_BYTES = 4096 };
 
-/* One attempt. */
+/* One attempt to fetch all pages and write them to the file. */
 typedef struct Pages {
         BackupWriter *writer;
         BackupHead head;
-        bool has_head; /* it is written */
-        char *query;   /* for the next page; NULL after the last */
+        bool has_head; /* `head` has been written to the file */
+        char *query;   /* query string for the next page; NULL after the last page */
         Buf page;
 } Pages;
 
