@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Addresses as text, and the order in which to try them. Pure. */
+/* Parses, prints and orders IP addresses, and opens sockets for them. */
 
 #include "lib/base/address.h"
 

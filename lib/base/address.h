@@ -29,8 +29,7 @@ socklen_t address_size(const Address *address);
 /* Are both the same host and port? */
 bool address_is_same(const Address *a, const Address *b);
 
-/* The numeric address `host`, as a list of one; empty if `host` is a name or `port` is 0.
- */
+/* Parse `host` into a list of one address; the list is empty if `host` is a name or `port` is 0. */
 AddressList address_list_parse(const char *host, uint16_t port);
 
 /* Move `address` to the front if the list has it; the others keep their order. */
@@ -39,13 +38,13 @@ void address_list_prefer(AddressList *list, const Address *address);
 /* Rotate the list: the first `n` addresses move to the end. */
 void address_list_rotate(AddressList *list, size_t n);
 
-enum { ADDRESS_BYTES = 46 /* the longest numeric address, and NUL */ };
+enum { ADDRESS_BYTES = 46 /* size of the longest numeric address, with its NUL */ };
 
 /* Write the IP address of a socket address as text, without the port. An IPv4-mapped IPv6 address
  * (::ffff:a.b.c.d) is written as IPv4. Returns false, and writes "", if it is not an IP address. */
 bool address_format(const struct sockaddr *address, char ret_text[static ADDRESS_BYTES]);
 
-/* "HOST:PORT", with brackets around an IPv6 address; there is room for any name of the DNS. */
+/* "HOST:PORT", with brackets around an IPv6 address. The buffer is large enough for any DNS name. */
 typedef struct HostAndPort {
         char text[264];
 } HostAndPort;
@@ -54,8 +53,8 @@ HostAndPort address_join_port(const char *host, uint16_t port);
 /* Is this an IPv4 or IPv6 address, as opposed to a name? */
 bool address_is_numeric(const char *text);
 
-/* Can another machine reach this address? Private networks count, since clusters live there;
- * loopback, link-local, multicast and "any" do not, nor does text that is not a numeric address. */
+/* Can another machine reach this address? True also for private networks, since clusters use them.
+ * False for loopback, link-local, multicast and "any", and for text that is not a numeric address. */
 bool address_is_reachable(const char *text);
 
 /* Open a non-blocking socket of this family and type, for outgoing connections. It avoids temporary

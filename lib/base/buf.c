@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The growing buffer. It doubles when it grows, so that appending n bytes costs O(n), and keeps a
- * byte for the NUL, so that text becomes a string without a copy.
- */
+/* The buffer doubles when it grows, so that appending n bytes costs O(n). It reserves a byte for the
+ * NUL, so that its content becomes a string without a copy. */
 
 #include "lib/base/buf.h"
 

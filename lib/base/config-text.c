@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Parses the lines of a configuration file. A value is taken literally: there are no escapes, no
- * continuation lines and no trailing comments, so a password may contain any of
- * these characters. Quotes are removed only if they enclose the whole value. An opening quote
- * without a closing one is an error, unless the value is a list in brackets: its quotes are part of
- * it.
- */
+/* Parses the lines of a configuration file. A value is taken literally: there are no escapes,
+ * continuation lines or trailing comments, so a password may contain '\' or '#'. A value that begins
+ * with a quote must end with the matching one, and both are removed. Quotes in any other value, such as
+ * a list in brackets, are part of the value. */
 
 #include "lib/base/config-text.h"
 
@@ -80,7 +78,6 @@ const char *config_text_warning(const ConfigAssignment *assignment, bool has_pai
                        : "what looks like a second KEY=VALUE is part of the value: give it a line of its own, or quote the value if it is meant";
 }
 
-/* The receiver of the assignments. */
 typedef struct Receiver {
         ConfigTextFn fn;
         void *userdata;
@@ -133,7 +130,7 @@ int config_text_lines(const char *path, char *text, size_t n_bytes, ConfigLineFn
                 char *next = memchr(line, '\n', (size_t)(end - line));
                 int r;
 
-                /* Files that were joined have a mark each. */
+                /* Skip a byte order mark on any line: concatenated files may each have one. */
                 line += utf8_mark_bytes(line);
                 number++;
                 next = next ? next : end;

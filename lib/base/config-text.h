@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The syntax of configuration files: lines of KEY = VALUE without sections; comments after '#'
- * or ';' at the start of a line; values bare, 'single' or "double" quoted (section 8 of
- * tests/compatibility.md). Which keys exist is up to the caller.
- */
+/* The syntax of configuration files: lines of KEY = VALUE without sections; comments after '#' or ';'
+ * at the start of a line; values bare, 'single' or "double" quoted (section 8 of
+ * tests/compatibility.md). Which keys exist is up to the caller. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,11 +22,12 @@ typedef struct ConfigAssignment {
 /* Receives each assignment, in order. A nonzero return value stops the parser, which returns it. */
 typedef int (*ConfigTextFn)(ConfigAssignment *assignment, void *userdata, Diag *diag);
 
-/* End an unquoted value where a blank and '#' begin a comment. */
+/* Cut a trailing comment, which begins with a blank and '#', off an unquoted value. */
 void config_text_cut_comment(ConfigAssignment *assignment);
 
-/* What looks like a mistake in an unquoted value, as words that can follow the key and do not reveal
- * the value; or NULL. With `has_pairs`, the value is itself a list KEY=VALUE,KEY=VALUE. */
+/* Returns a warning if an unquoted value seems to contain a comment or a second assignment, else NULL.
+ * The text is meant to follow the key's name, and does not reveal the value. With `has_pairs`, the
+ * value is itself a list KEY=VALUE,KEY=VALUE. */
 const char *config_text_warning(const ConfigAssignment *assignment, bool has_pairs);
 
 /* Parse `text`, which is modified and must have a NUL at text[n_bytes]. Returns 0, what `fn`

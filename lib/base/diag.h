@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* An error message for people. Functions whose failures people read (unit files, configuration,
- * request bodies, fleetctl) set one beside their error code; all others return just a code.
- */
+/* An error message for people. Functions whose failures people read (unit files, configuration, request
+ * bodies, fleetctl) set a message besides returning an error code; others only return a code. */
 
 #include <stdarg.h>
 
@@ -16,8 +15,7 @@ typedef struct Diag {
  * statement. `diag` may be NULL. */
 int diag_set(Diag *diag, int code, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/* Put context in front of the message: "<context>: <message>". Returns `code`. `diag` may be NULL.
- */
+/* Prefix the message, to give "<context>: <message>". Returns `code`. `diag` may be NULL. */
 int diag_wrap(Diag *diag, int code, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* The message, or if there is none, the text of the negative errno. `diag` may be NULL. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The environment's front-ends and the real environment. */
+/* The wrappers around EnvVtable, and the real environment. */
 
 #include "lib/base/env.h"
 
@@ -57,7 +57,7 @@ static void system_random_bytes(Env *env, void *bytes, size_t n_bytes) {
         while (n_bytes > 0) {
                 ssize_t n = getrandom(next, n_bytes, 0);
 
-                /* Only a signal can interrupt it once the kernel's pool is initialised. */
+                /* Once the kernel's pool is initialised, only a signal can make getrandom() fail. */
                 assert(n >= 0 || errno == EINTR);
                 if (n > 0) {
                         next += n;

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The environment seam: time, randomness and the identity of the machine are inputs, so that the whole
- * daemon can run on a virtual clock from a seed. env_system() is the real one; tests supply their own.
- */
+/* Time and randomness are read through this interface, so that tests can run the whole daemon on a
+ * virtual clock from a seed. env_system() is the real environment; tests supply their own. */
 
 #include <stddef.h>
 #include <stdint.h>
 
 typedef struct Env Env;
 
-/* What an environment provides. The front-ends below are what callers use. */
+/* The operations of an environment. Callers use the env_*() functions below instead. */
 typedef struct EnvVtable {
         uint64_t (*now_us)(Env *env);                                /* see env_now_us() */
         uint64_t (*wall_us)(Env *env);                               /* see env_wall_us() */
@@ -47,12 +46,12 @@ uint64_t env_monotonic_us(void);
  * freed. */
 Env *env_system(void);
 
-/* Its env_now_us(), for programs that have no loop. */
+/* env_now_us() of the real environment, for programs that have no event loop. */
 static inline uint64_t env_system_us(void) {
         return env_now_us(env_system());
 }
 
-/* Its wall clock, in seconds since the epoch. */
+/* The real wall clock, in seconds since the epoch. */
 static inline uint64_t env_system_wall_s(void) {
         return env_wall_us(env_system()) / US_PER_S;
 }

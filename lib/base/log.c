@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The log front-end. The sink and the level are the only process-wide state of lib/: a log has one
- * destination per process, and threading a handle through every function would gain nothing.
- */
+/* The sink and the level are process-wide state, which lib/ otherwise avoids: a process has only one
+ * log, so passing a handle through every function would gain nothing. */
 
 #include "lib/base/log.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The general macros of this project. A further one needs a note in docs/design-notes.md. */
+/* The general macros of this project. Adding one requires a note in docs/design-notes.md. */
 
 #include <errno.h>
 #include <stdbool.h>
@@ -21,7 +21,7 @@
                 _taken;                                  \
         })
 
-/* Define `f##p` for _cleanup_(), for a destructor `f` that takes NULL. */
+/* Define `f##p` for _cleanup_(), given a destructor `f` that accepts NULL. */
 #define DEFINE_CLEANUP(type, f)                \
         static inline void f##p(type **slot) { \
                 (void)f(*slot);                \
@@ -30,7 +30,7 @@
 /* The object of `type` whose `member` is at `pointer`. */
 #define container_of(pointer, type, member) ((type *)((char *)(pointer)-offsetof(type, member)))
 
-/* The same, but NULL for NULL, as from a lookup that has found nothing. */
+/* As container_of(), but yields NULL if `pointer` is NULL, as after a failed lookup. */
 #define container_of_optional(pointer, type, member) \
         ((type *)container_at(pointer, offsetof(type, member)))
 static inline void *container_at(void *member, size_t offset) {
@@ -56,17 +56,17 @@ static inline bool streq_any(const char *string, const char *const *others, size
         return false;
 }
 
-/* The same for the strings that follow it. */
+/* As streq_any(), with the other strings given as arguments. */
 #define STREQ_ANY(string, ...)                             \
         streq_any(string, (const char *[]){ __VA_ARGS__ }, \
                   ELEMENTSOF(((const char *[]){ __VA_ARGS__ })))
 
-/* Does the string begin with `prefix`? Every string begins with NULL. */
+/* Does the string begin with `prefix`? A NULL prefix matches every string. */
 static inline bool begins_with(const char *string, const char *prefix) {
         return !prefix || strncmp(string, prefix, strlen(prefix)) == 0;
 }
 
-/* Free a string whose owner has it as `const char *`, because nobody changes it. It may be NULL. */
+/* free() for a string that its owner declares as `const char *`. `text` may be NULL. */
 static inline void free_text(const char *text) {
         free((char *)text);
 }

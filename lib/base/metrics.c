@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Prints one line per number, and HELP and TYPE lines before the first of a family. A histogram
- * counts each duration in one bucket; the format wants cumulative buckets, so they are summed when
- * printed.
- */
+/* Prints one line per number, and HELP and TYPE lines before the first line of a family. A histogram
+ * counts each duration in one bucket; the format requires cumulative buckets, so printing sums them. */
 
 #include "lib/base/metrics.h"
 
 #include "lib/base/env.h"
 
-/* From the latency of a store in the same rack to the longest that callers wait. The last bucket
- * has no bound. */
+/* The buckets' upper bounds range from the latency of a store in the same rack to the longest time that
+ * callers wait. The last bucket has no bound. */
 static const uint64_t bounds_us[METRICS_BUCKETS - 1] = { 1000,   5000,    20000,   100000,
                                                          500000, 2500000, 10000000 };
 

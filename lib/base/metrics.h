@@ -9,7 +9,7 @@
 
 #include "lib/base/buf.h"
 
-/* Per histogram: seven with a bound, from 1 ms to 10 s, and one for the rest. */
+/* Buckets per histogram: seven with an upper bound, from 1 ms to 10 s, and one for the rest. */
 enum { METRICS_BUCKETS = 8 };
 
 /* A histogram of durations; zeroed is empty. 72 bytes. */
@@ -21,11 +21,11 @@ typedef struct MetricsHistogram {
 /* Count one duration. */
 void metrics_observe(MetricsHistogram *histogram, uint64_t duration_us);
 
-/* A sample. The first one of a family has the family's kind and help. */
+/* A sample. Only the first sample of a metric family carries `kind` and `help`. */
 typedef struct MetricsSample {
         const char *family;
         const char *labels; /* in braces, or empty */
-        const char *kind;   /* "counter" or "gauge"; NULL for the others of the family */
+        const char *kind;   /* "counter" or "gauge"; NULL in a family's later samples */
         const char *help;
         double value;
 } MetricsSample;
@@ -33,13 +33,13 @@ typedef struct MetricsSample {
 /* Append samples. Errors as buf_append(). */
 int metrics_append(Buf *out, const MetricsSample *samples, size_t n_samples);
 
-/* A family with one label, whose values may be any text. Without a sample it is not printed. */
+/* A metric family with one label, whose values may be any text. Printed only if it has samples. */
 typedef struct MetricsFamily {
         const char *name, *label, *kind, *help;
         size_t n_samples; /* appended so far */
 } MetricsFamily;
 
-/* Append its sample with this text as the value of the label. Errors as buf_append(). */
+/* Append a sample of the family, with `text` as the label's value. Errors as buf_append(). */
 int metrics_append_labelled(Buf *out, MetricsFamily *family, const char *text, double value);
 
 /* Append a histogram in seconds. `label` is NAME="VALUE", without braces, or empty; `help` is NULL

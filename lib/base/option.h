@@ -11,9 +11,9 @@
 /* An option. Strings are static. */
 typedef struct Option {
         const char *name;  /* including the dashes */
-        const char *value; /* its value, for the help; NULL = takes none */
+        const char *value; /* the name of its value in the help; NULL = it takes no value */
         const char *help;
-        size_t offset; /* of its field: a bool if it takes no value, else a const char * */
+        size_t offset; /* offset of its field: a bool if it has no value, else a const char * */
         /* Optional: checks the value and sets the field, which may then have any type. Returns 0,
          * or a negative errno with a message. */
         int (*read)(const char *value, void *field, Diag *diag);

@@ -16,7 +16,7 @@ typedef struct Retry {
         int pause_ms;
 } Retry;
 
-/* Begin now. */
+/* Returns a Retry whose deadline is `timeout_us` from now. */
 static inline Retry retry_for(uint64_t timeout_us, int pause_ms) {
         return (Retry){ env_system_us() + timeout_us, pause_ms };
 }

@@ -60,10 +60,9 @@ int boolean_parse(const char *text) {
 }
 
 /* Checks UTF-8 by the table of well-formed sequences in the Unicode standard (table 3-7). The first
- * byte gives the length, and four of the first bytes narrow the range of the second, which rules
- * out overlong forms, surrogates, and code points beyond U+10FFFF. Nothing is decoded: no caller
- * needs the code points.
- */
+ * byte gives the length. Four values of the first byte also narrow the range of the second, which rules
+ * out overlong forms, surrogates, and code points beyond U+10FFFF. No caller needs the code points, so
+ * nothing is decoded. */
 size_t utf8_sequence_bytes(const char *text, size_t n_bytes) {
         const unsigned char *bytes = (const unsigned char *)text;
         unsigned char second_min = 0x80, second_max = 0xbf;
@@ -79,13 +78,13 @@ size_t utf8_sequence_bytes(const char *text, size_t n_bytes) {
         else
                 n = bytes[0] < 0xf0 ? 3 : 4;
         if (bytes[0] == 0xe0)
-                second_min = 0xa0; /* overlong below */
+                second_min = 0xa0; /* lower values are overlong forms */
         else if (bytes[0] == 0xed)
-                second_max = 0x9f; /* surrogates above */
+                second_max = 0x9f; /* higher values are surrogates */
         else if (bytes[0] == 0xf0)
-                second_min = 0x90; /* overlong below */
+                second_min = 0x90; /* lower values are overlong forms */
         else if (bytes[0] == 0xf4)
-                second_max = 0x8f; /* beyond U+10FFFF above */
+                second_max = 0x8f; /* higher values are beyond U+10FFFF */
 
         if (n_bytes < n || bytes[1] < second_min || bytes[1] > second_max)
                 return 0;

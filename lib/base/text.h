@@ -13,18 +13,18 @@
 char *text_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 char *text_vformat(const char *format, va_list args) __attribute__((format(printf, 1, 0)));
 
-/* Continue a digest with more bytes (FNV-1a). It notices changes, but does not resist an adversary. */
+/* Add more bytes to a digest (FNV-1a). It detects accidental changes, but is not cryptographic. */
 uint64_t text_digest(uint64_t digest, const void *bytes, size_t n_bytes);
 
 /* Replace each byte that is not printable ASCII by '?', so that text from a peer can neither forge a
  * line of the log nor control a terminal. */
 void text_mask(char *text);
 
-/* Yes or no, as systemd spells it. Returns 1 for 1, yes, y, true, t and on, 0 for their opposites, in
+/* Parse a boolean as systemd does. Returns 1 for 1, yes, y, true, t and on, 0 for their opposites, in
  * upper or lower case, or -EINVAL for anything else. */
 int boolean_parse(const char *text);
 
-/* Is `word` one of `words`, which are separated by spaces? NULL has none. */
+/* Is `word` one of `words`, which are separated by spaces? `words` may be NULL, for none. */
 bool text_has_word(const char *words, const char *word);
 
 /* The length of the byte order mark with which the string begins: 3 or 0. */
@@ -35,5 +35,5 @@ size_t utf8_mark_bytes(const char *text);
  * NUL-terminated string any `n_bytes` from 4 up will do. */
 size_t utf8_sequence_bytes(const char *text, size_t n_bytes);
 
-/* How many bytes at the end begin a character that needs more (RFC 3629, section 3). */
+/* The length of the incomplete UTF-8 sequence at the end of the text, or 0 (RFC 3629, section 3). */
 uint8_t utf8_unfinished_bytes(const char *text, size_t n_bytes);

@@ -19,14 +19,14 @@ static inline Uint128 uint128_add(Uint128 a, Uint128 b) {
         return (Uint128){ low, a.high + b.high + (low < a.low) };
 }
 
-/* `bits` is from 0 to 127. */
+/* `number` shifted left by `bits`, which is from 0 to 127. */
 static inline Uint128 uint128_shift_left(uint64_t number, unsigned bits) {
         if (bits >= 64)
                 return (Uint128){ 0, number << (bits - 64) };
         return (Uint128){ number << bits, bits > 0 ? number >> (64 - bits) : 0 };
 }
 
-/* uint128_multiply() on a machine that has no such instruction. */
+/* uint128_multiply() for machines without 128-bit integers: it multiplies halves of 32 bits. */
 static inline Uint128 uint128_multiply_halves(uint64_t a, uint64_t b) {
         const uint64_t a_low = (uint32_t)a, a_high = a >> 32, b_low = (uint32_t)b, b_high = b >> 32;
         const Uint128 middle = uint128_add(uint128_shift_left(a_low * b_high, 32),

@@ -7,7 +7,7 @@
 /* timegm(3) for a normalized date from the year 1 on. It also works beyond 2038 where time_t has 32
  * bits: an authority's certificate lasts a hundred years. */
 static inline int64_t utc_seconds(const struct tm *date) {
-        /* These years begin in March, so that a leap day is the last. */
+        /* Count years from March, so that a leap day is the last day of its year. */
         const int64_t year = (int64_t)date->tm_year + 1900 - (date->tm_mon < 2);
         const int64_t day_of_year = (153 * ((date->tm_mon + 10) % 12) + 2) / 5 + date->tm_mday - 1;
         const int64_t days_before_1970 = 719468;

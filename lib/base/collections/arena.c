@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Small allocations are cut from shared blocks, large ones get a block of their own. The whole arena
- * is freed at once; a large allocation can be freed earlier. */
+/* Small allocations are cut from shared blocks; a large one gets a block of its own. */
 
 #include "lib/base/collections/arena.h"
 
@@ -16,7 +15,7 @@ enum {
 
 struct ArenaBlock {
         ArenaBlock *next;
-        size_t n_bytes; /* of `bytes` */
+        size_t n_bytes; /* size of `bytes` */
         size_t n_used;
         alignas(max_align_t) char bytes[];
 };

@@ -15,8 +15,8 @@ typedef struct Arena {
         ArenaBlock *large;  /* owned; blocks that hold a single large allocation */
         size_t n_bytes;     /* total size of all blocks */
         size_t max_bytes;   /* limit for `n_bytes`; 0 = none */
-        bool has_failed;    /* an allocation failed: out of memory, or... */
-        bool is_full;       /* ...over `max_bytes` */
+        bool has_failed;    /* an allocation failed: out of memory, or over `max_bytes` */
+        bool is_full;       /* an allocation failed because of `max_bytes` */
 } Arena;
 
 /* Allocate uninitialized memory, aligned for any type. Returns NULL on failure. `allocator_data` is

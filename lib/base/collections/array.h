@@ -12,14 +12,14 @@
 int array_reserve(void *slot, size_t n_items, size_t item_bytes);
 #define ARRAY_RESERVE(array, n_items) array_reserve(&(array), (n_items), sizeof(*(array)))
 
-/* Insert a zeroed item at `i` (at most `*n_items`), and count it. Returns it, or NULL if out of
- * memory. */
+/* Insert a zeroed item at index `i` (at most `*n_items`), and increment `*n_items`. Returns the item,
+ * or NULL if out of memory. */
 void *array_insert(void *slot, size_t *n_items, size_t i, size_t item_bytes);
 #define ARRAY_INSERT(array, n_items, i) \
         ((__typeof__(array))array_insert(&(array), &(n_items), (i), sizeof(*(array))))
 #define ARRAY_APPEND(array, n_items) ARRAY_INSERT(array, n_items, n_items)
 
-/* Remove the item at `i`, and move the later ones up. What the item owns is not freed. */
+/* Remove the item at `i`, and close the gap. Memory that the item owns is not freed. */
 void array_remove(void *items, size_t *n_items, size_t i, size_t item_bytes);
 #define ARRAY_REMOVE(array, n_items, i) array_remove(array, &(n_items), (i), sizeof(*(array)))
 

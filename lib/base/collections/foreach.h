@@ -7,7 +7,7 @@
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/collections/list.h"
 
-/* An empty array may be NULL, to which C allows no addition, not even of 0. */
+/* An empty array may be NULL. The loop checks for that, because even NULL + 0 is undefined in C. */
 #define FOREACH_IN_ARRAY(Type, item, all, n) \
         for (Type *item = (all); item && item < (all) + (n); item++)
 
@@ -25,7 +25,7 @@
         for (Type *item = FOREACH_FIRST(hash_map, Type, all, member); item; \
              item = FOREACH_NEXT(hash_map, Type, item, all, member))
 
-/* The body may unlink or free `item`, but no other. */
+/* The body may unlink or free `item`, but no other item. */
 #define FOREACH_IN_LIST_SAFE(Type, item, all, member)                                   \
         for (Type *item = FOREACH_FIRST(list, Type, all, member), *item##_next;         \
              item && (item##_next = FOREACH_NEXT(list, Type, item, all, member), true); \

@@ -125,7 +125,8 @@ int hash_map_put(HashMap *map, HashNode *node, const char *key) {
 
 void *hash_map_put_new(HashMap *map, const char *key, size_t object_bytes) {
         const size_t key_bytes = strlen(key) + 1;
-        /* A type that ends in an array for the key may have padding beyond a short one. */
+        /* Round up: if the type ends in an array for the key, its padding may extend past a short key.
+         */
         HashNode *node = calloc(1, roundup(object_bytes + key_bytes, sizeof(uint64_t)));
 
         if (node &&
@@ -152,7 +153,7 @@ void hash_map_remove(HashMap *map, HashNode *node) {
         *slot = node->next;
         *node = (HashNode){ 0 };
 
-        /* Maps of requests are large only for a moment. */
+        /* Free the buckets of an empty map: maps of requests are large only for a moment. */
         if (--map->n_nodes == 0)
                 hash_map_done(map);
 }

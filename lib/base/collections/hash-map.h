@@ -25,7 +25,7 @@ typedef struct HashMap {
         size_t n_buckets;   /* 0 or a power of two */
         size_t n_nodes;     /* how many objects are linked */
         uint64_t seed;      /* keeps peers that choose the keys from forcing collisions */
-        bool is_pooled; /* its buckets are in the pool (pool.h); set it while the map is empty */
+        bool is_pooled;     /* buckets come from pool.h; set this only while the map is empty */
 } HashMap;
 
 /* An empty map. `seed` should be random (Env) if peers choose the keys. */
@@ -36,15 +36,16 @@ static inline HashMap hash_map_make(uint64_t seed) {
 /* Free the bucket array. The objects are the caller's; their nodes are left as they are. */
 void hash_map_done(HashMap *map);
 
-/* The same, but also free(3) the objects, which must begin with their nodes. */
+/* As hash_map_done(), but also free(3) the objects. Each must have its node as the first member. */
 void hash_map_free_all(HashMap *map);
 
 /* Link an object under `key`. Returns 0, -EEXIST if the key is taken, or -ENOMEM if the first
  * buckets cannot be allocated. If the map cannot grow later, it gets slower but stays correct. */
 int hash_map_put(HashMap *map, HashNode *node, const char *key);
 
-/* Allocate and link a zeroed object that begins with its node, and is followed by a copy of `key`, to
- * which the node points. The caller frees it. Returns NULL if out of memory, or if the key is taken. */
+/* Allocate and link a zeroed object whose first member is its node. A copy of `key` is stored right
+ * after the object. The caller frees the object. Returns NULL if out of memory, or if the key is taken.
+ */
 void *hash_map_put_new(HashMap *map, const char *key, size_t object_bytes);
 
 /* The node of `key`, or NULL. */
@@ -53,8 +54,8 @@ HashNode *hash_map_get(const HashMap *map, const char *key);
 /* Unlink a node that is in this map. */
 void hash_map_remove(HashMap *map, HashNode *node);
 
-/* The first node of a walk, or NULL; continue with hash_map_next(). During the walk link nothing, and
- * unlink only the node just visited, after taking its successor. */
+/* The first node of an iteration, or NULL; continue with hash_map_next(). While iterating, add no
+ * nodes, and remove only the current node, after getting the next one. */
 HashNode *hash_map_first(const HashMap *map);
 
 /* The node after `node` in the walk, or NULL. */

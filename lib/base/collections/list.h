@@ -16,13 +16,13 @@ typedef struct ListNode ListNode;
 
 /* A link, to embed; zeroed while it is in no list. */
 struct ListNode {
-        ListNode *next; /* towards the end; the head's is the first */
-        ListNode *prev; /* towards the start; the head's is the last */
+        ListNode *next; /* the next node; in the list's head, the first node */
+        ListNode *prev; /* the previous node; in the list's head, the last node */
 };
 
 /* The head; zeroed or list_init()ed means empty. */
 typedef struct List {
-        ListNode head; /* links itself when empty; NULL links mean empty, too */
+        ListNode head; /* points to itself, or has NULL links, if the list is empty */
 } List;
 
 /* Make the list empty without touching the nodes that were in it. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The pool is a list of mappings, each divided into slots. An object takes the first free slot that is
- * large enough, in the oldest block that has one. Adjacent free slots are joined during that search. A
- * block is unmapped with its last object, and until then costs only the pages that were used. */
+/* The pool is a list of mapped blocks, each divided into slots. An object takes the first free slot
+ * that is large enough, in the oldest block that has one. Adjacent free slots are joined during that
+ * search. A block is unmapped when its last object is freed; only pages that were used cost memory. */
 
 #include "lib/base/collections/pool.h"
 
@@ -16,21 +16,21 @@
 
 enum { BLOCK_BYTES = 16 * 1024 /* or a page, if that is more */ };
 
-/* Slots follow it. */
+/* The header of a block; the slots follow it in memory. */
 typedef struct Block {
         ListNode node;
         uint32_t n_objects;
-        uint32_t largest_bytes; /* no object that needs a larger slot fits */
+        uint32_t largest_bytes; /* upper bound for the size of the largest free slot */
 } Block;
 
-/* Its object follows it. */
+/* The header of a slot; the object follows it in memory. */
 typedef struct Slot {
-        uint32_t n_bytes; /* with this header */
+        uint32_t n_bytes; /* size of the slot, including this header */
         uint32_t offset;  /* from the start of the block; 0 = it is free */
 } Slot;
 
 static List blocks;
-static uint32_t block_bytes; /* 0 = not enabled */
+static uint32_t block_bytes; /* 0 = pool_enable() has not been called */
 
 void pool_enable(void) {
         const long page_bytes = sysconf(_SC_PAGESIZE);

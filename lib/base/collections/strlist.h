@@ -15,14 +15,13 @@ typedef struct StrList {
 /* Free everything; the list is empty afterwards. */
 void strlist_done(StrList *list);
 
-/* Append a copy of the first `n_bytes` bytes of `bytes`, which hold no NUL. Returns 0 or -ENOMEM.
- */
+/* Append a copy of the first `n_bytes` of `bytes`, which contain no NUL. Returns 0 or -ENOMEM. */
 int strlist_add_bytes(StrList *list, const char *bytes, size_t n_bytes);
 
 /* Append a copy of `string`. Returns 0 or -ENOMEM. */
 int strlist_add(StrList *list, const char *string);
 
-/* The same, unless the list has it already. */
+/* As strlist_add(), but does nothing if the list already contains the string. */
 int strlist_add_once(StrList *list, const char *string);
 
 /* Sort the list in byte order. */
@@ -38,7 +37,7 @@ void strlist_remove(StrList *list, const char *string);
 /* Is `string` in the list? */
 bool strlist_has(const StrList *list, const char *string);
 
-/* The same for a sorted list, by binary search. */
+/* As strlist_has(), by binary search; the list must be sorted. */
 bool strlist_has_sorted(const StrList *list, const char *string);
 
 /* Do both hold the same strings in the same order? */

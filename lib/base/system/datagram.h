@@ -9,6 +9,6 @@
  * closes, or a negative errno. */
 int datagram_open(const char *path);
 
-/* Report a state such as READY=1, if a service manager asks for it; this may block. Like sd_notify(3),
- * but without that library, which is larger than the programs that use this. */
+/* Send a state such as READY=1 to $NOTIFY_SOCKET, if that is set; this may block. Like sd_notify(3),
+ * but without libsystemd, which is larger than the programs that use this function. */
 void datagram_notify(const char *state);

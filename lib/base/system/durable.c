@@ -15,7 +15,7 @@
 static int sync_path(const char *path) {
         _cleanup_(fd_closep) const int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-        /* Some file systems cannot sync a directory. */
+        /* Ignore EINVAL: some file systems cannot sync a directory. */
         return fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
 }
 
@@ -23,7 +23,7 @@ int durable_sync_parent(const char *path) {
         _cleanup_(freep) char *copy = strdup(path);
         const int r = copy ? sync_path(dirname(copy)) : -ENOMEM;
 
-        /* A user may be allowed to write to a directory, and not to read it. */
+        /* Ignore EACCES: a user may be allowed to write to a directory, but not to read it. */
         return r == -EACCES ? 0 : r;
 }
 
@@ -34,7 +34,7 @@ int durable_rename(const char *from, const char *to, bool replaces) {
                 return r;
         if (!replaces && renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0)
                 return durable_sync_parent(to);
-        /* NFS, for one, does not know that flag. */
+        /* Some file systems, such as NFS, lack RENAME_NOREPLACE, so check for the file by hand. */
         if (!replaces && access(to, F_OK) == 0)
                 return -EEXIST;
         return rename(from, to) < 0 ? -errno : durable_sync_parent(to);
@@ -59,7 +59,7 @@ static int make_parents(char *path) {
         return r;
 }
 
-/* Removes the temporary files that dead processes have left beside `temporary`, which is ours. */
+/* Removes PATH.partial-PID files that dead processes have left. `temporary` is our own such path. */
 static void remove_abandoned(const char *temporary) {
         _cleanup_(freep) char *copy = strdup(temporary);
         const char *slash = strrchr(temporary, '/'), *name = slash ? slash + 1 : temporary;

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads small files whole: the configuration, the machine's identity, files in /proc. Plain read(2) is
- * enough: it runs before the loop does, or after a child process has read the file (child.h), or on
- * files in memory, which never block: those of the kernel, and of the runtime directory. Files in /proc
- * report no size, so it reads up to the end.
+/* Reads small files whole: the configuration, the machine's identity, files in /proc. A plain read(2)
+ * cannot stall the loop here: it runs before the loop starts, or after a child process has read the
+ * file (child.h), or on files in memory, such as the kernel's and those in the runtime directory. Files
+ * in /proc report no size, so files are read until EOF.
  *
- * The files that the daemon writes here while it runs are in the runtime directory, too.
- */
+ * The files that the running daemon writes with these functions are in the runtime directory, too. */
 
 #include "lib/base/system/file.h"
 
@@ -98,7 +97,7 @@ bool file_has_text(const char *path, const char *text) {
         if (file_read(path, strlen(text), &former, &n_bytes) < 0 || !former)
                 return false;
         has = n_bytes == strlen(text) && streq(former, text);
-        explicit_bzero(former, n_bytes); /* it may be a key */
+        explicit_bzero(former, n_bytes); /* the file may contain a secret key */
         free(former);
         return has;
 }

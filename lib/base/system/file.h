@@ -14,27 +14,26 @@
  * open(2) or read(2). */
 int file_read(const char *path, size_t max_bytes, char **ret_text, size_t *ret_n_bytes);
 
-/* The same for the rest of an open file. */
+/* As file_read(), from the current offset of an open file. */
 int file_read_fd(int fd, size_t max_bytes, char **ret_text, size_t *ret_n_bytes);
 
-/* Replace a file, or create it with this mode, so that readers find either the old content or all of
- * the new. The temporary file has ".new" appended to the name. For files that need not
- * outlive a power cut: nothing waits for a disk. Returns 0, -ENAMETOOLONG, -ENOSPC, or an error of
- * open(2), write(2) or rename(2), after which the old content is still there. */
+/* Create or replace a file atomically, with this mode: readers see either the old content or all of the
+ * new. The temporary file is PATH.new. Nothing is synced, so use this only for files that need not
+ * survive a power cut. Returns 0, -ENAMETOOLONG, -ENOSPC, or an error of open(2), write(2) or
+ * rename(2), after which the old content is still there. */
 int file_write(const char *path, const char *text, size_t n_bytes, mode_t mode);
 
 /* Does the file have exactly this text? */
 bool file_has_text(const char *path, const char *text);
 
-/* Write all bytes to a descriptor that blocks. Returns 0 or a negative errno. */
+/* Write all bytes to a blocking descriptor. Returns 0 or a negative errno. */
 int file_write_all(int fd, const void *bytes, size_t n_bytes);
 
-/* Format a path. Returns 0, or -ENAMETOOLONG with an empty path, which names no file. */
+/* Format a path. Returns 0, or -ENAMETOOLONG and sets the path to "", which names no file. */
 int path_format(char ret_path[PATH_MAX], const char *format, ...)
         __attribute__((format(printf, 2, 3)));
 
-/* Read the target of a symbolic link, as readlinkat(2) does. Returns false, with errno, if that
- * fails. */
+/* Read a symbolic link, as readlinkat(2) does. On failure, returns false and sets errno. */
 bool file_read_link(int folder, const char *path, char ret_target[PATH_MAX]);
 
 /* Remove a folder and its contents, if it exists; follows no link. Returns 0 or a negative errno. */
@@ -47,9 +46,9 @@ void directory_closep(DIR **stream);
 /* Trim white space at both ends, in place, and return the start of the text. */
 char *text_trim(char *text);
 
-/* durable.c: changes to files that outlive a power cut. Each happens in one step, and is on the disk
- * when the function returns. So they block: the daemon calls them only from a child, or before its loop
- * runs. They return 0 or a negative errno. */
+/* durable.c: changes to files that survive a power cut. Each change is atomic, and is on the disk when
+ * the function returns. These functions therefore block: the daemon calls them only in a child process,
+ * or before its loop runs. They return 0 or a negative errno. */
 
 /* Create or replace a file. Missing directories are made, with mode 0700. The temporary file is
  * PATH.partial-PID; those that killed processes have left are removed. */
@@ -62,5 +61,5 @@ int durable_rename(const char *from, const char *to, bool replaces);
 /* Remove a file, if it exists. */
 int durable_remove(const char *path);
 
-/* Sync the directory that has this file. */
+/* Sync the directory that contains this file. */
 int durable_sync_parent(const char *path);

@@ -73,7 +73,7 @@ int keyring_parse(const char *text, size_t n_bytes, Keyring *ret_keyring, Diag *
                 size_t n = end ? (size_t)(end - line) : n_bytes - i;
 
                 i += n + 1;
-                /* A terminal on the way adds carriage returns. */
+                /* Text that has passed through a terminal has carriage returns. */
                 n -= n > 0 && line[n - 1] == '\r';
                 if (n > 0 && !add_line(ret_keyring, line, n)) {
                         keyring_done(ret_keyring);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The keys that encrypt secrets. Their file has a line for each: its ID, a blank and the key, both in
- * hexadecimal. The first key encrypts; all of them decrypt. fleetd's own process never reads it. */
+/* The keys that encrypt secrets. The keyring file has one line per key: its ID, a blank and the key,
+ * both in hexadecimal. The first key encrypts; all keys decrypt. fleetd's own process never reads the
+ * file. */
 
 #include <limits.h>
 #include <stdbool.h>
@@ -15,13 +16,13 @@
 /* The sizes of the file and its parts. */
 enum {
         KEYRING_KEYS_MAX = 16,
-        KEYRING_ID_BYTES = 17,  /* as text, with its NUL; a time, and random digits */
+        KEYRING_ID_BYTES = 17,  /* in hex, with a NUL: the creation time, then random digits */
         KEYRING_KEY_BYTES = 32, /* for AES-256 */
         KEYRING_LINE_BYTES = KEYRING_ID_BYTES + 2 * KEYRING_KEY_BYTES + 1,
         KEYRING_TEXT_BYTES = KEYRING_KEYS_MAX * KEYRING_LINE_BYTES + 1, /* with its NUL */
 };
 
-/* What to tell whoever has made a new key. */
+/* The advice that is printed for the user after a new key has been made. */
 #define KEYRING_COPY_ADVICE \
         "renew your copy of that file outside the cluster, since new backups need it"
 
@@ -45,10 +46,10 @@ const char *keyring_path(const char *directory, char room[PATH_MAX]);
 /* Overwrite the keys with zeros. */
 void keyring_done(Keyring *keyring);
 
-/* Parse the text of the file. Returns 0, or -EBADMSG with a reason that does not quote it. */
+/* Parse the text of a keyring file. Returns 0, or -EBADMSG with a message that quotes none of it. */
 int keyring_parse(const char *text, size_t n_bytes, Keyring *ret_keyring, Diag *diag);
 
-/* Make that text. Returns its length. */
+/* Write the keyring as the text of its file. Returns the length of the text. */
 size_t keyring_print(const Keyring *keyring, char ret_text[KEYRING_TEXT_BYTES]);
 
 /* The key with this ID, or NULL. Borrowed. */
@@ -57,11 +58,11 @@ const KeyringKey *keyring_find(const Keyring *keyring, const char *id);
 /* Put a new, random key first; its ID sorts after all others. Returns 0, or -E2BIG with a message. */
 int keyring_generate(Keyring *keyring, Env *env, Diag *diag);
 
-/* Append the keys of `other` that it lacks. Returns 0, or with a message -E2BIG, or -EEXIST if they
- * have different keys with one ID. */
+/* Append the keys of `other` that `keyring` lacks. Returns 0; or, with a message, -E2BIG for too many
+ * keys, or -EEXIST if two different keys have the same ID. */
 int keyring_merge(Keyring *keyring, const Keyring *other, Diag *diag);
 
-/* The following block, and set a message with each error. */
+/* The following functions block, and set a message with each error. */
 
 /* Read the file. Returns 0, -ENOENT, -EBADMSG, or another negative errno. */
 int keyring_read(const char *path, Keyring *ret_keyring, Diag *diag);
@@ -70,16 +71,16 @@ int keyring_read(const char *path, Keyring *ret_keyring, Diag *diag);
  * 0 or a negative errno. */
 int keyring_write(const char *path, const Keyring *keyring, Diag *diag);
 
-/* Create the file with a new key, unless it exists. Returns 1, 0 if it exists and is valid, or a
- * negative errno. */
+/* Create the file with a new key, unless it exists. Returns 1 if it was created, 0 if it exists and is
+ * valid, or a negative errno. */
 int keyring_create(const char *path, Diag *diag);
 
-/* Install the text of another machine's file. Keys that only this machine has stay, after the others;
- * an invalid file is replaced. Returns 0 or a negative errno. */
+/* Install the text of another machine's keyring file. Keys that only this machine has are kept, after
+ * the others; an invalid local file is replaced. Returns 0 or a negative errno. */
 int keyring_install(const char *path, const char *text, size_t n_bytes, Diag *diag);
 
 /* Write 2 * n_bytes hexadecimal digits in lower case, and a NUL. */
 void keyring_hex_encode(const uint8_t *bytes, size_t n_bytes, char *ret_text);
 
-/* Read 2 * n_bytes such digits. False if there is anything else before their end. */
+/* Decode 2 * n_bytes hexadecimal digits in lower case. Returns false at any other character. */
 bool keyring_hex_decode(const char *text, size_t n_bytes, uint8_t *ret_bytes);

@@ -28,7 +28,7 @@ pid_t spawn_fork(const Spawn *spawn, sigset_t *ret_mask) {
         }
 
         (void)prctl(PR_SET_PDEATHSIG, spawn->death_signal);
-        if (spawn->death_signal != 0 && getppid() != parent) /* it died before that */
+        if (spawn->death_signal != 0 && getppid() != parent) /* the parent died before prctl() */
                 _exit(EXIT_FAILURE);
         for (int fd = STDERR_FILENO; fd >= STDIN_FILENO; fd--)
                 if (spawn->fds[fd] >= 0 && dup2(spawn->fds[fd], fd) < 0)
@@ -38,7 +38,7 @@ pid_t spawn_fork(const Spawn *spawn, sigset_t *ret_mask) {
 
 /* Runs in the child: executes the program, or returns an errno. */
 static int execute(char *const *argv, char *const *environment, const sigset_t *mask) {
-        /* Descriptors that libraries opened would stay open as long as the child runs. */
+        /* Close inherited descriptors on exec: libraries may have opened some without O_CLOEXEC. */
         (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
         for (; environment && *environment; environment++)
                 if (putenv(*environment) != 0)
@@ -74,7 +74,7 @@ pid_t spawn_program(const Spawn *spawn, char *const *argv, char *const *environm
         return pid;
 }
 
-/* Returns whether it has ended in time. The pipe is closed only then, so it is read without waiting. */
+/* Returns whether the child exited in time. The pipe stays open meanwhile, so reads must not block. */
 static bool await_end(pid_t pid, int fd, Buf *out, uint64_t timeout_us, int *ret_status) {
         char bytes[512];
 
@@ -102,7 +102,7 @@ int spawn_run(char *const *argv, char *const *environment, Buf *out, uint64_t ti
                 r = WIFEXITED(status) ? WEXITSTATUS(status) : -EINTR;
         } else {
                 (void)kill(pid, SIGKILL);
-                (void)waitpid(pid, NULL, WNOHANG); /* it may wait for a disk that hangs */
+                (void)waitpid(pid, NULL, WNOHANG); /* do not wait: it may hang on a disk */
                 r = -ETIMEDOUT;
         }
         (void)close(fds[0]);

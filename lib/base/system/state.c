@@ -15,7 +15,7 @@
 
 enum { TEXT_MAX_BYTES = 16 * 1024 * 1024 };
 
-/* The names are arrays, since pointers would be relocated and so cost every daemon memory.
+/* The names are arrays, because pointers would need relocations, which cost memory in every daemon.
  * tests/functional/damage.py reads this table. */
 static const struct {
         char name[24];
@@ -152,7 +152,7 @@ int state_remove(StateFile file, Diag *diag) {
                        "remove", file, diag);
 }
 
-/* A mount point cannot be renamed, so its files go into a folder of that name inside it. */
+/* A mount point cannot be renamed, so move its files into a subfolder that is named like `aside`. */
 static int move_files(const char *path, StatePath *aside) {
         const StatePath name = *aside;
         _cleanup_(directory_closep) DIR *folder = opendir(path);
@@ -176,11 +176,11 @@ static int move_files(const char *path, StatePath *aside) {
 }
 
 int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag) {
-        /* The file itself goes last, so an interrupted call chooses the same name again. */
+        /* The file itself is renamed last, so a retry after a crash picks the same name. */
         static const char suffixes[][9] = { "-wal", "-shm", ".corrupt", "" };
         const StatePath path = state_path(file);
         struct stat st = { 0 };
-        const bool exists = rmdir(path.text) < 0 /* an empty folder has nothing to keep */ &&
+        const bool exists = rmdir(path.text) < 0 /* an empty folder is simply removed */ &&
                             stat(path.text, &st) == 0;
         int r = 0;
 

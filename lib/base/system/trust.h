@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Finds the distribution's bundle of certificate authorities. OpenSSL and libcurl look only at the
- * path that they were built with, and fleet's archive has Debian's builds of both, also on other
+/* Finds the distribution's bundle of CA certificates. OpenSSL and libcurl look only at the path that
+ * they were built with, and fleet's archive ships Debian's builds of both, even for other
  * distributions. */
 
 #include <unistd.h>
