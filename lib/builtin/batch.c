@@ -1,39 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* One turn of the built-in store: everything requested in the turn before is carried out in order,
- * in one transaction of the file, and answered once that is on the disk.
+/* A batch of the built-in store: all requests from the previous turn of the loop are carried out in
+ * order, in one SQLite transaction, and are answered once that is on the disk.
  *
- * If a batch cannot write, it fails as a whole, because no answer may show data that was never
- * written. Its reads are then repeated without the writes, and the writes end with an error. They
- * were certainly not made, unless the disk failed during the commit itself.
+ * If a batch cannot write, it fails as a whole, because no answer may show data that was never written.
+ * Its reads are then repeated without the writes, and the writes end with an error. They were certainly
+ * not made, unless the disk failed during the commit itself.
  *
  * Lease renewals are not written to the file: they need no transaction and wake no disk.
  *
- * While another process blocks writing to the file, writes wait and everything else continues: a
- * lease must not expire because it could not be renewed.
- */
+ * While another process blocks writing to the file, writes wait and everything else continues: a lease
+ * must not expire because it could not be renewed. */
 
 #include "lib/base/collections/foreach.h"
 #include "lib/builtin/private.h"
 
 enum {
         BATCH_CALLS_MAX = 256,             /* per transaction */
-        BATCH_BYTES_MAX = 4 * 1024 * 1024, /* of arguments; no further call is taken then */
-        HISTORY_US = 600 * US_PER_S,       /* kept at least, unless there are too many revisions */
+        BATCH_BYTES_MAX = 4 * 1024 * 1024, /* a batch takes no more calls beyond this size */
+        /* History is kept this long, unless it has too many revisions. */
+        HISTORY_US = 600 * US_PER_S,
         HISTORY_SLACK = 1000,      /* revisions above the limit before history is compacted */
-        BUSY_REPORT_US = US_PER_S, /* before a file held by another process is reported */
+        BUSY_REPORT_US = US_PER_S, /* how long the file may be locked before that is reported */
 };
 
 typedef struct SqliteBatch {
         Builtin *builtin;   /* borrowed */
         List calls;         /* SqliteCall.node */
-        List leases;        /* SqliteLease.node: those that it grants or ends */
-        int64_t revision;   /* before the batch */
+        List leases;        /* SqliteLease.node: the leases that the batch grants or ends */
+        int64_t revision;   /* the store's revision before the batch */
         int64_t compact_to; /* 0 = do not compact */
-        bool has_due;       /* end expired leases */
+        bool has_due;       /* the batch has to end expired leases */
         bool reads;         /* needs a transaction, at least for reading */
         bool writes;
-        bool is_unknown; /* its commit has failed, and may have been made all the same */
+        bool is_unknown; /* the commit failed, but may have reached the disk all the same */
         Diag diag;
 } SqliteBatch;
 
@@ -163,8 +163,8 @@ static int batch_end_due(SqliteBatch *batch) {
         return r;
 }
 
-/* Updates the leases after the batch: removes those it ended if it was made, or those it granted
- * if it failed. */
+/* Updates the leases in memory after the batch. If it was committed, the leases that it ended are
+ * removed; if it failed, those that it granted. */
 static void batch_settle_leases(SqliteBatch *batch, bool is_made) {
         FOREACH_IN_LIST_SAFE (SqliteLease, lease, &batch->leases, node) {
                 list_remove(&lease->node);
@@ -294,7 +294,7 @@ static int batch_carry_out(SqliteBatch *batch) {
         return r < 0 ? r : 0;
 }
 
-/* Returns 0, or a negative errno. Nothing was written then, unless `is_unknown` is set. */
+/* Returns 0, or a negative errno, in which case nothing was written unless `is_unknown` is set. */
 static int batch_run(SqliteBatch *batch) {
         Builtin *builtin = batch->builtin;
         int r;
@@ -357,7 +357,7 @@ static void batch_fail(SqliteBatch *batch, int r) {
         sqlite_finish_calls(&batch->calls);
 }
 
-/* Limits the history: by count at once, by age with a timer. */
+/* Limits the history: at once if it has too many revisions, and by a timer for its age. */
 static void sqlite_limit_history(Builtin *builtin) {
         int64_t revision = builtin->engine->revision(builtin->file);
         int64_t compacted = builtin->engine->compacted(builtin->file);
@@ -402,7 +402,7 @@ static void sqlite_note_busy(Builtin *builtin, const Diag *diag) {
                 builtin_note_trouble(builtin, diag->message);
 }
 
-/* Requeues the calls that write, and drops the batch's other writes. */
+/* Requeues the calls that write, and leaves lease expiry and compaction out of this batch. */
 static void batch_leave_out_writes(SqliteBatch *batch) {
         List writes = { 0 };
 
@@ -415,7 +415,7 @@ static void batch_leave_out_writes(SqliteBatch *batch) {
         batch->compact_to = 0;
 }
 
-/* Expired leases and compaction are handled by a later batch. */
+/* Retries, or reports the failure. Expired leases and compaction are left to a later batch. */
 static void batch_note_failure(SqliteBatch *batch, int r) {
         Builtin *builtin = batch->builtin;
 

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The built-in store, and its file as the loop sees it: opened, lost, reopened.
+/* Creates the built-in store, opens its file, and reopens the file after a failure.
  *
- * While the file cannot be used, requests wait until their deadlines, watches are silent, and no
- * lease expires, since none could be renewed: each gets its full TTL once the file is back. Each
- * cause of trouble is reported once.
+ * While the file cannot be used, requests wait until their deadlines, watches are silent, and no lease
+ * expires, since none could be renewed: each gets its full TTL once the file is back. Each cause of
+ * trouble is reported once.
  *
  * The other parts: client.c (store.h), call.c (requests), batch.c (what is carried out in one turn),
- * watch.c; and, in a module, sqlite-*.c, the only files that know SQLite (sqlite-engine.h).
- */
+ * watch.c; and, in a module, sqlite-*.c, the only files that know SQLite (sqlite-engine.h). */
 
 #include "lib/builtin/builtin.h"
 
@@ -20,12 +19,12 @@
 #include "lib/builtin/private.h"
 
 enum {
-        HISTORY_REVISIONS = 10000, /* kept at most */
+        HISTORY_REVISIONS = 10000, /* default for the most revisions to keep */
         REOPEN_US = US_PER_S,      /* between attempts to open the file */
-        BUSY_US = 20 * US_PER_MS,  /* before retrying what another process blocked */
+        BUSY_US = 20 * US_PER_MS,  /* delay before a retry when another process holds a lock */
 };
 
-/* The module stays loaded. */
+/* The SQLite module's engine, once loaded. The module is never unloaded. */
 static const SqliteEngine *loaded_engine;
 
 int builtin_load(const SqliteEngine **ret_engine, const char *module, Diag *diag) {
@@ -88,9 +87,9 @@ static int sqlite_identify(Builtin *builtin, Diag *diag) {
         return builtin->engine->identify(builtin->file, drawn, &builtin->identity, diag);
 }
 
-/* Saves the remaining time of every lease when closing, and clears it after opening. Between an
- * opening and the next clean close the file has no remaining times: after a crash it is unknown how
- * often a lease was renewed, so each gets its full TTL. */
+/* With `is_closing`, saves the remaining time of every lease in the file; otherwise clears it, which is
+ * done after opening. So a file has remaining times only after a clean close. After a crash it is
+ * unknown when a lease was last renewed, so each gets its full TTL. */
 static int sqlite_keep_leases(Builtin *builtin, bool is_closing, Diag *diag) {
         uint64_t now_us = loop_now_us(builtin->loop);
         int r;
@@ -117,7 +116,7 @@ static int sqlite_read_leases(Builtin *builtin, Diag *diag) {
         LeaseReading reading = { .builtin = builtin };
         int r;
 
-        /* Resume before adding the leases, because resuming gives every lease its full TTL. */
+        /* Resume expiry before adding the leases, because resuming gives every lease its full TTL. */
         sqlite_drop_leases(builtin);
         store_leases_pause(&builtin->leases, false);
         r = builtin->engine->leases(builtin->file, on_lease, &reading, diag);
@@ -142,7 +141,7 @@ void builtin_note_trouble(Builtin *builtin, const char *why) {
         if (!is_new)
                 return;
 
-        /* A lost connection is reported with its reason anyway. */
+        /* Skip clients that are about to be told of a lost connection: that includes the reason. */
         FOREACH_IN_LIST (BuiltinClient, client, &builtin->clients, node)
                 if (builtin->file || !store_is_connected(&client->store))
                         store_report_trouble(&client->store, why);
@@ -304,7 +303,7 @@ Builtin *builtin_free(Builtin *builtin) {
 
         assert(list_is_empty(&builtin->clients));
         if (builtin->file) {
-                /* If this fails, the leases get their full TTL. */
+                /* If saving fails, the leases get their full TTL at the next start. */
                 (void)sqlite_keep_leases(builtin, true, NULL);
                 builtin->engine->close(builtin->file);
         }

@@ -14,7 +14,7 @@
 
 typedef struct Builtin Builtin;
 
-/* Which file a store has, and how far it has come. Zeroed if the file is missing or empty. */
+/* The identity and the current revision of a store's file. Zeroed if the file is missing or empty. */
 typedef struct BuiltinPosition {
         int64_t identity; /* a random number, which copies of the file share */
         int64_t revision;
@@ -22,15 +22,15 @@ typedef struct BuiltinPosition {
 
 /* Which file to use, and how much history to keep. Everything is copied. */
 typedef struct BuiltinOptions {
-        const char *path;   /* of the file; created, with its directory, if missing */
+        const char *path;   /* the SQLite file; created, with its directory, if missing */
         const char *module; /* NULL = the installed module */
 
         /* History is kept for ten to twenty minutes, but for no more than this many revisions (plus
          * some slack); 0 = the default. */
         int64_t history_revisions;
 
-        /* Asked before a file is used or created; may be NULL. Returns 0, or a negative errno with a
-         * message, and then the file stays as it is and is tried again later. */
+        /* Called before the file is used or created; may be NULL. Returns 0, or a negative errno with a
+         * message to refuse: the file is then left unchanged, and opening it is retried later. */
         int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
         void *userdata;
 } BuiltinOptions;
@@ -48,15 +48,15 @@ DEFINE_CLEANUP(Builtin, builtin_free)
 int builtin_client_new(Store **ret_store, Builtin *builtin);
 
 /* Check a file that no process uses: does it contain keys without a lease, that is, more than the
- * membership of machines? Keys that contain `ignored` do not count. Returns 0, or a negative errno with
- * a message, as opening the file does. */
+ * membership of machines? Keys that contain the string `ignored` are skipped. Returns 0, or a negative
+ * errno with a message if the file cannot be opened or read. */
 int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool *ret_has,
                         Diag *diag);
 
-/* Its position; zeroed while the file is not open. */
+/* The identity and revision of the store's file; zeroed while the file is not open. */
 BuiltinPosition builtin_position(const Builtin *builtin);
 
-/* Was its file removed or emptied? SQLite keeps working with one that it has open. */
+/* Was the store's file removed or emptied? SQLite keeps working with a file that it has open. */
 bool builtin_is_gone(const Builtin *builtin);
 
 /* Drop the history below `revision`, or below the current revision if that is lower. This is done

@@ -27,7 +27,7 @@ void sqlite_call_finish(SqliteCall *call) {
         free(call);
 }
 
-/* A compaction may have been carried out in part. */
+/* The outcome is unknown only for a compaction that has begun: it may be partly done. */
 static void sqlite_call_on_deadline(LoopTimer *timer) {
         SqliteCall *call = container_of(timer, SqliteCall, deadline);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A client of the built-in store: translates the requests of store.h into calls. Ranges and
- * transactions become commands that use only some of the options. */
+/* A client of the built-in store: translates the requests of store.h into calls (call.c). Ranges and
+ * transactions become a StoreCommand, of whose options they use only some. */
 
 #include <assert.h>
 
@@ -9,7 +9,7 @@
 #include "lib/builtin/private.h"
 #include "lib/builtin/rules.h"
 
-/* Maps to the outcomes of store.h, which are fewer. */
+/* Maps the additional outcomes of command.h to those that store.h defines. */
 static int outcome_of(int status) {
         if (status < _STORE_E_MAX)
                 return status;
@@ -36,7 +36,7 @@ static void client_on_end(SqliteCall *call) {
         store_request_finish(request, outcome_of(call->status), call->status == 0 ? &reply : NULL);
 }
 
-/* Unless `status` is 0, the request is refused with it. */
+/* Starts a call for the request. A `status` above 0 makes the request fail with that status. */
 static int client_start(Store *store, StoreRequest *request, SqliteTask task, int status,
                         uint64_t timeout_us) {
         BuiltinClient *client = builtin_client(store);

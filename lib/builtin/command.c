@@ -9,8 +9,8 @@
 
 /* ---- validity */
 
-/* The keys that transactions write; `puts` is in byte order as far as it has been checked. The
- * whole command shares one array of each kind, and every part appends its own keys at the end. */
+/* The keys that a transaction puts and deletes. The puts that have been checked are sorted. The whole
+ * command shares these two arrays, and each nested transaction appends its own keys at the end. */
 typedef struct Written {
         StoreBytes *puts;
         size_t n_puts;
@@ -28,8 +28,8 @@ static size_t command_count(const StoreCommand *commands, size_t n_commands) {
         return n;
 }
 
-/* Merges the puts starting at `from` into those starting at `first`. Returns STORE_E_TWICE if a key
- * is repeated, or deleted by one of [first_delete, last_delete). */
+/* Sorts the puts from index `from` on into those from `first` on. Returns STORE_E_TWICE if a key is put
+ * twice, or if one of the deletions [first_delete, last_delete) covers a new put. */
 static int written_settle(Written *written, size_t first, size_t from, size_t first_delete,
                           size_t last_delete) {
         const size_t n_puts = written->n_puts - first;
@@ -37,8 +37,8 @@ static int written_settle(Written *written, size_t first, size_t from, size_t fi
         for (size_t i = first_delete; i < last_delete; i++) {
                 const StoreCommand *delete = written->deletes[i];
 
-                /* For this check, etcd reads an open end as a range without keys, so the deletion
-                 * and the put may concern the same key. They are carried out in order. */
+                /* In this check, etcd treats an open-ended range as empty. So such a deletion may cover
+                 * a key that is also put; the two are carried out in order. */
                 if (!store_end_is_open(delete->end) &&
                     store_keys_touch(written->puts + from, written->n_puts - from, delete->key,
                                      delete->end))
@@ -50,8 +50,7 @@ static int written_settle(Written *written, size_t first, size_t from, size_t fi
 
 static int written_collect(Written *written, const StoreCommand *commands, size_t n_commands);
 
-/* Collects both branches of a transaction. Only one is carried out, so both may put
- * the same keys. */
+/* Collects the writes of both branches. Only one branch runs, so both may put the same keys. */
 static int written_collect_cases(Written *written, const StoreCommand *txn) {
         size_t first = written->n_puts;
         int r = written_collect(written, txn->then, txn->n_then);
@@ -161,7 +160,7 @@ bool store_command_writes(const StoreCommand *command) {
 /* ---- copying: first the structures, which need alignment, then the bytes */
 
 typedef struct Copy {
-        char *structures; /* where the next one goes; NULL while only adding up sizes */
+        char *structures; /* where the next struct is copied to; NULL while only adding up sizes */
         char *bytes;
         size_t n_structure_bytes;
         size_t n_bytes;

@@ -9,15 +9,14 @@
 
 #include "lib/store/store.h"
 
-/* Outcomes that only commands and the requests of serving.h have. They continue the STORE_E_*,
- * which these can return too. */
+/* Outcomes that only commands and the requests of serving.h have. Their numbers follow those of the
+ * STORE_E_* in store.h, which these requests can return too. */
 enum {
         STORE_E_NO_KEY = _STORE_E_MAX, /* a key is empty */
-        STORE_E_FUTURE,                /* the requested revision is in the future
-                                          (STORE_E_COMPACTED here means only that it was
-                                          compacted) */
-        STORE_E_TWICE,                 /* the transaction writes a key twice */
-        STORE_E_TOO_MANY,              /* the transaction has too many comparisons or commands */
+        /* The requested revision is in the future (store.h reports that as STORE_E_COMPACTED). */
+        STORE_E_FUTURE,
+        STORE_E_TWICE,          /* the transaction writes a key twice */
+        STORE_E_TOO_MANY,       /* the transaction has too many comparisons or commands */
         STORE_E_ABSENT,         /* a put keeps the value or lease of a key that does not exist */
         STORE_E_VALUE_GIVEN,    /* a put has a value although it keeps the old one */
         STORE_E_LEASE_GIVEN,    /* a put has a lease although it keeps the old one */
@@ -37,8 +36,9 @@ typedef enum StoreCommandKind {
  * and no comparison with its value holds. */
 typedef struct StoreTest {
         StoreBytes key;
-        StoreBytes end; /* as in StoreCommand; the test must hold for every key in the range, or
-                           for a nonexistent key if the range is empty */
+        /* As in StoreCommand; the test must hold for every key in the range, or for a nonexistent key
+         * if the range is empty. */
+        StoreBytes end;
         enum {
                 STORE_TEST_VERSION,
                 STORE_TEST_CREATE,
@@ -76,13 +76,13 @@ typedef struct StoreCommand {
 
         bool wants_previous; /* put, delete: return the previous contents in the answer */
 
-        /* Range. Rows are in byte order of their keys. For another order, or to filter by revision,
-         * the caller requests the range without a limit and does it itself. */
+        /* Range. Rows are in byte order of their keys. To sort differently or to filter by revision,
+         * the caller must request the range without a limit, and sort or filter the rows itself. */
         int64_t revision; /* read as of this revision; 0 = now, including earlier writes of the
                              same transaction */
         int64_t limit;    /* 0 = all */
         bool keys_only;   /* omit the values */
-        bool counts_all;  /* count the whole range despite the limit; else only the rows */
+        bool counts_all;  /* `count` includes the keys beyond the limit, not only the rows */
         bool counts_only; /* return no rows; implies `counts_all` */
 
         /* Transaction. */
@@ -113,13 +113,14 @@ void sqlite_rows_done(SqliteRows *rows);
 /* The result of a command. Zeroed is empty. */
 typedef struct StoreAnswer {
         StoreCommandKind kind;
-        SqliteRows rows;  /* owned. Range: the keys found; put, delete: the previous contents, if
+        SqliteRows rows; /* owned. Range: the keys found; put, delete: the previous contents, if
                              requested */
-        int64_t count;    /* range: keys in the range; delete: keys deleted */
-        bool more;        /* range: the limit cut off some keys */
-        bool succeeded;   /* txn: all tests held */
-        int64_t revision; /* of the store after the command; in a transaction that has written,
-                             the transaction's own revision */
+        int64_t count;   /* range: keys in the range; delete: keys deleted */
+        bool more;       /* range: the limit cut off some keys */
+        bool succeeded;  /* txn: all tests held */
+        /* The store's revision after the command; after a write in a transaction, the transaction's own
+         * revision. */
+        int64_t revision;
         struct StoreAnswer *answers; /* txn: one for each command carried out; owned */
         size_t n_answers;
 } StoreAnswer;

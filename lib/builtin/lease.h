@@ -19,8 +19,8 @@ typedef struct StoreLease {
 
 typedef struct StoreLeases StoreLeases;
 
-/* Called when leases have expired. The store ends them now or soon, at most STORE_LEASES_PER_SCAN
- * of them. The next check is scheduled automatically. */
+/* Called when leases have expired. The store must end up to STORE_LEASES_PER_SCAN of them, now or soon.
+ * The next check is scheduled automatically. */
 typedef void (*StoreLeasesDueFn)(StoreLeases *leases);
 
 /* All leases of a store. */
@@ -36,7 +36,7 @@ struct StoreLeases {
 /* How many leases a store ends at most per StoreLeasesDueFn call. */
 enum { STORE_LEASES_PER_SCAN = 500 };
 
-/* Start without leases. */
+/* Initialize an empty set of leases. */
 void store_leases_init(StoreLeases *leases, Loop *loop, StoreLeasesDueFn on_due);
 
 /* Free the array and stop the timer. The store frees the leases. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the files of the built-in store share: the store and its clients. Only
- * lib/builtin includes this. */
+/* What the files of lib/builtin share: the store and its clients. No other code includes this. */
 
 #include "lib/builtin/builtin.h"
 #include "lib/builtin/lease.h"
@@ -12,10 +11,10 @@
 
 /* A lease. */
 typedef struct SqliteLease {
-        StoreLease lease; /* first: the head */
+        StoreLease lease; /* must be the first member */
         ListNode node;    /* in the current batch, if that changes the lease */
-        bool is_new;      /* the current batch grants it... */
-        bool is_ending;   /* ...or ends it, or does both */
+        bool is_new;      /* the current batch grants the lease */
+        bool is_ending;   /* the current batch ends the lease, which may also be new */
 } SqliteLease;
 
 /* The store. */
@@ -27,7 +26,7 @@ struct Builtin {
         const char *module;         /* owned */
         StoreLeases leases;         /* owned, each a SqliteLease */
         List clients;               /* BuiltinClient.node */
-        int64_t identity;           /* of the file; 0 until it is first opened */
+        int64_t identity;           /* the file's random ID; 0 until the file is first opened */
         List queue;                 /* SqliteCall.node: waiting for a batch */
         List watches;               /* SqliteWatch.node: of all clients */
         LoopDeferred batch;         /* carries out the queued calls */
@@ -37,11 +36,11 @@ struct Builtin {
         int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
         void *userdata;
         int64_t compact_to; /* for the next batch; 0 = nothing to compact */
-        int64_t mark;       /* revision when `history` was set, to which it compacts */
-        bool has_due;       /* leases have expired */
-        bool is_full;       /* the last write failed because the disk was full */
-        uint64_t busy_us;   /* since when another process has blocked writing; 0 = not blocked */
-        char trouble[512];  /* reported last; empty = none */
+        int64_t mark; /* the revision when the timer `history` was set; it compacts up to here */
+        bool has_due; /* leases have expired */
+        bool is_full; /* the last write failed because the disk was full */
+        uint64_t busy_us;  /* since when another process has blocked writing; 0 = not blocked */
+        char trouble[512]; /* the problem that was reported last; empty = none */
 };
 
 /* A client. */
@@ -68,8 +67,8 @@ int builtin_load(const SqliteEngine **ret_engine, const char *module, Diag *diag
  * and retry later. */
 void builtin_lose(Builtin *builtin, int r, const Diag *diag);
 
-/* A write failed although the file can be read: report why, unless that was reported last. With
- * NULL: a write succeeded. */
+/* Report to the clients why the file cannot be used or written, unless the same reason was reported
+ * last. NULL for `why` means that the trouble is over. */
 void builtin_note_trouble(Builtin *builtin, const char *why);
 
 /* Add a lease to those in memory. It expires in `left_us`, or after its TTL if that is shorter. Returns
@@ -79,7 +78,7 @@ SqliteLease *builtin_lease_add(Builtin *builtin, int64_t id, int64_t ttl_s, uint
 /* Remove a lease from those in memory, and free it. */
 void builtin_lease_free(Builtin *builtin, StoreLease *lease);
 
-/* Retry soon. */
+/* Set the timer that reopens the file or, if it is open, retries the queued calls and watches. */
 void builtin_retry(Builtin *builtin);
 
 /* batch.c: carry out the queued calls; called by the loop. */
@@ -88,7 +87,7 @@ void builtin_on_batch(LoopDeferred *deferred);
 /* Schedule a batch for the next turn. */
 void builtin_wake(Builtin *builtin);
 
-/* watch.c: the vtable's watches. */
+/* watch.c: the watch_start and watch_stop operations of StoreVtable. */
 int builtin_client_watch_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
 void builtin_client_watch_stop(StoreWatch *watch);
 
@@ -116,15 +115,15 @@ struct SqliteCall {
         SqliteCallKind kind;
         StoreCommand *command; /* owned */
         size_t n_bytes;        /* size of `command` */
-        int64_t id;            /* of the lease; grant: 0 = draw one */
-        int64_t number;        /* grant: the TTL; compact: the revision; query: 1 = with its keys */
-        bool writes;           /* the call writes to the file */
+        int64_t id;            /* lease ID; for a grant, 0 = choose a random one */
+        int64_t number; /* grant: the TTL; compact: the revision; query: 1 = list the keys too */
+        bool writes;    /* the call writes to the file */
         enum {
                 CALL_QUEUED,
                 CALL_ENDING, /* finishes in the next turn, with `status` */
-                CALL_TAKEN,  /* by a batch */
+                CALL_TAKEN,  /* a batch is carrying it out */
         } state;
-        bool was_tried;     /* in a batch that failed because of the file */
+        bool was_tried;     /* it has been in a batch that failed */
         bool has_begun;     /* compact: some history has been dropped */
         bool is_waiting;    /* a later batch has to continue it */
         int status;         /* the outcome */
@@ -133,8 +132,8 @@ struct SqliteCall {
         StoreStatus store;  /* for CALL_STATUS */
 };
 
-/* Create a call; NULL if out of memory. A command is copied. An invalid one ends with what
- * store_command_check() returns for it and `max_ops`. */
+/* Create a call, with a copy of the task's command; NULL if out of memory. If the command fails
+ * store_command_check() with `max_ops`, the call ends with that error once it is started. */
 SqliteCall *sqlite_call_new(Builtin *builtin, SqliteTask task, size_t max_ops, SqliteCallFn on_end,
                             void *owner);
 

@@ -1,27 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The rules of every store that fleet implements itself, as pure functions. In edge cases they
- * follow etcd:
+/* The rules of every store that fleet implements itself, as pure functions. In edge cases they follow
+ * etcd:
  *
- * - an empty key is refused; an end before the key makes an empty range; for an empty range, a
- *   comparison sees 0;
- * - writing a key twice is refused, whether or not the comparisons hold; deletions may overlap;
- * - an unknown lease refuses the transaction only if its operations would be carried out;
- * - a transaction that changes nothing has no revision of its own;
- * - a future revision is answered like a compacted one: the caller's knowledge is useless, and it
- *   has to list again.
+ *   - an empty key is refused; an end before the key makes an empty range; for an empty range, a
+ *     comparison sees 0;
+ *   - writing a key twice is refused, whether or not the comparisons hold; deletions may overlap;
+ *   - an unknown lease refuses the transaction only if its operations would be carried out;
+ *   - a transaction that changes nothing has no revision of its own;
+ *   - a future revision is answered like a compacted one: either way, the caller has to list again.
  *
- * Only the built-in store, lib/serve and the fake store include this.
- */
+ * Only the built-in store, lib/serve and the fake store include this. */
 
 #include "lib/builtin/command.h"
 #include "lib/store/store.h"
 
-/* Compare in byte order. */
+/* Compare in byte order. Returns less than, equal to or more than 0, as memcmp(3) does. */
 int store_bytes_compare(StoreBytes a, StoreBytes b);
 
-/* The same for numbers. */
+/* Compare two numbers. Returns -1, 0 or 1. */
 static inline int store_numbers_compare(int64_t a, int64_t b) {
         return (a > b) - (a < b);
 }
@@ -44,7 +42,7 @@ size_t store_keys_unite(StoreBytes *keys, size_t n_keys);
 /* Is any of the keys in the range? The keys must be sorted. */
 bool store_keys_touch(const StoreBytes *keys, size_t n_keys, StoreBytes start, StoreBytes end);
 
-/* Convert a comparison to a test. */
+/* Convert a comparison of store.h to the more general StoreTest of command.h. */
 StoreTest store_test_of(const StoreCompare *compare);
 
 /* Does the test hold for this key? NULL = a key that does not exist. Only the field that the test

@@ -18,15 +18,15 @@
 
 typedef struct SqliteRequest SqliteRequest;
 
-/* The kinds of request, with their own outcomes. */
+/* The kinds of request. Each comment names the errors that are specific to the kind. */
 typedef enum SqliteCallKind {
         CALL_COMMAND,
         /* Grant a lease with the TTL `number`, which may be raised. `id` 0 = draw a random one.
          * STORE_E_LEASE_EXISTS, STORE_E_LEASE_TOO_LONG. */
         CALL_GRANT,
         CALL_KEEP_ALIVE, /* renew a lease once. STORE_E_NO_LEASE */
-        CALL_REVOKE,     /* end it and delete its keys, in one revision if it has any. Likewise */
-        CALL_QUERY,      /* look it up, with its keys if `number` is 1. Likewise */
+        CALL_REVOKE,     /* end a lease, and delete its keys in one revision. STORE_E_NO_LEASE */
+        CALL_QUERY,      /* look up a lease, with its keys if `number` is 1. STORE_E_NO_LEASE */
         CALL_LEASES,     /* list the leases */
         /* Drop the history below the revision `number`, and end when that is done.
          * STORE_E_COMPACTED: it was already compacted. STORE_E_FUTURE: the store has not reached
@@ -35,19 +35,19 @@ typedef enum SqliteCallKind {
         CALL_STATUS, /* only for the clients of store.h */
 } SqliteCallKind;
 
-/* What a request is to do. */
+/* The kind and the arguments of a request. */
 typedef struct SqliteTask {
         SqliteCallKind kind;
-        int64_t id; /* of the lease */
+        int64_t id; /* lease ID */
         int64_t number;
-        const StoreCommand *command; /* of CALL_COMMAND */
+        const StoreCommand *command; /* only for CALL_COMMAND */
 } SqliteTask;
 
 /* A lease. */
 typedef struct SqliteLeaseInfo {
         int64_t id;
-        int64_t ttl_s;  /* granted */
-        int64_t left_s; /* rounded down */
+        int64_t ttl_s;  /* the TTL that was granted */
+        int64_t left_s; /* remaining time, rounded down */
 } SqliteLeaseInfo;
 
 /* The result of a request. Only the members for its kind are set. */
@@ -72,9 +72,9 @@ struct SqliteRequest {
         void *call; /* the store's state for it; NULL while idle */
 };
 
-/* Start a request. `timeout_us` > 0 is the deadline from now. Arguments are copied. An invalid command
- * ends with what store_command_check() returns for it and STORE_TXN_OPS_MAX, and nothing is carried
- * out. Returns 0 (started) or -ENOMEM. */
+/* Start a request, with a deadline `timeout_us` (> 0) from now. Arguments are copied. If a command
+ * fails store_command_check() with STORE_TXN_OPS_MAX, the request ends with that error, and nothing is
+ * carried out. Returns 0 (started) or -ENOMEM. */
 int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
                         uint64_t timeout_us, SqliteRequestDone done);
 
@@ -86,10 +86,11 @@ void sqlite_request_cancel(SqliteRequest *request);
 
 /* The state of the store. */
 typedef struct SqliteState {
-        bool is_open;      /* the file can be used; the revisions are 0 while it cannot */
-        const char *why;   /* why not, or what is wrong, as a message for people; "" = nothing;
-                              borrowed until the loop's next turn */
-        uint64_t identity; /* of the file: drawn at random when it was created, and never changed */
+        bool is_open; /* the file can be used; the revisions are 0 while it cannot */
+        /* Why the file cannot be used or written, for people; "" = no problem; borrowed until the
+         * loop's next turn. */
+        const char *why;
+        uint64_t identity; /* the file's ID: chosen at random at its creation, and never changed */
         int64_t revision;  /* of the last commit; at least 1 */
         int64_t compacted; /* history below it has been dropped; 0 = none has */
 } SqliteState;

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Checks whether a file of the built-in store is sound: first SQLite's own check of pages and
- * indexes, then the invariants between the tables. Everything is read as of one moment.
- */
+/* Checks whether a file of the built-in store is sound: first SQLite's own check of pages and indexes,
+ * then the invariants between the tables. All checks read the same snapshot. */
 
 #include <ctype.h>
 #include <stdio.h>
 
 #include "lib/builtin/sqlite-private.h"
 
-enum { FINDINGS_MAX = 10 /* reported for each invariant */ };
+enum { FINDINGS_MAX = 10 /* most violations that are reported for one invariant */ };
 
 /* Queries that must return no rows. Each row names a key, a lease or a revision. */
 static const struct {
@@ -77,8 +76,8 @@ static void check_find(Check *check, const char *what) {
         check->fn(what, check->userdata);
 }
 
-/* Runs a query and passes each row to `on_row`. If the file turns out to be corrupt, that is a
- * finding. Returns 0, or a negative errno that says nothing about the file. */
+/* Runs a query and passes each row to `on_row`. Corruption is reported as a finding, not as an error.
+ * Returns 0, or a negative errno if the query failed for another reason. */
 static int check_query(Check *check, const char *sql,
                        void (*on_row)(Check *check, sqlite3_stmt *s, void *userdata),
                        void *userdata) {
@@ -123,7 +122,7 @@ typedef struct Invariant {
         size_t n;
 } Invariant;
 
-/* Writes a key in readable form. */
+/* Writes the row's first column to `to`, with unprintable bytes escaped as \xNN. */
 static void describe(sqlite3_stmt *s, char *to, size_t n_left) {
         const unsigned char *bytes = sqlite3_column_blob(s, 0);
         int n = sqlite3_column_bytes(s, 0);
@@ -188,7 +187,7 @@ static int check_all(Check *check, SqliteSummary *summary) {
         Diag why = { 0 };
         int r = check_query(check, "PRAGMA integrity_check(20)", on_integrity, NULL);
 
-        /* Unreadable tables would only be reported again by every query. */
+        /* Skip the invariants if SQLite found damage: every query would report it again. */
         if (r == 0 && check->n_findings == 0)
                 r = check_invariants(check);
         if (r < 0 || check->n_findings > 0)

@@ -3,15 +3,13 @@
 /* How the SQLite engine carries out commands and ends leases.
  *
  * A transaction takes two passes. The first evaluates all comparisons, including those of nested
- * transactions, to choose the branches, and checks the chosen commands against the current
- * contents. The second carries them out. The first pass allocates the answers, the second fills
- * them in.
- */
+ * transactions, to choose the branches; checks the chosen commands against the current contents; and
+ * allocates the answers. The second carries the commands out, and fills in the answers. */
 
 #include "lib/builtin/rules.h"
 #include "lib/builtin/sqlite-private.h"
 
-/* A commit in progress. Its revision is the file's next. */
+/* A commit in progress. If it changes anything, it gets the file's revision plus 1. */
 typedef struct SqliteCommit {
         SqliteFile *file; /* borrowed */
         int64_t n_changes;
@@ -155,7 +153,7 @@ static int commit_delete_all(SqliteCommit *commit, const SqliteRows *rows) {
         return r;
 }
 
-/* Reads the current state of a key without its bytes. Returns 1, or 0 if it does not exist. */
+/* Reads a key's revisions, version and lease, but no value. Returns 1, or 0 if it does not exist. */
 static int commit_peek(SqliteCommit *commit, StoreBytes key, StoreKv *ret_kv) {
         _cleanup_(sqlite_resetp) sqlite3_stmt *s = NULL;
         int r = commit_ranged(commit, STATEMENT_KEYS, key, (StoreBytes){ 0 }, 1, 0, &s);
@@ -169,7 +167,7 @@ static int commit_peek(SqliteCommit *commit, StoreBytes key, StoreKv *ret_kv) {
         return 1;
 }
 
-/* The same, but with the bytes if the put or its answer needs them; `answer` then owns them. */
+/* As commit_peek(), but also reads the value if the put keeps or returns it; `answer` owns it. */
 static int commit_read_before(SqliteCommit *commit, const StoreCommand *put, StoreAnswer *answer,
                               StoreKv *ret_kv) {
         int r;
@@ -319,7 +317,8 @@ static int commit_make(SqliteCommit *commit, const StoreCommand *command, StoreA
         return r;
 }
 
-/* Keeps the writes if `r` is 0; otherwise undoes them. */
+/* Keeps the writes if `r` is 0, and undoes them for a STORE_E_*. After a negative errno, the caller
+ * rolls back the whole SQLite transaction. */
 static int commit_end(SqliteCommit *commit, int r) {
         int ended = 0;
 

@@ -52,7 +52,7 @@ static void engine_rollback(SqliteFile *file) {
         file->revision = file->saved_revision;
         file->compacted = file->saved_compacted;
 
-        /* Some errors have already rolled it back. */
+        /* After some errors, SQLite has already rolled the transaction back. */
         if (!sqlite3_get_autocommit(file->db))
                 (void)sqlite_run(file, STATEMENT_ROLLBACK, NULL);
 }
@@ -94,7 +94,7 @@ static int engine_changes(SqliteFile *file, const SqliteWindow *window, SqliteRo
         unsigned n_revisions = 0;
         int r;
 
-        /* A watch may start at any future revision, even one too large to be part of an id. */
+        /* A watch may start at any future revision, even one that would overflow a change's id. */
         *ret_next = file->revision + 1;
         *ret_rows = (SqliteRows){ 0 };
         if (window->from > file->revision)
@@ -138,10 +138,10 @@ static int engine_previous(SqliteFile *file, const StoreKv *kv, SqliteRows *rows
         return sqlite_collect(file, s, rows, false, diag);
 }
 
-/* Compaction at revision C follows etcd. For each key, the last change at or before C is kept, so
- * that ranges at C and later are complete; all changes at C and later are kept, so that watches
- * from C on are complete. What an earlier compaction covered has only one change per key left. So
- * only the changes since then have to be visited: each of them drops the change it superseded. */
+/* Compaction at revision C follows etcd. For each key, the last change at or before C is kept, so that
+ * ranges at C and later are complete; all changes at C and later are kept, so that watches from C on
+ * are complete. Below the previous compaction, only one change per key is left. So only the changes
+ * since then have to be visited: for each, the change that it superseded is dropped. */
 static int engine_compact(SqliteFile *file, int64_t revision, Diag *diag) {
         int64_t from = file->compacted << CHANGE_BITS, nth;
         int r;
@@ -168,7 +168,6 @@ static int engine_compact(SqliteFile *file, int64_t revision, Diag *diag) {
         return r;
 }
 
-/* The symbol that the module exports. */
 extern const SqliteEngine fleet_sqlite_engine;
 
 __attribute__((visibility("default"))) const SqliteEngine fleet_sqlite_engine = {

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The SQLite engine of the built-in store. The engine (sqlite-*.c) is a separate module, loaded
- * only where the built-in store is used, so that a daemon on etcd does not carry libsqlite3. It
- * reads and writes the file by the rules of rules.h; it knows nothing of the loop, time, requests
- * or watches.
+/* The SQLite engine of the built-in store. The engine (sqlite-*.c) is a separate module, loaded only
+ * where the built-in store is used, so that a daemon on etcd does not carry libsqlite3. It reads and
+ * writes the file by the rules of rules.h; it knows nothing of the loop, time, requests or watches.
  *
  * Unless stated otherwise, a function returns 0; a STORE_E_* that concerns only this call; or a
  * negative errno that concerns the file, with a message for a person that names the file:
@@ -16,8 +15,7 @@
  *   -EIO      the disk failed, or any other error
  *   -ENOMEM   without a message
  *
- * After a negative errno the caller has to roll back the transaction.
- */
+ * After a negative errno the caller has to roll back the transaction. */
 
 #include "lib/base/diag.h"
 #include "lib/base/system/module.h"
@@ -34,7 +32,7 @@ typedef struct SqliteFile SqliteFile;
 typedef struct SqliteFileLease {
         int64_t id;
         int64_t ttl_s;
-        int64_t left_us; /* remaining when the file was closed; -1 = unknown */
+        int64_t left_us; /* time remaining when the file was closed; -1 = unknown */
 } SqliteFileLease;
 
 /* The contents of a file, in numbers. */
@@ -54,7 +52,7 @@ typedef void (*SqliteFindingFn)(const char *what, void *userdata);
 /* The result of restoring a file. */
 typedef struct SqliteRestored {
         char *aside;           /* owned: where the replaced file was kept; NULL = there was none */
-        int64_t revision;      /* where the store continues */
+        int64_t revision;      /* the revision from which the restored store continues */
         int64_t from_revision; /* the copy's own revision */
         bool is_guess;         /* the replaced file's revision could not be read, or is too low */
 } SqliteRestored;
@@ -64,14 +62,14 @@ typedef struct SqliteWindow {
         StoreBytes key; /* the range */
         StoreBytes end;
         int64_t from;           /* first revision */
-        unsigned max_revisions; /* at this or `max_bytes`, no further revision is read */
+        unsigned max_revisions; /* stop after this many revisions, or after `max_bytes` */
         size_t max_bytes;
         bool keys_only; /* omit the values */
 } SqliteWindow;
 
 /* The operations. */
 typedef struct SqliteEngine {
-        ModuleHead head; /* first: see module_load() */
+        ModuleHead head; /* must be the first member: see module_load() */
 
         /* Open the file, and create it and its directory if missing. The file stays locked while it
          * is open: another process that tries to open it gets -EBUSY. A corrupt file is moved aside
@@ -88,7 +86,7 @@ typedef struct SqliteEngine {
         int64_t (*revision)(const SqliteFile *file);
         int64_t (*compacted)(const SqliteFile *file);
 
-        /* Return the number that identifies the file. If it has none yet, `drawn` becomes it. */
+        /* Return the number that identifies the file. If the file has none yet, store `drawn` as it. */
         int (*identify)(SqliteFile *file, int64_t drawn, int64_t *ret_identity, Diag *diag);
 
         /* Return the size of the file and how much of it is in use, in bytes. Cannot fail. */
@@ -107,9 +105,8 @@ typedef struct SqliteEngine {
         int (*command)(SqliteFile *file, const StoreCommand *command, StoreAnswer *ret_answer,
                        Diag *diag);
 
-        /* Add a lease whose id is unused. End a lease and delete its keys, in one revision if it
-         * has any.
-         */
+        /* Add a lease, whose id must be unused. End a lease, and delete its keys (if any) in one
+         * revision. */
         int (*lease_add)(SqliteFile *file, int64_t id, int64_t ttl_s, Diag *diag);
         int (*lease_end)(SqliteFile *file, int64_t id, Diag *diag);
 
@@ -119,14 +116,13 @@ typedef struct SqliteEngine {
         /* Save the remaining time of a lease; -1 = unknown. */
         int (*lease_keep)(SqliteFile *file, int64_t id, int64_t left_us, Diag *diag);
 
-        /* Call `fn` for each lease. It returns 0 to continue, or any other value to stop, which
-         * this returns too. */
+        /* Call `fn` for each lease. A nonzero result of `fn` stops the loop, and is returned. */
         int (*leases)(SqliteFile *file, int (*fn)(const SqliteFileLease *lease, void *userdata),
                       void *userdata, Diag *diag);
 
-        /* Read changes ordered by revision, in whole revisions. A deletion is a row
-         * without a create revision. `*ret_next` is the first revision not read. The
-         * caller frees the rows, after an error too. */
+        /* Read changes in order, never splitting a revision. A deletion is a row without a create
+         * revision. `*ret_next` is the first revision not read. The caller frees the rows, even on
+         * error. */
         int (*changes)(SqliteFile *file, const SqliteWindow *window, SqliteRows *ret_rows,
                        int64_t *ret_next, Diag *diag);
 
@@ -135,7 +131,7 @@ typedef struct SqliteEngine {
         int (*previous)(SqliteFile *file, const StoreKv *kv, SqliteRows *rows, Diag *diag);
 
         /* Drop the history below `revision`, which is at most the current one, or as much of it as
-         * takes a few milliseconds. `compacted` returns how far it got. */
+         * takes a few milliseconds. Call `compacted` afterwards to see how far it got. */
         int (*compact)(SqliteFile *file, int64_t revision, Diag *diag);
 
         /* For a file that another process may have open (see maintenance.h). `check` returns 1 if the

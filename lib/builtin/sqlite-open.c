@@ -25,7 +25,7 @@
 enum {
         FILE_APPLICATION = 0x666c6565, /* "flee": application_id (sqlite.org/fileformat.html) */
         FILE_VERSION = 2,              /* version of the tables: user_version */
-        ASIDE_MAX = 100,               /* corrupt files kept side by side */
+        ASIDE_MAX = 100,               /* most corrupt files that are kept */
 };
 
 static const char schema[] =
@@ -59,8 +59,8 @@ static const char upgrade[] =
 static_assert(FILE_APPLICATION == 1718379877, "the schema writes it");
 static_assert(FILE_VERSION == 2, "the schema and the upgrade write it");
 
-/* The cache is small, because repeated reads are served by the system's page cache. The log is
- * checkpointed in small steps, which are written quickly. */
+/* SQLite's cache is small, because the kernel's page cache serves repeated reads. The write-ahead log
+ * is checkpointed in small steps, so that each is quick. */
 static const char settings[] = "PRAGMA cache_size = -256;"
                                "PRAGMA mmap_size = 0;"
                                "PRAGMA temp_store = MEMORY;"
@@ -83,7 +83,7 @@ bool sqlite_path_exists(const char *path, const char *suffix) {
 
 /* ---- the lock */
 
-/* The message names the process that holds the lock, if the lock file does. */
+/* Returns -EBUSY, with a message that names the lock's holder if the lock file has its PID. */
 static int sqlite_lock_refused(const SqliteFile *file, Diag *diag) {
         char text[16] = "";
         ssize_t n = pread(file->lock_fd, text, sizeof(text) - 1, 0);
@@ -105,8 +105,7 @@ static int sqlite_lock(SqliteFile *file, bool waits, Diag *diag) {
                 return errno == EWOULDBLOCK ? sqlite_lock_refused(file, diag)
                                             : sqlite_system_error(errno, "lock", path, diag);
 
-        /* This is only for the error message of other processes; on a full disk the
-         * file stays empty. */
+        /* The PID is only for other processes' error messages; on a full disk it is left out. */
         if (ftruncate(file->lock_fd, 0) == 0)
                 (void)dprintf(file->lock_fd, "%d\n", (int)getpid());
         return 0;
@@ -114,7 +113,6 @@ static int sqlite_lock(SqliteFile *file, bool waits, Diag *diag) {
 
 /* ---- a corrupt file */
 
-/* Moves the file and its log aside, under the first free name. */
 int sqlite_move_aside(const SqliteFile *file, Diag *diag) {
         char name[32] = ".corrupt";
 
@@ -238,8 +236,8 @@ static void sqlite_configure_once(void) {
         if (is_configured)
                 return;
 
-        /* One thread, no statistics, no preallocated memory. SQLite refuses this if something else
-         * in the process has already used it, which only costs memory. */
+        /* One thread, no statistics, no preallocated memory. These calls fail if other code in the
+         * process has already used SQLite, which is harmless and only costs memory. */
         (void)sqlite3_config(SQLITE_CONFIG_SINGLETHREAD);
         (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
         (void)sqlite3_config(SQLITE_CONFIG_LOOKASIDE, 0, 0);

@@ -77,10 +77,10 @@ struct SqliteFile {
         sqlite3 *db; /* owned */
         char *path;  /* owned */
         int lock_fd; /* owned; -1 = none */
-        int version; /* of its tables, before any upgrade; 0 = the file was empty */
+        int version; /* version of the tables, before any upgrade; 0 = the file was empty */
         int64_t revision;
         int64_t compacted;
-        int64_t saved_revision; /* before the transaction in progress */
+        int64_t saved_revision; /* `revision` before the transaction in progress */
         int64_t saved_compacted;
         sqlite3_stmt *statements[_STATEMENT_MAX]; /* owned; prepared when first used */
 };
@@ -157,11 +157,11 @@ int sqlite_file_hold(SqliteFile **ret_file, const char *path, bool waits, Diag *
 /* Run SQL that returns no rows. */
 int sqlite_exec(SqliteFile *file, const char *sql, Diag *diag);
 
-/* Move a corrupt file and its log aside. Returns -EUCLEAN, with the new name put before the
- * message, or another error. */
+/* Rename a corrupt file and its write-ahead log to the first free FILE.corrupt name. On success returns
+ * -EUCLEAN, and prefixes the message with the new name; otherwise returns another error. */
 int sqlite_move_aside(const SqliteFile *file, Diag *diag);
 
-/* Open an existing file without locking it, to read it beside the daemon. */
+/* Open an existing file without locking it, to read it while the daemon may be using it. */
 int sqlite_attach(SqliteFile **ret_file, const char *path, Diag *diag);
 
 /* Read the revision and `compacted` from the file again. */

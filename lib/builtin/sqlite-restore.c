@@ -17,11 +17,11 @@
 #include "lib/builtin/sqlite-private.h"
 
 enum {
-        /* Added to the copy's revision if the old file's revision cannot be read. The old store cannot
-         * have advanced that far: that would take a year at 30 writes a second. There is room for
-         * thousands of such leaps. */
+        /* Added to the revision of a restored file if the old file's revision is unknown. The old store
+         * cannot have advanced that far: that would take a year at 30 writes a second. Revisions are
+         * wide enough for thousands of such leaps. */
         LEAP_REVISIONS = 1000000000,
-        REPLACED_MAX = 1000, /* replaced files kept side by side */
+        REPLACED_MAX = 1000, /* most replaced files that are kept */
 };
 
 int sqlite_file_copy(const char *path, const char *to, Diag *diag) {
@@ -42,8 +42,8 @@ int sqlite_file_copy(const char *path, const char *to, Diag *diag) {
 
 /* ---- the old file */
 
-/* Reads the old file's revision and merges its log into it. Returns 1 if the file can be put aside,
- * 0 if there is none or it was corrupt and has been moved. */
+/* Reads the old file's revision, and checkpoints its write-ahead log. Returns 1 if the file can be put
+ * aside; 0 if it is missing or empty, or was corrupt and has been moved; or a negative errno. */
 static int restore_examine(SqliteFile *held, SqliteRestored *restored, Diag *diag) {
         SqliteFile *old;
         struct stat st;
@@ -70,7 +70,7 @@ static int restore_examine(SqliteFile *held, SqliteRestored *restored, Diag *dia
         return r == -EUCLEAN ? 0 : r;
 }
 
-/* Links the old file under the first free name. */
+/* Keeps the old file as a hard link FILE.replaced, with a number added if that name is taken. */
 static int restore_put_aside(const SqliteFile *held, SqliteRestored *restored, Diag *diag) {
         for (int n = 1; n <= REPLACED_MAX; n++) {
                 _cleanup_(freep) char *aside = n > 1 ? text_format("%s.replaced%d", held->path, n)

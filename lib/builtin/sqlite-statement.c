@@ -199,7 +199,7 @@ int sqlite_ask(SqliteFile *file, Statement statement, int64_t parameter, int64_t
 /* ---- ranges */
 
 void sqlite_bind_bytes(sqlite3_stmt *s, int parameter, StoreBytes bytes) {
-        /* A NULL pointer would bind NULL, which compares with nothing. */
+        /* A NULL pointer would bind SQL's NULL, with which no comparison is true. */
         (void)sqlite3_bind_blob64(s, parameter, bytes.n_bytes > 0 ? bytes.data : "", bytes.n_bytes,
                                   SQLITE_STATIC);
 }
@@ -214,7 +214,7 @@ int sqlite_ranged(SqliteFile *file, Statement statement, StoreBytes key, StoreBy
 
         sqlite_bind_bytes(*ret_s, 1, key);
         if (end.n_bytes == 0) {
-                /* The end is the next possible key in byte order. SQLite frees it with the binding. */
+                /* One key: the range ends at the key plus a zero byte. SQLite frees this buffer. */
                 char *next = calloc(key.n_bytes + 1, 1);
 
                 if (!next)

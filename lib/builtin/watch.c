@@ -106,8 +106,7 @@ static void sqlite_watch_on_delivery(LoopDeferred *deferred) {
 
 /* ---- commits */
 
-/* Returns the keys changed since revision `from`, in byte order. Returns 0, or a negative errno if
- * they cannot be determined. */
+/* Finds the keys changed since revision `from`, in byte order. Returns 0 or a negative errno. */
 static int sqlite_changed_keys(Builtin *builtin, int64_t from, SqliteRows *rows,
                                StoreBytes **ret_keys) {
         const SqliteWindow window = {
