@@ -23,7 +23,7 @@ typedef struct EtcdMethod {
         bool is_write;
 } EtcdMethod;
 
-/* Keep-alives have a stream (leases.c). */
+/* Keep-alives are not listed here: they are sent on a stream (leases.c). */
 static const EtcdMethod methods[_STORE_KIND_MAX] = {
         [STORE_KIND_RANGE] = { "/etcdserverpb.KV/Range", false },
         [STORE_KIND_TXN] = { "/etcdserverpb.KV/Txn", true },
@@ -45,7 +45,7 @@ typedef struct EtcdCall {
         uint64_t deadline_us;
         uint64_t sent_us;
         unsigned n_attempts;   /* attempts that may have reached a member */
-        unsigned token_number; /* of the token it was last sent with */
+        unsigned token_number; /* identifies the token that the call was last sent with */
         bool has_new_token;    /* already resent once with a fresh token */
         bool is_waiting;       /* is in etcd->calls.waiting */
 } EtcdCall;
@@ -75,8 +75,8 @@ static void call_on_deadline(LoopTimer *timer) {
         call_finish(request->backend, STORE_E_UNREACHABLE);
 }
 
-/* Sends a waiting call, unless the link is not ready or the channel cannot take it. A member that is
- * late with a renewal gets no other work. */
+/* Sends a waiting call, and returns true. Returns false if the link is not ready, the channel cannot
+ * take the call, or the member is late with a lease renewal and so must get no other work. */
 static bool call_try_send(EtcdCall *call) {
         EtcdStore *etcd = call->etcd;
         StoreRequest *request = call->request;
@@ -120,7 +120,7 @@ static bool call_may_retry(const EtcdCall *call, const GrpcStatus *status, bool 
         return !call->method->is_write && call->n_attempts < READ_ATTEMPTS_MAX && blames_member;
 }
 
-/* The call was late. Does the client stay with the member? */
+/* The call has timed out. Should the client stay with this member all the same? */
 static bool call_excuses_delay(const EtcdCall *call, uint64_t elapsed_us) {
         EtcdLink *link = &call->etcd->link;
 
@@ -137,13 +137,13 @@ static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
         bool blames = etcd_status_blames_member(status, call->deadline_us - call->sent_us);
         bool retries;
 
-        /* The same member is not asked again, either: it has not finished the first request. */
+        /* A tolerated delay also means no retry: the member is still working on this request. */
         if (blames && etcd_status_is_delay(status) && !etcd_link_is_logging_in(etcd) &&
             call_excuses_delay(call, elapsed_us))
                 blames = false;
         retries = call_may_retry(call, status, blames);
 
-        /* A login has its own deadline; leaving a busy member would waste it. */
+        /* Keep the member during a login, which has its own deadline and would be wasted. */
         if (blames && !etcd_link_is_logging_in(etcd))
                 etcd_link_suspect(etcd, status->message);
 
@@ -157,7 +157,7 @@ static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
         if (!retries) {
                 int outcome = etcd_outcome(status, call->method->is_write, elapsed_us);
 
-                /* Some releases allow status and compaction only to root; fleet works without them. */
+                /* Some etcd versions allow status and compaction only to root; fleet can do without. */
                 if (outcome == STORE_E_DENIED && call->request->kind != STORE_KIND_STATUS &&
                     call->request->kind != STORE_KIND_COMPACT)
                         etcd_link_note_denial(etcd, status->message);
@@ -180,7 +180,7 @@ static void call_on_answer(EtcdCall *call) {
 
         etcd->link.calls_late_since_us = 0;
         if (is_write || request->kind == STORE_KIND_RANGE)
-                etcd_login_on_token_works(&etcd->login); /* other reads may ignore it */
+                etcd_login_on_token_works(&etcd->login); /* other reads may not check the token */
 
         r = etcd_decode_reply(request->kind, call->grpc.answer, &reply);
         if (r == 0 && request->kind == STORE_KIND_LEASE_GRANT)

@@ -29,7 +29,7 @@ void etcd_finish_later(StoreRequest *request, int status) {
         loop_defer(request->store->loop, &request->completion);
 }
 
-/* Its kind is that of a request for the status. */
+/* Is this a request of store_members()? Its `kind` cannot tell, since it is STORE_KIND_STATUS. */
 static bool is_survey(const StoreRequest *request) {
         FOREACH_IN_LIST (StoreRequest, survey, &etcd_of(request->store)->surveys, node)
                 if (survey == request)

@@ -15,8 +15,6 @@ enum {
         ETCD_REQUEST_MAX_BYTES = 1536 << 10, /* default of etcd's --max-request-bytes */
 };
 
-/* Small helpers. */
-
 /* The first key of a range. etcd rejects an empty key; for [key, end) the smallest non-empty
  * key is equivalent. */
 static ProtobufCBinaryData range_start(StoreBytes key, StoreBytes end) {
@@ -39,7 +37,7 @@ static int64_t header_revision(const Etcd__Header *header) {
         return header ? header->revision : 0;
 }
 
-/* Is this a valid revision? Callers resume from the one after it, so it must not overflow. */
+/* Is this a valid revision? INT64_MAX is not, because callers add 1 to resume after it. */
 static bool is_revision(int64_t number) {
         return number > 0 && number < INT64_MAX;
 }
@@ -128,7 +126,7 @@ static Etcd__RequestOp *op_fill(OpMessage *message, const StoreOp *op) {
         return &message->op;
 }
 
-/* Makes a nested transaction of the operations from `first` on, of which it takes at most `n_each`. */
+/* Makes a nested transaction of at most `n_each` operations, starting at index `first`. */
 static Etcd__RequestOp *group_fill(OpMessage *message, Etcd__RequestOp **ops, size_t n_ops,
                                    size_t first, size_t n_each) {
         first = MIN(first, n_ops);
@@ -280,8 +278,8 @@ static void kv_fill(StoreKv *kv, const Etcd__KeyValue *message) {
         };
 }
 
-/* Adds the header's revision to a reply. Returns -EBADMSG unless that and the lease times are valid,
- * or 0 for none: callers add 1 to revisions and convert lease times to microseconds. */
+/* Adds the header's revision to a reply. Returns -EBADMSG if the revision or a lease time is out of
+ * range (0 means none, and is fine): callers add 1 to revisions and convert times to microseconds. */
 static int reply_complete(StoreReply *reply, const Etcd__Header *header) {
         reply->revision = header_revision(header);
         if ((reply->revision != 0 && !is_revision(reply->revision)) || reply->lease_ttl_s < 0 ||
@@ -373,8 +371,8 @@ static const char *join_errors(Arena *arena, char *const *errors, size_t n_error
 static int read_status(const void *decoded, EtcdReply *out) {
         const Etcd__StatusResponse *response = decoded;
         const char *troubles = join_errors(&out->arena, response->errors, response->n_errors);
-        /* fleet's built-in store has no alarms: any error means that writes fail. Its version
-         * is not shown. */
+        /* fleet's built-in store has no alarms, so any error that it reports means that writes fail.
+         * Its version is left empty. */
         const bool is_ours = strstr(response->version, STORE_SERVED_MARK);
 
         if (!troubles)
@@ -475,7 +473,7 @@ int etcd_decode_authenticate(const GrpcMessage *message, char **ret_token) {
 
 /* Members. */
 
-/* Extracts the host from a URL. Is it an address that other machines can reach? */
+/* Copies the URL's host to `ret_address`. Returns whether other machines can reach that address. */
 static bool take_address(const char *url, char ret_address[static ADDRESS_BYTES]) {
         const char *host = strstr(url, "://");
         size_t n_host;

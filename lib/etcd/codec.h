@@ -26,25 +26,24 @@ typedef struct EtcdWatchReply {
         int64_t watch_id;
         bool created;
         bool canceled;
-        bool is_fragment;         /* more of the same revision may follow */
-        int64_t revision;         /* of the store; 0 = not given */
+        bool is_fragment;         /* more events of the same revision may follow */
+        int64_t revision;         /* the store's revision; 0 = not given */
         int64_t compact_revision; /* 0 = none */
         StoreEvent *events;       /* in the arena */
         size_t n_events;
 } EtcdWatchReply;
 
-/* Encode a request into the call's message (field numbers: etcd.proto). Each returns
- * 0 or -ENOMEM. */
+/* Encode a RangeRequest into the call's output (field numbers: etcd.proto). */
 int etcd_encode_range(GrpcCall *call, const StoreRange *range);
 
-/* Also returns -EMSGSIZE if the transaction exceeds one of etcd's limits, or has too many
- * comparisons and operations for any nesting. */
+/* TxnRequest. Also returns -EMSGSIZE if the transaction exceeds one of etcd's limits, or has too many
+ * comparisons and operations even when split into nested transactions. */
 int etcd_encode_txn(GrpcCall *call, const StoreTxn *txn);
 
 /* LeaseGrantRequest. If `lease` is 0, the store chooses the ID. */
 int etcd_encode_lease_grant(GrpcCall *call, int64_t lease, int64_t ttl_s);
-/* LeaseRequest: for Revoke, or one of many on the stream of KeepAlive. A LeaseTimeToLiveRequest without
- * keys has the same bytes. */
+/* LeaseRequest, which has only the lease's ID. It serves for LeaseRevoke, LeaseKeepAlive and
+ * LeaseTimeToLive (without keys), whose requests are all encoded the same. */
 int etcd_encode_lease(GrpcCall *call, int64_t lease);
 /* WatchRequest that creates a watch, with fragments and progress notifications. */
 int etcd_encode_watch_create(GrpcCall *call, int64_t watch_id, StoreBytes key, StoreBytes end,
@@ -58,16 +57,16 @@ int etcd_encode_status(GrpcCall *call);
 /* CompactionRequest. */
 int etcd_encode_compact(GrpcCall *call, int64_t revision);
 
-/* Decode the reply to a request of this kind. Only that of a range or of the status has an arena to
- * free. After a keep-alive or a query, reply.lease_ttl_s is 0 if the lease does not exist. */
+/* Decode the reply to a request of this kind. Only replies to a range or a status request have an arena
+ * to free. After a keep-alive or a query, reply.lease_ttl_s is 0 if the lease does not exist. */
 int etcd_decode_reply(StoreKind kind, const GrpcMessage *message, EtcdReply *ret_reply);
 
 /* WatchResponse. The events live in `arena`, which several messages may share and which the caller
  * frees, even after an error. */
 int etcd_decode_watch(const GrpcMessage *message, Arena *arena, EtcdWatchReply *ret_reply);
 
-/* MemberListResponse: an address of the first member that has one other machines can reach, or ""
- * if none has. */
+/* MemberListResponse. Writes the first address of any member that other machines can reach, or "" if
+ * there is none. */
 int etcd_decode_members(const GrpcMessage *message, char ret_address[static ADDRESS_BYTES]);
 
 /* AuthenticateResponse. The caller frees the token. */

@@ -17,8 +17,8 @@
 typedef struct EtcdEndpoint {
         char *url;        /* owned; as configured, for messages */
         char *host;       /* owned; a name or an address, without brackets */
-        Address served;   /* the address that last served; unset if none has */
-        StrList troubles; /* reasons reported since it last served */
+        Address served;   /* the address that last worked; zeroed if none has */
+        StrList troubles; /* reasons for failure that were reported since it last worked */
         uint16_t port;
         bool is_tls; /* https:// */
 } EtcdEndpoint;
@@ -28,14 +28,14 @@ typedef struct EtcdEndpoints {
         EtcdEndpoint *items; /* owned */
         size_t n_items;      /* >= 1 once initialized */
         size_t current;      /* index of the current endpoint */
-        unsigned n_failures; /* in a row */
+        unsigned n_failures; /* consecutive failures, over all endpoints */
 } EtcdEndpoints;
 
-/* How many different reasons are reported for one endpoint until it serves again. They are all
- * remembered, because causes may alternate. */
+/* How many different reasons for failure are reported for one endpoint until it works again. All of
+ * them are remembered, because causes may alternate. */
 enum { ETCD_TROUBLES_MAX = 8 };
 
-/* Bounds of the wait after every endpoint has failed; it doubles from one to the other. */
+/* Bounds of the wait after every endpoint has failed. The longest wait doubles with each round. */
 enum {
         ETCD_BACKOFF_MIN_US = 200 * US_PER_MS,
         ETCD_BACKOFF_MAX_US = 2000 * US_PER_MS,
@@ -52,20 +52,20 @@ void etcd_endpoints_done(EtcdEndpoints *endpoints);
 /* The current endpoint. */
 const EtcdEndpoint *etcd_endpoints_current(const EtcdEndpoints *endpoints);
 
-/* How many times the current endpoint has failed since any endpoint last served. The first attempt
- * after a connection that served is not counted. */
+/* How many full rounds through the endpoints have failed in a row. The first failure, which may just be
+ * the loss of a working connection, is not counted. */
 unsigned etcd_endpoints_count_rounds(const EtcdEndpoints *endpoints);
 
 /* Sort the addresses of the current endpoint for the next attempt, starting with the one that last
- * served. Each further round starts one address later, so that an address which accepts connections
- * but does not serve cannot block the others. */
+ * worked. Each further round starts one address later, so that an address which accepts connections but
+ * does not answer cannot block the others. */
 void etcd_endpoints_arrange(const EtcdEndpoints *endpoints, AddressList *addresses);
 
-/* Record why the current endpoint cannot be used. Returns whether to report it: the reason has not
- * been recorded since the endpoint last served, and it is one of the first ETCD_TROUBLES_MAX. */
+/* Record why the current endpoint cannot be used. Returns whether to report the reason: it is new since
+ * the endpoint last worked, and is one of the first ETCD_TROUBLES_MAX. */
 bool etcd_endpoints_note_trouble(EtcdEndpoints *endpoints, const char *why);
 
-/* Forget the recorded reasons, because the current endpoint serves. */
+/* Forget the recorded reasons for failure, because the current endpoint works. */
 void etcd_endpoints_forget_trouble(EtcdEndpoints *endpoints);
 
 /* Record a failure of the current endpoint and move on to the next. Returns how long to wait before
@@ -73,5 +73,5 @@ void etcd_endpoints_forget_trouble(EtcdEndpoints *endpoints);
  * ETCD_BACKOFF_MIN_US and a bound that doubles up to ETCD_BACKOFF_MAX_US. */
 uint64_t etcd_endpoints_fail(EtcdEndpoints *endpoints, Env *env);
 
-/* Reset the failure count, because the current endpoint has served well. */
+/* Reset the failure count, because the connection has worked for long enough. */
 void etcd_endpoints_succeed(EtcdEndpoints *endpoints);

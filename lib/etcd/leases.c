@@ -2,21 +2,20 @@
 
 /* Keep-alives: one LeaseKeepAlive stream renews all leases. It is opened for the first keep-alive.
  *
- * etcd answers a stream's requests in order, so the k-th answer belongs to the k-th request. The
- * entry of a cancelled or timed-out request therefore stays in the queue until its answer arrives.
- * (Matching by lease alone could take a late answer to an earlier request for the answer to a later
- * one, and the lease would be believed alive for too long.) If the stream is lost, unanswered
- * keep-alives are resent on the next one; sending one twice does no harm.
+ * etcd answers a stream's requests in order, so the k-th answer belongs to the k-th request. The entry
+ * of a cancelled or timed-out request therefore stays in the queue until its answer arrives. (Matching
+ * by lease alone could take a late answer to an earlier request for the answer to a later one, and the
+ * lease would be believed alive for too long.) If the stream is lost, unanswered keep-alives are resent
+ * on the next one; sending one twice does no harm.
  *
- * A late answer makes the member suspect. A member that renews leases is connected to the leader,
- * and the watches on the same connection rely on that. During a login there are no watches, and
- * the login's own deadline decides: leaving a busy member would waste the login. An answer is late
- * after STORE_KEEP_ALIVE_TIMEOUT_US, even if its request may take longer. While the client stays with
- * such a member, it sends no calls (calls.c).
+ * An answer is late after STORE_KEEP_ALIVE_TIMEOUT_US, even if its request has a later deadline. A late
+ * answer makes the client leave the member (etcd_link_suspect()), because the watches on this
+ * connection rely on renewals as proof that the member reaches the leader. During a login there are no
+ * watches, and leaving a busy member would waste the login, so the login's own deadline decides. As
+ * long as the client stays with a late member, it sends no calls (calls.c).
  *
  * etcd's leader ends the stream if it is a second behind with applying its log. Any other member would
- * ask the same leader, so the client stays; the keep-alives fail, and calls pause.
- */
+ * ask the same leader, so the client stays; the keep-alives fail, and calls pause. */
 
 #include "lib/base/collections/foreach.h"
 #include "lib/etcd/outcome.h"
@@ -28,7 +27,7 @@ typedef struct EtcdKeepAlive {
         EtcdStore *etcd;       /* borrowed */
         StoreRequest *request; /* borrowed; NULL once cancelled or timed out */
         int64_t lease;
-        unsigned token_number; /* of the token it was last sent with */
+        unsigned token_number; /* identifies the token that it was last sent with */
         uint64_t sent_us;
         bool is_sent;
         bool has_new_token; /* already resent once with a fresh token */
@@ -49,7 +48,7 @@ bool etcd_leases_hold_calls(const EtcdStore *etcd) {
         return leases_are_late(etcd) || timer_is_set(&etcd->leases.backlog);
 }
 
-/* A keep-alive is late. The next would be late after another `try_us`. */
+/* A keep-alive is late. Gives up the member, unless it may be given another `try_us` to answer. */
 static void leases_judge_delay(EtcdStore *etcd, uint64_t try_us) {
         uint64_t since_us = entry_of(list_first(&etcd->leases.sent))->sent_us;
 
@@ -89,8 +88,7 @@ static void entry_free(EtcdKeepAlive *entry) {
         free(entry);
 }
 
-/* Detaches the request from its entry. An unsent entry is freed; a sent one waits
- * for its answer. */
+/* Detaches the request from its entry. The entry is freed, unless it still awaits etcd's answer. */
 static StoreRequest *entry_detach(EtcdKeepAlive *entry) {
         StoreRequest *request = TAKE(entry->request);
 
@@ -116,7 +114,7 @@ static void leases_on_deadline(LoopTimer *timer) {
         EtcdStore *etcd = entry->etcd;
         uint64_t elapsed_us = loop_now_us(etcd->store.loop) - entry->sent_us;
 
-        /* A short lease cannot wait for leases_on_late(). */
+        /* With a short lease, the request times out before leases_on_late() runs, so judge here. */
         if (entry->is_sent && elapsed_us >= ETCD_TIMEOUT_US && !leases_are_late(etcd))
                 leases_judge_delay(etcd, elapsed_us);
         store_request_finish(entry_detach(entry), STORE_E_UNREACHABLE, NULL);
@@ -182,8 +180,8 @@ static void leases_on_message(GrpcCall *call, GrpcMessage *message) {
         free(message);
 }
 
-/* Marks the sent keep-alives that may be retried with a fresh token: those that have not been yet,
- * or whose token has been replaced or has aged. Returns whether there are any. */
+/* Marks the sent keep-alives that may be retried with a fresh token: those not yet retried, and those
+ * whose token has been replaced or may have expired. Returns whether there are any. */
 static bool leases_may_reauthenticate(EtcdStore *etcd, unsigned *ret_token_number) {
         bool may = false;
 
@@ -251,7 +249,7 @@ void etcd_leases_on_ready(EtcdStore *etcd) {
                 EtcdKeepAlive *entry = entry_of(node);
 
                 if (etcd_encode_lease(&leases->stream, entry->lease) < 0)
-                        break; /* the requests time out */
+                        break; /* the unsent requests will time out */
                 entry->token_number = etcd->login.token_number;
                 entry->sent_us = loop_now_us(etcd->store.loop);
                 entry->is_sent = true;

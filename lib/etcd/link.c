@@ -4,28 +4,26 @@
  *
  * Requests are sent only after the member has proven that it is alive and knows a leader: it has
  * answered a status call with `hasleader`. Requests made while a member is dead, hung or cut off
- * therefore wait for the next one instead of being lost, and a write that is still waiting is known
- * not to have happened.
+ * therefore wait for the next one instead of being lost, and a write that is still waiting is known not
+ * to have happened.
  *
- * A member that does not serve is *suspect*: it missed a deadline, ended the watch stream, reported
- * itself unavailable, violated the protocol or dropped the connection. The code that notices calls
- * etcd_link_suspect(), which takes effect in the next turn, because a channel must not be torn down
- * from one of its own callbacks. The channel is then aborted, which ends all its calls, and the
- * next endpoint is tried, after a pause if all have failed in a row. A connection counts as a
- * success only after it has served for ETCD_STEADY_US, so that a member which answers once and then
- * fails cannot make a client spin.
+ * A member is *suspect* if it missed a deadline, ended the watch stream, reported itself unavailable,
+ * violated the protocol or dropped the connection. The code that notices calls etcd_link_suspect(),
+ * which takes effect in the next turn, because a channel must not be torn down from one of its own
+ * callbacks. The channel is then aborted, which ends all its calls, and the next endpoint is tried,
+ * after a pause if all have failed in a row. A connection counts as a success only after it has worked
+ * for ETCD_STEADY_US, so that a member which answers once and then fails cannot make a client spin.
  *
- * A long lease is the sign of a large cluster, whose clients must not all give up and come back
- * together. It adds slack to the time that a member gets, and to the pause.
+ * A long lease TTL indicates a large cluster, whose clients must not all disconnect and reconnect
+ * together. So timeouts and the pause get extra time, the *slack*, which grows with the TTL.
  *
- * The address of a member reached over the loopback does not tell where the store is on the network
- * (store_address()). The link asks such a member for the URLs of all members, and is ready whether
- * or not that succeeds.
+ * If a member is reached over the loopback, its address does not say where the store is on the network
+ * (store_address()). The link then asks for the URLs of all members, and becomes ready whether or not
+ * that succeeds.
  *
- * With a username, a login follows the proof unless there is a token already (login.c). Code whose
- * token is refused calls etcd_link_reauthenticate(). Both streams are then restarted, since a
- * stream keeps the token it was started with.
- */
+ * With a username, a login follows the status call unless there is a token already (login.c). Code
+ * whose token is refused calls etcd_link_reauthenticate(). The watch and keep-alive streams are then
+ * restarted, since a stream keeps the token it was started with. */
 
 #include <assert.h>
 #include <stdio.h>
@@ -70,7 +68,7 @@ static bool link_take_access(EtcdStore *etcd) {
         if (etcd->next.endpoints.n_items == 0)
                 return false;
 
-        /* Unless the connection stays, the user or the cluster may have changed. */
+        /* Drop the token unless the connection is kept: the user or the cluster may have changed. */
         if (!etcd->link.channel)
                 etcd_login_forget_token(&etcd->login);
         etcd_access_done(&etcd->access);
@@ -93,7 +91,8 @@ uint64_t etcd_link_slack_us(const EtcdStore *etcd) {
         return store_ttl_share_us(MIN(etcd->leases.ttl_s, ETCD_LONG_TTL_S), STORE_SHARE_LINK);
 }
 
-/* The slack for connecting. While the lease can be saved, there must be time for several attempts. */
+/* The extra time for reconnecting: the slack, but at most a third of what is left of a valid lease, so
+ * that several attempts fit before it expires. */
 static uint64_t link_spread_us(const EtcdStore *etcd) {
         uint64_t now_us = loop_now_us(etcd->store.loop), until_us = etcd->leases.valid_until_us;
         uint64_t slack_us = etcd_link_slack_us(etcd);
@@ -101,7 +100,7 @@ static uint64_t link_spread_us(const EtcdStore *etcd) {
         return now_us < until_us ? MIN((until_us - now_us) / 3, slack_us) : slack_us;
 }
 
-/* Stretches the random part of a pause, so that the longest grows by the spread. */
+/* Scales up the random part of a back-off, so that the longest one grows by link_spread_us(). */
 static uint64_t link_stretch_us(const EtcdStore *etcd, uint64_t delay_us) {
         if (delay_us <= ETCD_BACKOFF_MIN_US)
                 return delay_us;
@@ -169,11 +168,12 @@ void etcd_link_suspect(EtcdStore *etcd, const char *reason) {
         loop_defer(etcd->store.loop, &link->teardown);
 }
 
-/* With a single endpoint, a new connection most likely leads to the same member. If that is merely
- * busy, thousands of clients that connect again keep it busy. But the connection itself may be dead, so
- * the last third of a lease is left for a new one. Other requests than renewals can wait longer.
+/* With a single endpoint, a new connection most likely leads to the same member. If that member is
+ * merely busy, thousands of clients that reconnect keep it busy, so it is better to wait. But the
+ * connection may be dead, so a renewal waits only a third of the TTL, which leaves the lease's last
+ * third for a new connection. Other requests can wait longer.
  *
- * With several endpoints, only a member that is alive gets more time: see etcd_link_on_sent(). */
+ * With several endpoints, wait only for the slack; etcd_link_on_sent() detects a dead member sooner. */
 bool etcd_link_tolerates_delay(const EtcdStore *etcd, uint64_t since_us, uint64_t try_us,
                                bool is_renewal) {
         uint64_t late_us = loop_now_us(etcd->store.loop) + try_us - since_us;
@@ -248,7 +248,7 @@ int etcd_link_open_stream(EtcdStore *etcd, GrpcCall *stream, const GrpcCallVtabl
         return grpc_call_start(etcd->link.channel, stream, 0);
 }
 
-/* Sends a request without fields, which the member answers by itself. */
+/* Sends a request without fields, Status or MemberList, which the member answers locally. */
 static int link_ask(EtcdLink *link, const GrpcCallVtable *vtable, const char *path,
                     uint64_t timeout_us) {
         int r;
@@ -263,7 +263,7 @@ static int link_ask(EtcdLink *link, const GrpcCallVtable *vtable, const char *pa
 }
 
 void etcd_link_on_admitted(EtcdStore *etcd) {
-        bool is_known = etcd->link.ready_since_us > 0; /* only the token is new */
+        bool is_known = etcd->link.ready_since_us > 0; /* already known if only the token is new */
         char address[ADDRESS_BYTES];
         Address peer;
 
@@ -306,7 +306,7 @@ static void link_on_proof_ended(GrpcCall *call, const GrpcStatus *status) {
         if (etcd->access.username && link_have_all_failed(etcd))
                 etcd_login_on_outage_over(etcd);
 
-        /* A member that denies the call is alive, too. */
+        /* An error that is not the member's fault, such as a denial, also proves it alive. */
         if (etcd_status_blames_member(status, ETCD_PROOF_TIMEOUT_US))
                 etcd_link_suspect(etcd, status->message);
         else if (answer && etcd_decode_is_learner(answer))
@@ -330,7 +330,7 @@ static void link_connect(EtcdStore *etcd, const AddressList *addresses) {
                 .tls = endpoint->is_tls ? &etcd->access.tls : NULL,
                 .silence_us = link->silence_us,
         };
-        /* A handshake that is given up has cost a busy member as much as one that succeeds. */
+        /* Allow more time after an outage: an abandoned handshake costs a busy member just as much. */
         uint64_t extra_us = link_have_all_failed(etcd)
                                     ? link_spread_us(etcd) / 4 / etcd->access.endpoints.n_items
                                     : 0;
@@ -382,8 +382,7 @@ static void link_on_looked_up(const LookupResult *result, void *userdata) {
                 etcd_link_suspect(etcd, link->reason);
 }
 
-/* Connects to the current member: at once if the host is an address, otherwise after resolving
- * it. */
+/* Connects to the current member, after resolving its host unless that is a numeric address. */
 static void link_begin(EtcdStore *etcd) {
         EtcdLink *link = &etcd->link;
         const EtcdEndpoint *endpoint = etcd_endpoints_current(&etcd->access.endpoints);
@@ -447,7 +446,7 @@ static bool is_same_tls(const StreamTls *a, const StreamTls *b) {
                streq_optional(a->key_path, b->key_path);
 }
 
-/* Would the new configuration lead to the same connection? If so, `ret_i` is its endpoint. */
+/* Can the connection be kept with `next`? If so, `ret_i` is the index of its endpoint in `next`. */
 static bool link_serves(const EtcdAccess *access, const EtcdAccess *next, size_t *ret_i) {
         const char *url = etcd_endpoints_current(&access->endpoints)->url;
 
@@ -470,7 +469,7 @@ void etcd_link_change(EtcdStore *etcd) {
         const EtcdLinkState state = etcd->link.state;
 
         if (state == ETCD_LINK_SUSPECT)
-                return; /* the teardown applies it */
+                return; /* link_on_teardown() applies the new configuration */
         if (state != ETCD_LINK_OFF && state != ETCD_LINK_BACKOFF) {
                 if (!link_serves(&etcd->access, &etcd->next, &next->current)) {
                         etcd_link_suspect(etcd, "its configuration has changed");

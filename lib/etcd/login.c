@@ -33,7 +33,7 @@ void etcd_login_on_token_works(EtcdLogin *login) {
         login->not_before_us = 0;
 }
 
-/* The TTL says how long the client can afford to wait. One without a lease does not wait. */
+/* The lease's TTL limits the pause before the login. A client without a lease does not pause. */
 void etcd_login_on_outage_over(EtcdStore *etcd) {
         uint64_t spread_us = MIN((uint64_t)etcd->leases.ttl_s * US_PER_S / 3,
                                  ETCD_LOGIN_SPREAD_MAX_US);
@@ -42,8 +42,8 @@ void etcd_login_on_outage_over(EtcdStore *etcd) {
         etcd->login.not_before_us = loop_now_us(loop) + env_random_below(loop_env(loop), spread_us);
 }
 
-/* The tries are limited because a token names a position in etcd's log. An etcd that was restored
- * to an earlier one does not refuse the token, but waits for that position. */
+/* A token is tried on only a few connections, because it contains an index of etcd's log. An etcd that
+ * was restored to an earlier index does not refuse the token, but hangs until it gets there. */
 bool etcd_login_reuse_token(EtcdStore *etcd) {
         EtcdLogin *login = &etcd->login;
 
@@ -112,7 +112,7 @@ static bool status_denies(const GrpcStatus *status) {
 static void login_succeed(EtcdStore *etcd) {
         etcd->login.holds_renewals = false;
         etcd_login_on_token_works(&etcd->login);
-        etcd_leases_restart(etcd); /* their stream has no token */
+        etcd_leases_restart(etcd); /* the keep-alive stream has no token yet */
         etcd_link_on_admitted(etcd);
 }
 

@@ -20,7 +20,7 @@ static inline ProtobufCBinaryData etcd_lend_bytes(StoreBytes bytes) {
         return (ProtobufCBinaryData){ .len = bytes.n_bytes, .data = (uint8_t *)bytes.data };
 }
 
-/* The same for a text. */
+/* Lend a string to a message that is only encoded, as etcd_lend_bytes() does. */
 static inline char *etcd_lend_text(const char *text) {
         return (char *)text;
 }

@@ -14,8 +14,8 @@
 #include "lib/store/store.h"
 
 enum {
-        /* A refusal later than this may concern a request that etcd had already accepted, even if
-         * the text names a harmless cause. */
+        /* A "no leader" error that arrives later than this may concern a request that etcd had already
+         * accepted, so the request may still be carried out. */
         REFUSED_AT_ONCE_US = 1 * US_PER_S,
 };
 
@@ -112,7 +112,7 @@ bool etcd_status_blames_member(const GrpcStatus *status, uint64_t budget_us) {
 bool etcd_status_is_delay(const GrpcStatus *status) {
         if (status->code == GRPC_UNKNOWN)
                 return strstr(status->message, "context deadline exceeded");
-        /* Longer texts that begin like this name a lost leader or connection. */
+        /* Match exactly: longer messages with this prefix mean a lost leader or connection. */
         if (status->code == GRPC_UNAVAILABLE)
                 return streq(status->message, "etcdserver: request timed out");
         return status->code == GRPC_DEADLINE_EXCEEDED;

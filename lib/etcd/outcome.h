@@ -13,12 +13,11 @@
  * use its file. It has then done nothing for the request. */
 #define STORE_UNUSABLE_WORDS "the built-in store cannot be used"
 
-/* Marks a built-in store in the version it reports, after the version of the etcd
- * API it implements. */
+/* A built-in store has this in the version it reports, after the version of etcd's API. */
 #define STORE_SERVED_MARK "+fleet-"
 
 enum {
-        /* A timeout shorter than this says nothing about the member. */
+        /* A call that times out with a timeout shorter than this is not the member's fault. */
         ETCD_TIMEOUT_US = 1 * US_PER_S,
 };
 
@@ -38,7 +37,7 @@ bool etcd_status_blames_member(const GrpcStatus *status, uint64_t budget_us);
 /* Did the call fail only because it took too long? */
 bool etcd_status_is_delay(const GrpcStatus *status);
 
-/* Has etcd's leader given up a keep-alive because it is behind with applying its log? */
+/* Did etcd's leader fail a keep-alive because it is behind with applying its log? */
 bool etcd_status_is_backlog(const GrpcStatus *status);
 
 /* Was the call refused because of its token, so that a fresh one may help? */

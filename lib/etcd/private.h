@@ -27,53 +27,53 @@ typedef struct EtcdWatch EtcdWatch;
 
 /* Time limits and other limits of a connection. */
 enum {
-        /* Resolving a name: long enough to ask a second name server if the first is dead, which
-         * takes 5 s by default (resolv.conf(5)). */
+        /* Timeout for resolving a name: long enough to ask a second name server if the first is dead,
+         * which takes 5 s by default (resolv.conf(5)). */
         ETCD_LOOKUP_TIMEOUT_US = 10 * US_PER_S,
 
-        /* The same right after a connection that served, whose address can be used instead. */
+        /* The lookup's timeout if the endpoint has just worked: its last address is the fallback. */
         ETCD_LOOKUP_AGAIN_TIMEOUT_US = 1 * US_PER_S,
 
-        /* Establishing the TCP connection. */
+        /* Timeout for establishing the connection. */
         ETCD_CONNECT_TIMEOUT_US = 1 * US_PER_S,
 
-        /* Connecting and the first answer; doubled once all members have failed. */
+        /* Timeout for connecting plus the first answer; doubled once all members have failed. */
         ETCD_PROOF_TIMEOUT_US = 1 * US_PER_S,
 
-        /* A login, while another member is left to try. */
+        /* Timeout for a login, while another member is left to try. */
         ETCD_LOGIN_TIMEOUT_US = 5 * US_PER_S,
 
-        /* A login at the last member: enough for some 800 at once on two cores. */
+        /* Timeout for a login at the last member: enough for some 800 logins at once on two cores. */
         ETCD_LOGIN_LAST_TIMEOUT_US = 30 * US_PER_S,
 
-        /* After an outage, logins are spread over a third of the lease's TTL, up to this. */
+        /* After an outage, logins are spread over a third of the lease's TTL, but at most this long. */
         ETCD_LOGIN_SPREAD_MAX_US = 20 * US_PER_S,
 
-        /* A token is dropped after this many connections on which it read or wrote nothing. */
+        /* A token is dropped after this many connections without a successful range or write. */
         ETCD_TOKEN_TRIES_MAX = 2,
 
-        /* Confirmation of a watch in the background, which may wait behind the history of another. */
+        /* Timeout for etcd to confirm a background watch; it may first send another's long history. */
         ETCD_BACKGROUND_TIMEOUT_US = 120 * US_PER_S,
 
-        /* Confirmation of a watch by etcd. */
+        /* Timeout for etcd to confirm any other watch. */
         ETCD_CREATED_TIMEOUT_US = 3 * US_PER_S,
 
-        /* Up to this lease time, etcd_link_slack_us() grows to 15 s. */
+        /* etcd_link_slack_us() grows with the lease's TTL, up to 15 s at this TTL. */
         ETCD_LONG_TTL_S = 60,
 
-        /* A link that has served for this long clears earlier failures. */
+        /* A connection that has worked for this long resets the count of failures. */
         ETCD_STEADY_US = 500 * US_PER_MS,
 
         /* A waiting request with less time left than this is no longer sent. */
         ETCD_LAST_SEND_US = 50 * US_PER_MS,
 
-        /* A token refused at this age has expired; a younger one is refused for another reason. */
+        /* A token refused at this age or later may have expired, so another login is worth a try. */
         ETCD_TOKEN_AGED_US = 500 * US_PER_MS,
 
         /* Limit for calls waiting for a link, and for unanswered keep-alives. */
         ETCD_WAITING_MAX = 4096,
 
-        /* Above this size, a reassembly is reported up to its last complete revision. */
+        /* Once a watch's fragments exceed this size, their complete revisions are reported early. */
         ETCD_FRAGMENTS_FLUSH_BYTES = 8 << 20,
 };
 
@@ -105,10 +105,10 @@ typedef struct EtcdLink {
         GrpcCall proof;
         LoopTimer retry;
         LoopDeferred teardown;
-        char reason[512];        /* why it is suspect */
+        char reason[512];        /* why the member was given up */
         uint64_t ready_since_us; /* 0 until the member answers on this connection */
-        uint64_t silence_us;     /* before a PING, as learnt from earlier connections; or 0 */
-        /* When the first call was sent that has been late since the last answer; or 0. */
+        uint64_t silence_us; /* idle time before a PING, from earlier connections; 0 = default */
+        /* When the first call was sent that has timed out since the last answer; 0 = none has. */
         uint64_t calls_late_since_us;
 } EtcdLink;
 
@@ -116,12 +116,12 @@ typedef struct EtcdLink {
 typedef struct EtcdLogin {
         GrpcCall call;
         LoopTimer pause;         /* set while the call waits to be sent */
-        uint64_t not_before_us;  /* our turn after an outage; 0 once a token works */
-        uint64_t timeout_us;     /* for the call */
+        uint64_t not_before_us;  /* earliest login after an outage; 0 once a token works */
+        uint64_t timeout_us;     /* timeout of `call` */
         char *token;             /* owned; or NULL */
-        unsigned token_number;   /* counts tokens */
-        uint64_t token_since_us; /* when the last one came */
-        unsigned n_token_tries;  /* connections that have used it since etcd last accepted it */
+        unsigned token_number;   /* incremented with each new token */
+        uint64_t token_since_us; /* when the latest token arrived */
+        unsigned n_token_tries;  /* connections that used the token since etcd last accepted it */
         bool holds_renewals;     /* keep-alives wait until a login succeeds */
 } EtcdLogin;
 
@@ -135,25 +135,25 @@ typedef struct EtcdCalls {
 /* The keep-alive stream. etcd answers in order. */
 typedef struct EtcdLeases {
         GrpcCall stream;
-        List waiting;            /* EtcdKeepAlive.node; not sent yet */
-        List sent;               /* EtcdKeepAlive.node; in the order of the expected answers */
-        size_t n_entries;        /* in both lists */
-        LoopTimer late;          /* set while a keep-alive is unanswered */
-        LoopTimer backlog;       /* set for a while after etcd has given one up */
-        int64_t ttl_s;           /* of the lease that was granted or renewed last; or 0 */
-        uint64_t valid_until_us; /* of that lease */
+        List waiting;      /* EtcdKeepAlive.node; not sent yet */
+        List sent;         /* EtcdKeepAlive.node; in the order of the expected answers */
+        size_t n_entries;  /* in both lists */
+        LoopTimer late;    /* set while a keep-alive is unanswered */
+        LoopTimer backlog; /* pauses calls after etcd's leader said that it is behind */
+        int64_t ttl_s;     /* TTL of the lease that was granted or renewed last; 0 = none yet */
+        uint64_t valid_until_us; /* when that lease expires at the earliest */
 } EtcdLeases;
 
 /* A watch stream. */
 typedef struct EtcdWatches {
         EtcdStore *etcd;             /* back pointer */
-        uint64_t created_timeout_us; /* for `created` */
+        uint64_t created_timeout_us; /* how long etcd may take to confirm a watch */
         GrpcCall stream;
         EtcdWatch **items; /* owned; ordered by id, and so by creation */
         size_t n_items;
         int64_t last_id;
         LoopTimer created;          /* set while a watch is unconfirmed */
-        uint64_t creating_since_us; /* since when the next confirmation is awaited */
+        uint64_t creating_since_us; /* when the wait for the next confirmation began */
 } EtcdWatches;
 
 /* Endpoints and credentials. */
@@ -165,14 +165,14 @@ typedef struct EtcdAccess {
         StreamTls tls;        /* for https:// endpoints; the paths are owned */
 } EtcdAccess;
 
-/* The addresses of an endpoint whose host is numeric; else none. */
+/* The addresses to try for an endpoint with a numeric host; an empty list if the host is a name. */
 AddressList etcd_access_addresses(const EtcdAccess *access, const EtcdEndpoint *endpoint);
 
 /* The backend's object. */
 struct EtcdStore {
-        Store store; /* first: the front-end's part */
+        Store store; /* first member: the part that all backends share */
         EtcdAccess access;
-        EtcdAccess next; /* a new configuration, until it replaces `access`; no endpoints = none */
+        EtcdAccess next; /* new settings that will replace `access`; no endpoints = none pending */
         EtcdLink link;
         EtcdLogin login;
         EtcdCalls calls;
@@ -203,9 +203,9 @@ bool etcd_link_is_ready(const EtcdStore *etcd);
 bool etcd_link_is_logging_in(const EtcdStore *etcd);
 void etcd_link_suspect(EtcdStore *etcd,
                        const char *reason); /* callable from anywhere; acts in the next turn */
-/* How much longer than usual the client waits, for answers and between connections. */
+/* The extra time to wait for answers and between connections. It grows with the lease's TTL. */
 uint64_t etcd_link_slack_us(const EtcdStore *etcd);
-/* Requests have been late since `since_us`: does the member get another `try_us`? */
+/* Requests are unanswered since `since_us`. Should the client wait `try_us` more for this member? */
 bool etcd_link_tolerates_delay(const EtcdStore *etcd, uint64_t since_us, uint64_t try_us,
                                bool is_renewal);
 /* Start a streaming call, unless it is running. */
@@ -213,7 +213,7 @@ int etcd_link_open_stream(EtcdStore *etcd, GrpcCall *stream, const GrpcCallVtabl
                           const char *path);
 void etcd_link_on_sent(EtcdStore *etcd); /* a request has been handed to the channel */
 void etcd_link_note_denial(EtcdStore *etcd, const char *message); /* etcd denied a request */
-void etcd_link_on_admitted(EtcdStore *etcd); /* it has a token, or needs none */
+void etcd_link_on_admitted(EtcdStore *etcd); /* we have a token, or need none */
 void etcd_link_reauthenticate(EtcdStore *etcd,
                               unsigned token_number); /* no-op if a newer token exists */
 
@@ -230,7 +230,7 @@ void etcd_login_forget_token(EtcdLogin *login);
 /* Give the token to a new connection. Returns false if a login is needed. */
 bool etcd_login_reuse_token(EtcdStore *etcd);
 
-/* Is there a newer token than this one, or is it old enough to have expired? */
+/* Could a retry help: is there a newer token than `token_number`, or may ours have expired? */
 bool etcd_login_has_other_token(const EtcdStore *etcd, unsigned token_number);
 
 /* All members had failed: pick a random time before which no login is sent. */
@@ -239,7 +239,7 @@ void etcd_login_on_outage_over(EtcdStore *etcd);
 /* etcd has accepted the token. */
 void etcd_login_on_token_works(EtcdLogin *login);
 
-/* etcd wants a token for keep-alives: hold them back, and do not pause. */
+/* etcd requires a token for keep-alives: hold them back, and send the login without delay. */
 void etcd_login_on_renewal_refused(EtcdStore *etcd);
 
 /* Unary calls. */
@@ -257,7 +257,7 @@ void etcd_calls_close(EtcdStore *etcd);
 
 /* Keep-alives. */
 int etcd_leases_keep_alive(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us);
-void etcd_leases_on_granted(EtcdStore *etcd, int64_t ttl_s, uint64_t sent_us); /* or renewed */
+void etcd_leases_on_granted(EtcdStore *etcd, int64_t ttl_s, uint64_t sent_us); /* also on renewal */
 bool etcd_leases_hold_calls(const EtcdStore *etcd);
 void etcd_leases_cancel(StoreRequest *request);
 void etcd_leases_on_ready(EtcdStore *etcd);
@@ -265,7 +265,7 @@ void etcd_leases_on_denied(EtcdStore *etcd);
 void etcd_leases_restart(EtcdStore *etcd); /* to use a fresh token */
 void etcd_leases_close(EtcdStore *etcd);
 
-/* store_members(). */
+/* survey.c: the implementation of store_members(). */
 int etcd_survey_start(Store *store, StoreRequest *request, uint64_t timeout_us);
 void etcd_survey_cancel(StoreRequest *request);
 void etcd_surveys_close(EtcdStore *etcd);

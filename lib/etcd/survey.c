@@ -3,8 +3,9 @@
 /* store_members(): lists etcd's members over the link, and then asks all of them at once, each over a
  * connection of its own, for its status and for a key.
  *
- * The read is linearizable, so a member answers it only when it has applied all that the leader has
- * committed. Comparing the members' indexes would need a margin for the writes in between.
+ * Reading the key shows whether a member is up to date: the read is linearizable, so the member answers
+ * only after it has applied all that the leader has committed. Comparing the members' log indexes
+ * instead would need a margin for the writes in between.
  *
  * The connections cannot be freed in their own callbacks, so the request ends in the next turn. */
 
@@ -13,7 +14,7 @@
 
 typedef struct EtcdSurvey EtcdSurvey;
 
-/* The questions to one member. */
+/* The connection and the two calls to one member. */
 typedef struct Probe {
         EtcdSurvey *survey;   /* back pointer */
         StoreMember *member;  /* borrowed from the survey */
@@ -28,14 +29,14 @@ struct EtcdSurvey {
         uint64_t deadline_us;
         GrpcCall list;
         Arena arena;      /* the answers, from which the members borrow their strings */
-        size_t n_running; /* calls */
+        size_t n_running; /* calls that have not ended yet */
         int outcome;
         size_t n_members;
         StoreMember members[STORE_MEMBERS_MAX];
         Probe probes[STORE_MEMBERS_MAX];
 };
 
-/* Ends all calls, and leaves the request to the caller. */
+/* Ends all calls and connections. The caller still has to finish the request. */
 static void survey_detach(EtcdSurvey *survey) {
         grpc_call_done(&survey->list);
         for (size_t i = 0; i < survey->n_members; i++) {
@@ -88,7 +89,7 @@ static void probe_on_status(GrpcCall *call, const GrpcStatus *status) {
                                                 &probe->survey->arena, &base) == 0) {
                 const Etcd__StatusResponse *response = (const Etcd__StatusResponse *)base;
 
-                /* Its successor may have the same address. */
+                /* Check the ID: a member that replaced this one may have the same address. */
                 if (response->header && response->header->member_id == probe->id) {
                         probe->member->version = response->version;
                         probe->member->is_leader = response->leader == probe->id;
@@ -212,7 +213,7 @@ int etcd_survey_start(Store *store, StoreRequest *request, uint64_t timeout_us) 
         survey->n_running = 1;
         grpc_call_init(&survey->list, &vtable, "/etcdserverpb.Cluster/MemberList", true);
 
-        /* Like that for the status, the request has no fields. */
+        /* MemberListRequest has no fields, so it is encoded like a StatusRequest. */
         r = etcd_link_is_ready(etcd) ? etcd_encode_status(&survey->list) : -ENOTCONN;
         r = r ?: grpc_call_start(etcd->link.channel, &survey->list, timeout_us);
         if (r == 0) {

@@ -1,29 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Watches: they share a Watch stream, which is opened with the first and kept. Those in the
- * background share a second one: etcd can take many seconds over a long history, and sends nothing else
- * on that stream meanwhile.
+/* Watches share one Watch stream, which is opened for the first watch and then kept. Background watches
+ * (`is_background`) share a second stream: etcd can take many seconds to send a long history, and sends
+ * nothing else on that stream meanwhile.
  *
- *     UNSENT --sent--> CREATING --created--> ON --canceled--> gone, or UNSENT for a fresh token
- *        ^                |                  |
- *        +------- the stream was lost -------+
+ *       UNSENT --sent--> CREATING --created--> ON --canceled--> gone, or UNSENT for a fresh token
+ *          ^                |                  |
+ *          +------- the stream was lost -------+
  *
  * Each watch has an identifier of our own that is never reused, because etcd may send events of a
- * cancelled watch after confirming the cancellation. A stopped watch is removed at once, and
- * messages for unknown identifiers are dropped. The exception is a watch that etcd has not
- * confirmed yet: it stays as a ghost without a StoreWatch. etcd confirms in order and refuses with
- * the identifier -1, so a refusal belongs to the first watch that is CREATING.
+ * cancelled watch after confirming the cancellation. A stopped watch is removed at once, and messages
+ * for unknown identifiers are dropped. The exception is a watch that etcd has not confirmed yet: it
+ * stays as a ghost without a StoreWatch. etcd confirms in order and refuses with the identifier -1, so
+ * a refusal belongs to the first watch that is CREATING.
  *
- * After a lost stream, a watch resumes from watch->next_revision. Events advance it, and so do the
- * progress notifications that etcd sends to a quiet watch, by default every ten minutes: otherwise it
- * would fall behind a compaction. The client never asks for one, because etcd before 3.4.25 does not
- * order such an answer with the events.
+ * After a lost stream, a watch resumes from watch->next_revision. Events advance that revision, and so
+ * do the progress notifications that etcd sends to a quiet watch, by default every ten minutes:
+ * otherwise it would fall behind a compaction. The client never requests a notification, because etcd
+ * before 3.4.25 does not keep the answer in order with the events.
  *
- * Fragments are kept undecoded until the last one arrives, so that all events of a revision are in
- * one report. When they exceed ETCD_FRAGMENTS_FLUSH_BYTES, everything but the last revision is
- * reported early. A single revision above GRPC_MESSAGE_MAX_BYTES cannot be reported whole and is
- * reported as a compaction instead: either way the caller has to list again.
- */
+ * Fragments are kept undecoded until the last one arrives, so that all events of a revision are in one
+ * report. When they exceed ETCD_FRAGMENTS_FLUSH_BYTES, everything but the last revision is reported
+ * early. A single revision above GRPC_MESSAGE_MAX_BYTES cannot be reported whole and is reported as a
+ * compaction instead: either way the caller has to list again. */
 
 #include <assert.h>
 
@@ -32,19 +31,18 @@
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 
-/* A watch. */
 struct EtcdWatch {
-        StoreWatch *watch; /* borrowed; NULL for a ghost */
+        StoreWatch *watch; /* borrowed; NULL if it was stopped before etcd confirmed it */
         int64_t id;        /* >= 1 */
         enum {
                 WATCH_UNSENT,
                 WATCH_CREATING,
                 WATCH_ON,
         } state;
-        unsigned token_number;   /* of the token its stream was started with */
-        uint64_t refused_us;     /* time of the first refusal since it was last on; 0 = none */
-        bool is_denied;          /* the denial is still to be reported */
-        List fragments;          /* owned GrpcMessages, each with events */
+        unsigned token_number; /* identifies the token that its stream was started with */
+        uint64_t refused_us; /* time of the first refusal since etcd last confirmed it; 0 = none */
+        bool is_denied;      /* the denial is still to be reported */
+        List fragments;      /* owned GrpcMessages, each with events */
         size_t n_fragment_bytes; /* memory used by all fragments */
         size_t n_key;            /* length of the key, at the start of `bytes` */
         size_t n_end;            /* length of the end, which follows the key */
@@ -68,7 +66,7 @@ static void watch_drop_fragments(EtcdWatch *w, const GrpcMessage *kept) {
         }
 }
 
-/* The registry: an array ordered by identifier. */
+/* The watches of a stream are kept in an array that is ordered by identifier. */
 
 static bool is_before(const void *item, const void *id) {
         return (*(EtcdWatch *const *)item)->id < *(const int64_t *)id;
@@ -106,7 +104,7 @@ static void watches_remove(EtcdWatches *watches, EtcdWatch *w) {
                 free(TAKE(watches->items));
 }
 
-/* Marks every watch as unsent. Ghosts have no confirmation left to wait for and are removed. */
+/* Marks every watch as unsent, and removes stopped watches that only awaited their confirmation. */
 static void watches_requeue(EtcdWatches *watches) {
         timer_clear(&watches->created);
         for (size_t i = watches->n_items; i-- > 0;) {
@@ -139,8 +137,8 @@ typedef struct Reassembly {
         Arena arena;
         StoreEvent *events; /* owned */
         size_t n_events;
-        size_t n_before_last;           /* events before those of the last revision... */
-        const GrpcMessage *last_begins; /* ...and the fragment in which that revision begins */
+        size_t n_before_last;           /* number of events before those of the last revision */
+        const GrpcMessage *last_begins; /* the fragment in which the last revision begins */
 } Reassembly;
 
 static void reassembly_done(Reassembly *whole) {
@@ -180,14 +178,15 @@ static int watch_flush_whole_revisions(EtcdWatch *w) {
                 return r;
 
         if (whole.n_before_last == 0 && w->n_fragment_bytes > GRPC_MESSAGE_MAX_BYTES) {
-                /* etcd has not ended this watch, so it stays on until the report cancels it. */
+                /* The revision is too large to report. Keep the state, so that stopping the watch also
+                 * cancels it in etcd. */
                 store_watch_report(w->watch, &(StoreWatchReport){
                                                      .kind = STORE_WATCH_COMPACTED,
                                                      .revision = whole.events[0].kv.mod_revision });
                 return 0;
         }
 
-        /* The first fragment that stays may repeat events; the front-end drops those. */
+        /* The first fragment kept may have events that are reported now; lib/store drops repeats. */
         watch_drop_fragments(w, whole.last_begins);
         watch_report(w, whole.events, whole.n_before_last);
         return 0;
@@ -227,9 +226,9 @@ static void watches_rearm(EtcdWatches *watches) {
                 timer_clear(&watches->created);
 }
 
-/* A watch was refused. Could its token be the reason, so that a fresh one is worth a try? After the
- * first refusal, only if the token has been replaced or has aged, and for no longer than the
- * confirmation of a watch may take. */
+/* A watch was refused. Is it worth retrying with a fresh token? After the first refusal, always. After
+ * later ones, only if the token has been replaced or may have expired, and only for
+ * ETCD_CREATED_TIMEOUT_US. */
 static bool watch_wants_token(const EtcdStore *etcd, EtcdWatch *w) {
         uint64_t now_us = loop_now_us(etcd->store.loop);
 
@@ -247,7 +246,7 @@ static void watches_on_canceled(EtcdStore *etcd, EtcdWatch *w, const EtcdWatchRe
         if (reply->compact_revision > 0) {
                 watch_end_with(w, STORE_WATCH_COMPACTED, reply->compact_revision);
         } else if (!reply->created) {
-                /* We did not ask for this. */
+                /* etcd has cancelled a running watch although we did not ask it to. */
                 etcd_link_suspect(etcd, "it ended a watch");
         } else if (watch_wants_token(etcd, w)) {
                 /* etcd 3.4 gives the same answer for an expired token and for a forbidden key. */
@@ -290,7 +289,7 @@ static int watches_take(EtcdWatches *watches, GrpcMessage **message) {
                 if (!reply.canceled)
                         w->refused_us = 0;
         }
-        if (!w->watch) { /* a ghost, which only waits for its confirmation */
+        if (!w->watch) { /* already stopped; kept only until etcd confirms it */
                 if (reply.created)
                         watches_remove(watches, w);
                 return 0;
@@ -316,7 +315,7 @@ static void watches_on_message(GrpcCall *call, GrpcMessage *message) {
         EtcdWatches *watches = container_of(call, EtcdWatches, stream);
         EtcdStore *etcd = watches->etcd;
 
-        /* After a message was lost, later events would move a watch past the lost ones. */
+        /* Ignore messages once the link has failed: their events could skip past lost ones. */
         if (etcd_link_is_ready(etcd) && watches_take(watches, &message) < 0)
                 etcd_link_suspect(etcd, "it sent a watch message that cannot be read");
         free(message);
@@ -326,7 +325,7 @@ static void watches_deny(EtcdWatches *watches) {
         for (size_t i = 0; i < watches->n_items; i++)
                 watches->items[i]->is_denied = watches->items[i]->watch;
 
-        /* The callback may change the registry in any way, so start over after each report. */
+        /* The callback may add or remove any watch, so start over after each report. */
         for (size_t i = 0; i < watches->n_items;) {
                 EtcdWatch *w = watches->items[i++];
 
@@ -352,7 +351,7 @@ static void watches_on_ended(GrpcCall *call, const GrpcStatus *status) {
         watches_requeue(watches);
 
         if (status->code == GRPC_OK || etcd_status_blames_member(status, UINT64_MAX)) {
-                /* The token may have expired by the next connection. */
+                /* Forget earlier refusals: by the next connection, the token may have expired. */
                 for (size_t i = 0; i < watches->n_items; i++)
                         watches->items[i]->refused_us = 0;
                 etcd_link_suspect(etcd, status->code == GRPC_OK ? "it ended the watches"
@@ -481,7 +480,7 @@ void etcd_watches_stop(StoreWatch *watch) {
         }
 
         if (w->state == WATCH_CREATING)
-                watch_drop_fragments(w, NULL); /* stays as a ghost until confirmed */
+                watch_drop_fragments(w, NULL); /* the watch stays until etcd confirms it */
         else
                 watches_remove(watches, w);
 }
