@@ -16,7 +16,8 @@
 #include "lib/grpc/http2.h"
 #include "lib/grpc/private.h"
 
-/* Of a frame that we send. What nghttp2 has once used of its buffer of 16 kB stays in memory. */
+/* Limit for a DATA frame that we send: any part of nghttp2's 16 kB buffer that was used once stays in
+ * memory. */
 enum { DATA_MAX_BYTES = 2048 };
 
 void grpc_call_init(GrpcCall *call, const GrpcCallVtable *vtable, const char *path, bool is_unary) {
@@ -33,7 +34,7 @@ int grpc_call_add_message(GrpcCall *call, size_t n_bytes, uint8_t **ret_bytes) {
         return grpc_output_add(&call->output, n_bytes, ret_bytes);
 }
 
-/* nghttp2 asks for the body of a call. */
+/* nghttp2 calls this to get the next bytes of a request's body. */
 static ssize_t call_on_read(nghttp2_session *session, int32_t stream_id, uint8_t *target,
                             size_t n_room, uint32_t *flags, nghttp2_data_source *source,
                             void *userdata) {
@@ -44,7 +45,7 @@ static ssize_t call_on_read(nghttp2_session *session, int32_t stream_id, uint8_t
         (void)userdata;
 
         if (!call)
-                return NGHTTP2_ERR_DEFERRED; /* it was reset; the RST_STREAM is on its way */
+                return NGHTTP2_ERR_DEFERRED; /* the call was reset; RST_STREAM is already queued */
 
         if (n_room > DATA_MAX_BYTES)
                 n_room = DATA_MAX_BYTES;
@@ -59,7 +60,7 @@ static ssize_t call_on_read(nghttp2_session *session, int32_t stream_id, uint8_t
         return n == 0 && !call->is_unary ? NGHTTP2_ERR_DEFERRED : (ssize_t)n;
 }
 
-/* The header that tells the server the deadline, as text in `ret_timeout`. */
+/* Returns the header grpc-timeout, whose value is stored in `ret_timeout`. */
 static nghttp2_nv timeout_header(const GrpcCall *call,
                                  char ret_timeout[static GRPC_TIMEOUT_TEXT_BYTES]) {
         uint64_t now_us = loop_now_us(call->channel->loop);
@@ -67,11 +68,11 @@ static nghttp2_nv timeout_header(const GrpcCall *call,
                                                                : 0;
         nghttp2_nv timeout;
 
-        /* Slightly less than we wait, so that the server's answer about it still arrives. */
+        /* Send 5% less than we wait, so that the server's own timeout error still reaches us. */
         grpc_timeout_format(left_us - left_us / 20, ret_timeout);
         timeout = grpc_header("grpc-timeout", ret_timeout);
-        /* The value differs every time. In the tables of HPACK (RFC 7541) it would drive out headers
-         * that repeat, and scatter small pieces over the heap while it stays there. */
+        /* The value differs every time. In HPACK's dynamic table (RFC 7541) it would evict headers that
+         * do repeat, and its small allocations would fragment the heap. */
         timeout.flags = NGHTTP2_NV_FLAG_NO_INDEX;
         return timeout;
 }
@@ -207,7 +208,7 @@ void grpc_call_send(GrpcCall *call) {
         assert(call->channel);
         assert(!call->is_unary);
 
-        /* This fails if nghttp2 is not waiting for more: then it asks again by itself. */
+        /* This fails if nghttp2 is not waiting for data, but then it asks for more by itself. */
         if (call->is_open)
                 (void)nghttp2_session_resume_data(call->channel->session, call->stream_id);
 }

@@ -31,19 +31,21 @@
 #include "lib/grpc/private.h"
 
 enum {
-        STREAM_WINDOW_BYTES = 2 << 20,     /* credit of one call's reply */
-        CONNECTION_WINDOW_BYTES = 8 << 20, /* of all replies */
+        STREAM_WINDOW_BYTES = 2 << 20,     /* HTTP/2 flow-control window for one call */
+        CONNECTION_WINDOW_BYTES = 8 << 20, /* the same window for all calls together */
         OUTPUT_QUEUE_BYTES = 256 << 10, /* while more than this is unsent, frames wait in nghttp2 */
-        SILENCE_LONG_US = 1800 * US_PER_S,  /* a silence this long is not doubled again */
-        PING_ANSWER_US = 3 * US_PER_S,      /* after our PING, something must have arrived */
+        SILENCE_LONG_US = 1800 * US_PER_S,  /* the idle time before a PING stops doubling here */
+        PING_ANSWER_US = 3 * US_PER_S,      /* how long the server has to answer our PING */
         PROBE_SILENCE_US = 500 * US_PER_MS, /* see grpc_channel_probe() */
         PROBE_ANSWER_US = 2 * US_PER_S,
-        PING_OWE_US = 9500 * US_PER_MS,  /* how long an answer to the peer's PING waits for other
-                                           output to go with... */
-        PING_OWE_MAX_US = 15 * US_PER_S, /* ...then it goes alone; etcd gives up after 20 s */
+        /* Our answer to a PING waits this long, then joins the next output. */
+        PING_OWE_US = 9500 * US_PER_MS,
+        /* Without other output, it is sent after this long; etcd gives up after 20 s. */
+        PING_OWE_MAX_US = 15 * US_PER_S,
         GOING_AWAY_US = 500 * US_PER_MS, /* time for unary calls to end after a GOAWAY */
-        TLS_ALERT = 0x15, /* first byte of a TLS server's answer to anything but TLS; in HTTP/2 it
-                             would begin a frame of more than 1 MiB */
+        /* First byte of a TLS server's answer to plain text; in HTTP/2 it would begin a frame of more
+         * than 1 MiB. */
+        TLS_ALERT = 0x15,
 };
 
 /* What the peer sent: nghttp2's callbacks, which only record it. */
@@ -92,7 +94,7 @@ static int channel_on_data(nghttp2_session *session, uint8_t flags, int32_t stre
         return 0;
 }
 
-/* Notes the end of a call whose stream has ended, unless the trailers said how it ended. */
+/* Notes that the call's stream has ended. A status from the trailers is kept; else one is chosen. */
 static void call_note_stream_end(GrpcCall *call, uint32_t error_code) {
         if (call->code == GRPC_OK && grpc_frame_reader_is_midway(&call->reader))
                 call->code = -1;
@@ -127,9 +129,9 @@ static int channel_answer_ping(GrpcChannel *channel) {
                                                                                           : 0;
 }
 
-/* A server in Go measures bandwidth: with each message it sends a PING, if its last one was
- * answered. An idle client that answers at once is therefore woken once more per heartbeat. So the
- * answer waits for other output, and goes after it. */
+/* Delays the answer to a PING. To measure bandwidth, a Go server sends a PING with each message, if its
+ * last PING was answered. An idle client that answers at once is therefore woken an extra time for each
+ * keep-alive. So the answer waits for other output, and is sent after it. */
 static void channel_owe_ping(GrpcChannel *channel, const uint8_t *ping) {
         if (timer_is_set(&channel->ping_answer) && channel_answer_ping(channel) < 0)
                 channel->failure = "out of memory";
@@ -218,7 +220,7 @@ void grpc_channel_abort(GrpcChannel *channel, const char *reason) {
         channel->is_calling_out = false;
 }
 
-/* Ends the connection. Must not run below nghttp2. */
+/* Ends the connection. Must not be called from one of nghttp2's callbacks. */
 static void channel_fail(GrpcChannel *channel, const char *reason) {
         if (channel->is_lost)
                 return;
@@ -230,7 +232,7 @@ static void channel_fail(GrpcChannel *channel, const char *reason) {
         channel->is_calling_out = false;
 }
 
-/* Reports all that has been noted. */
+/* Reports the received messages and the ended calls to their owners. */
 static void channel_report(GrpcChannel *channel) {
         ListNode *node;
 
@@ -279,7 +281,7 @@ static int channel_flush(GrpcChannel *channel) {
         }
         if (r < 0)
                 return r;
-        /* nghttp2 has told the server that it broke the rules, and reads nothing more from it. */
+        /* nghttp2 wants no more I/O: it has told the server of a protocol error, and given up. */
         if (!channel->is_going_away && !nghttp2_session_want_read(channel->session) &&
             !nghttp2_session_want_write(channel->session)) {
                 channel->failure = "the server breaks the rules of HTTP/2";
@@ -306,7 +308,7 @@ void grpc_channel_push(GrpcChannel *channel) {
                 stream_push(channel->stream);
 }
 
-/* The connection has been silent: send a PING, then give up. */
+/* The connection has been silent: send a PING, or give up if the last one is still unanswered. */
 static void channel_on_silence(LoopTimer *timer) {
         GrpcChannel *channel = container_of(timer, GrpcChannel, silence);
 
@@ -333,7 +335,7 @@ void grpc_channel_set_slack(GrpcChannel *channel, uint64_t slack_us) {
 
 void grpc_channel_probe(GrpcChannel *channel) {
         uint64_t due_us = loop_now_us(channel->loop) + PROBE_SILENCE_US;
-        /* etcd allows a PING after half of the usual silence. */
+        /* etcd allows a PING every 5 s, half of the usual `silence_us`; 3/5 leaves a margin. */
         uint64_t allowed_us = channel->pinged_us + channel->silence_us / 5 * 3;
 
         if (!channel->session || channel->is_lost || channel->is_going_away ||
@@ -375,8 +377,9 @@ static void session_free(void *memory, void *userdata) {
         free(memory);
 }
 
-/* nghttp2 makes its buffers with this. The one for outgoing frames has 16 kB, of which an idle channel
- * uses the start. Pages that the heap has used before are given back, so the rest costs no memory. */
+/* nghttp2 allocates its buffers with this. The one for outgoing frames has 16 kB, of which an idle
+ * channel uses only the start. MADV_DONTNEED returns any pages that the heap has used before to the
+ * kernel, so the unused part costs no memory. */
 static void *session_realloc(void *former, size_t n_bytes, void *userdata) {
         const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
         size_t n_before;

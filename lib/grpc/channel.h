@@ -23,7 +23,7 @@ typedef struct GrpcChannel GrpcChannel;
 typedef struct GrpcCall GrpcCall;
 
 enum {
-        GRPC_CALLS_MAX = 4096, /* calls attached to one channel, open or waiting for their turn */
+        GRPC_CALLS_MAX = 4096, /* most calls on one channel, open or waiting for a stream */
         GRPC_METADATA_MAX = 4, /* headers that grpc_channel_set_metadata() holds */
         GRPC_OUTPUT_MAX_BYTES = 16 << 20, /* messages of one call, queued for sending */
         GRPC_SILENCE_US = 10 * US_PER_S,  /* default silence before a PING is sent */
@@ -46,7 +46,7 @@ struct GrpcCall {
         GrpcChannel *channel;   /* borrowed; NULL while idle */
         ListNode node;          /* in the channel's list of open or waiting calls */
         ListNode event_node;    /* in the channel's list of calls with something to report */
-        int32_t stream_id;      /* 0 while it waits for its turn */
+        int32_t stream_id;      /* 0 while the call waits for a stream */
         bool is_open;           /* HTTP/2 knows the stream */
         bool has_ended;         /* the end has been noted, and will be reported */
         bool may_have_run;      /* see GrpcStatus */
@@ -55,22 +55,23 @@ struct GrpcCall {
         bool is_local;          /* `code` was decided on this side */
         char *status_message;   /* owned; or NULL */
         GrpcMessage *answer;    /* owned, but `ended` may take it; or NULL */
-        GrpcFrameReader reader; /* what arrives */
+        GrpcFrameReader reader; /* assembles the incoming messages */
         LoopTimer deadline;     /* set when the call has one */
 };
 
-/* The channel takes no new calls: it could not connect, was closed by the peer, broke, was silent,
- * or is going away (HTTP/2 GOAWAY). All its calls have ended. Called once, from the loop; `reason`
- * is a phrase for people. The channel may not be freed in here, but any time after. May be NULL. */
+/* Called once, from the loop, when the channel is lost: it could not connect, was closed by the peer,
+ * broke, was silent, or got a GOAWAY. All its calls have ended, and it takes no new ones. `reason` is
+ * for people. The channel must not be freed until this callback has returned. The callback may be NULL.
+ */
 typedef void (*GrpcChannelLostFn)(GrpcChannel *channel, const char *reason, void *userdata);
 
-/* Where a server is. Borrowed for the call. */
+/* Where a server is. Only needs to stay valid during grpc_channel_connect(). */
 typedef struct GrpcTarget {
         const char *host; /* the name or address by which people know it, without brackets */
         uint16_t port;
         AddressList addresses; /* the addresses to try */
         const StreamTls *tls;  /* NULL = plain; the channel sets `protocol` */
-        uint64_t silence_us;   /* before a PING is sent; 0 = GRPC_SILENCE_US */
+        uint64_t silence_us;   /* idle time before a PING is sent; 0 = GRPC_SILENCE_US */
 } GrpcTarget;
 
 /* Connect to a server within `timeout_us`, including the TLS handshake. Calls can be started at
@@ -81,8 +82,8 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 /* The server's address. Returns false while there is no connection. */
 bool grpc_channel_peer(const GrpcChannel *channel, Address *ret_address);
 
-/* The stream_error() that has ended the connection, or 0. -EKEYREVOKED is the alert of TLS for our
- * certificate. */
+/* The stream_error() that ended the connection, or 0. -EKEYREVOKED means that the server sent the TLS
+ * alert that our certificate is revoked. */
 int grpc_channel_error(const GrpcChannel *channel);
 
 /* The `silence_us` for the next connection to this server: this channel's, doubled if the server
@@ -92,8 +93,8 @@ uint64_t grpc_channel_silence_us(const GrpcChannel *channel);
 /* Give the server this much more than the usual 3 s to answer a PING. */
 void grpc_channel_set_slack(GrpcChannel *channel, uint64_t slack_us);
 
-/* Find out soon whether the server is alive: unless something arrives within 0.5 s, it gets a PING as
- * early as it allows one, and 2 s to answer. */
+/* Find out soon whether the server is alive. Unless something arrives within 0.5 s, send a PING as
+ * early as the server allows one, and wait 2 s for the answer. */
 void grpc_channel_probe(GrpcChannel *channel);
 
 /* Close and free; calls are detached without a callback. Must not be called from a callback of the
@@ -101,8 +102,8 @@ void grpc_channel_probe(GrpcChannel *channel);
 GrpcChannel *grpc_channel_free(GrpcChannel *channel);
 DEFINE_CLEANUP(GrpcChannel, grpc_channel_free)
 
-/* End all calls with GRPC_UNAVAILABLE and this reason. Their callbacks run in here; `lost` does not
- * run. Must not be called from a callback of the channel or its calls. */
+/* End all calls with GRPC_UNAVAILABLE and this reason. Their callbacks run before this returns; `lost`
+ * does not run. Must not be called from a callback of the channel or its calls. */
 void grpc_channel_abort(GrpcChannel *channel, const char *reason);
 
 /* Send this header with every call that is started later; NULL removes it. `name` is static and
@@ -116,9 +117,9 @@ void grpc_call_init(GrpcCall *call, const GrpcCallVtable *vtable, const char *pa
  * or -ENOBUFS if the output is full. */
 int grpc_call_add_message(GrpcCall *call, size_t n_bytes, uint8_t **ret_bytes);
 
-/* Start the call. `timeout_us` > 0 is its deadline, of which the server gets a slightly shorter
- * one; 0 = none. The call waits while the connection is being made or the server allows no more
- * streams. Returns 0, -ENOTCONN if the channel is lost, -EBUSY at GRPC_CALLS_MAX, -ENOMEM. */
+/* Start the call, with a timeout of `timeout_us` (0 = none); the server is sent a slightly shorter one.
+ * The call waits while the connection is being made or the server allows no more streams. Returns 0,
+ * -ENOTCONN if the channel is lost, -EBUSY at GRPC_CALLS_MAX, -ENOMEM. */
 int grpc_call_start(GrpcChannel *channel, GrpcCall *call, uint64_t timeout_us);
 
 /* Tell the channel that messages were added to a running call. */

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* gRPC framing. When the header of a message is complete, the reader allocates the message once, at
- * its exact size, and copies each byte once; so a reply of 33 MB costs 33 MB while it is held, and
- * nothing afterwards. The reader runs inside nghttp2's callbacks, so it only collects, and calls
- * nobody.
+/* gRPC framing. When the header of a message is complete, the reader allocates the message once, at its
+ * exact size, and copies each byte once; so a reply of 33 MB costs 33 MB while it is held, and nothing
+ * afterwards. The reader runs inside nghttp2's callbacks, so it runs no callbacks itself.
  *
- * Deliberately missing: compression. A compressed message is a protocol error, because we never
- * offer any.
+ * Compression is deliberately missing. We never offer it, so a compressed message is a protocol error.
  */
 
 #include "lib/grpc/frame.h"

@@ -15,25 +15,25 @@
 /* Sizes of the framing. */
 enum {
         GRPC_FRAME_HEADER_BYTES = 5,       /* flag and length */
-        GRPC_MESSAGE_MAX_BYTES = 64 << 20, /* a longer message is an error, not an allocation */
+        GRPC_MESSAGE_MAX_BYTES = 64 << 20, /* longer messages are refused, not allocated */
 };
 
 /* A message; from malloc(), its owner frees it with free(). */
 typedef struct GrpcMessage {
-        ListNode node;   /* for the message's owner */
+        ListNode node;   /* the message's owner may use this to keep it in a list */
         size_t n_bytes;  /* <= GRPC_MESSAGE_MAX_BYTES */
         uint8_t bytes[]; /* n_bytes of them */
 } GrpcMessage;
 
 /* Assembles messages from the pieces that the network delivers; zeroed is ready. */
 typedef struct GrpcFrameReader {
-        uint8_t header[GRPC_FRAME_HEADER_BYTES]; /* of the arriving message */
-        size_t n_header;                         /* how many bytes of it have arrived */
-        GrpcMessage *partial;                    /* owned; NULL until its header is complete */
-        size_t n_partial;                        /* how many bytes of it have arrived */
-        List messages;                           /* owned; complete, in order */
-        size_t n_max_bytes;  /* limit per message; 0 = GRPC_MESSAGE_MAX_BYTES, the maximum */
-        size_t n_held_bytes; /* memory of all messages in here; the arriving one counts in full */
+        uint8_t header[GRPC_FRAME_HEADER_BYTES]; /* header of the message that is arriving */
+        size_t n_header;                         /* how many bytes of `header` have arrived */
+        GrpcMessage *partial; /* owned; the arriving message; NULL until `header` is complete */
+        size_t n_partial;     /* how many bytes of `partial` have arrived */
+        List messages;        /* owned; complete, in order */
+        size_t n_max_bytes;   /* limit per message; 0 = GRPC_MESSAGE_MAX_BYTES, the maximum */
+        size_t n_held_bytes;  /* memory of all messages here, including all of `partial` */
 } GrpcFrameReader;
 
 /* Read the next piece. Returns 0, -ENOMEM, -EMSGSIZE for a message above the limit, or -EPROTO for
@@ -53,8 +53,8 @@ void grpc_frame_reader_done(GrpcFrameReader *reader);
 /* Messages waiting to be sent; zeroed is empty. */
 typedef struct GrpcOutput {
         List messages;  /* owned; framed */
-        size_t n_bytes; /* of all of them */
-        size_t n_taken; /* how many bytes of the first one have been taken */
+        size_t n_bytes; /* total size of `messages` */
+        size_t n_taken; /* how many bytes of the first message have been taken */
 } GrpcOutput;
 
 /* Add a message of `n_payload_bytes` at the end; the caller fills it at once. Returns 0, -ENOMEM, or
@@ -65,7 +65,7 @@ int grpc_output_add(GrpcOutput *output, size_t n_payload_bytes, uint8_t **ret_pa
  * taken completely. Returns how many bytes. */
 size_t grpc_output_take(GrpcOutput *output, uint8_t *target, size_t n_room);
 
-/* The same within the first message, which is kept: for a message that may be sent again. */
+/* As grpc_output_take(), but only from the first message, which is kept so that it can be resent. */
 size_t grpc_output_copy(GrpcOutput *output, uint8_t *target, size_t n_room);
 
 /* Free all messages; the output is empty afterwards. */
