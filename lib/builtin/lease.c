@@ -118,8 +118,6 @@ void store_leases_renew(const StoreLeases *leases, StoreLease *lease) {
 }
 
 void store_leases_pause(StoreLeases *leases, bool is_paused) {
-        const StoreLease *first;
-
         if (leases->is_paused == is_paused)
                 return;
 
@@ -129,9 +127,8 @@ void store_leases_pause(StoreLeases *leases, bool is_paused) {
                 return;
         }
 
-        for (size_t i = 0; i < leases->n_leases; i++)
+        for (size_t i = 0; i < leases->n_leases; i++) {
                 store_leases_renew(leases, leases->all[i]);
-        first = store_leases_first(leases);
-        if (first)
-                store_leases_scan_at(leases, first->deadline_us);
+                store_leases_expect(leases, leases->all[i]);
+        }
 }
