@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What the client and the server both do with nghttp2. */
+/* Helpers for nghttp2 that the gRPC client and the server share. */
 
 #include <nghttp2/nghttp2.h>
 
@@ -22,7 +22,7 @@ static inline bool grpc_frame_ends_stream(const nghttp2_frame *frame) {
                frame->hd.flags & NGHTTP2_FLAG_END_STREAM;
 }
 
-/* Submit a new session's settings, and the window of its connection. Returns 0 or -ENOMEM. */
+/* Submit a new session's settings, and set the connection's window size. Returns 0 or -ENOMEM. */
 static inline int grpc_session_set_up(nghttp2_session *session,
                                       const nghttp2_settings_entry *settings, size_t n_settings,
                                       int32_t window_bytes) {
@@ -32,8 +32,8 @@ static inline int grpc_session_set_up(nghttp2_session *session,
         return 0;
 }
 
-/* Move the session's frames to the stream, until that has `max_queued_bytes` unsent. Returns 1 if
- * there were any, 0 if not, -EPROTO, or an error of stream_write(). */
+/* Write the session's pending frames to the stream, until the stream has `max_queued_bytes` unsent.
+ * Returns 1 if any were written, 0 if not, -ENOMEM, -EPROTO, or an error of stream_write(). */
 static inline int grpc_session_send(nghttp2_session *session, Stream *stream,
                                     size_t max_queued_bytes) {
         bool has_sent = false;

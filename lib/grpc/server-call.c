@@ -2,21 +2,20 @@
 
 /* One call of a client: its request, and our answer.
  *
- *  request's headers --> refused by the server ------------------------+
- *        |                                                              v
- *        +--> messages --> held by the service --ends it--> answered: taken by the client --> freed
- *                                 |                                     ^
- *                                 +--reset, deadline, close--> gone ----+
+ *   request's headers --> refused by the server ------------------------+
+ *         |                                                              v
+ *         +--> messages --> held by the service --ends it--> answered: taken by the client --> freed
+ *                                  |                                     ^
+ *                                  +--reset, deadline, close--> gone ----+
  *
- * The end of a call is decided once, by the service or by the server, which sets `code`. What the
- * peer sends afterwards is dropped. The object lives until HTTP/2 has closed the stream and the
- * service has released the call, whichever is later. It may be freed below nghttp2, where that
- * closes the stream: nghttp2 does not look at the call after that.
+ * The end of a call is decided once, by the service or by the server, and that sets `code`. Later input
+ * from the peer is dropped. The object lives until HTTP/2 has closed the stream and the service has
+ * released the call. It may be freed inside nghttp2's callback for a closed stream, since nghttp2 does
+ * not use the call afterwards.
  *
- * Credit: a connection gets its credit back as bytes arrive, so that one call cannot stop the
- * others; a call only gets it while it is not paused. What bounds memory is the limit on bytes that
- * have arrived and not been passed to the service.
- */
+ * Flow control: the connection's window is refilled as soon as bytes arrive, so that one call cannot
+ * stall the others. A call's own window (its credit) is refilled only while the call is not paused.
+ * Memory is bounded by the limit on bytes that have arrived and not been passed to the service. */
 
 #include <assert.h>
 #include <stdio.h>
@@ -25,9 +24,9 @@
 #include "lib/grpc/http2.h"
 #include "lib/grpc/server-private.h"
 
-enum { HEADER_OVERHEAD_BYTES = 32 /* what a header counts beyond its bytes (RFC 9113, 6.5.2) */ };
+enum { HEADER_OVERHEAD_BYTES = 32 /* added to each header's size (RFC 9113, 6.5.2) */ };
 
-/* Updates the totals of the connection and the server to the memory that the call's input takes. */
+/* Adds the change in the call's buffered input to the totals of the connection and the server. */
 static void call_count_input(GrpcServerCall *call) {
         size_t n_new = call->reader.n_held_bytes - call->n_input_bytes;
 
@@ -41,8 +40,8 @@ static void call_drop_input(GrpcServerCall *call) {
         call_count_input(call);
 }
 
-/* Updates the totals of the connection and the server after the queue, which had `n_before` bytes,
- * has changed. */
+/* Adds the change in the call's queued output, which was `n_before` bytes, to the totals of the
+ * connection and the server. */
 static void call_count_output(GrpcServerCall *call, size_t n_before) {
         call->connection->n_output_bytes += call->output.n_bytes - n_before;
         call->connection->server->n_output_bytes += call->output.n_bytes - n_before;
@@ -83,7 +82,7 @@ static void call_note_event(GrpcServerCall *call) {
                 loop_defer(call->connection->server->loop, &call->connection->pending);
 }
 
-/* Queues the call for HTTP/2, which handles it before the next wait. */
+/* Has the call's output submitted to nghttp2 before the loop next waits. */
 static void call_mark(GrpcServerCall *call) {
         if (call->is_open && !list_node_is_linked(&call->ready_node))
                 list_append(&call->connection->ready, &call->ready_node);
@@ -99,7 +98,7 @@ static void call_give_credit(GrpcServerCall *call, size_t n_bytes) {
                                                      n_bytes);
 }
 
-/* Decides how the call ends. */
+/* Sets the call's final status, drops its input, and starts the time limit for reading the answer. */
 static void call_decide(GrpcServerCall *call, GrpcCode code, const char *message) {
         char text[GRPC_STATUS_MESSAGE_TEXT_BYTES];
 
@@ -129,15 +128,14 @@ void grpc_server_call_lose(GrpcServerCall *call, GrpcCode code, const char *mess
         call_note_gone(call);
 }
 
-/* Time is up for what the call was waiting for: the request, the service's answer, or the client to
- * take the answer. */
+/* The call has timed out while it waited for the request, for the service's answer, or for the client
+ * to read that answer. */
 static void call_on_timer(LoopTimer *timer) {
         GrpcServerCall *call = container_of(timer, GrpcServerCall, timer);
         GrpcConnection *connection = call->connection;
 
         if (call->code >= 0) {
-                /* This fails only when out of memory, and then everything else is about to fail,
-                 * too. */
+                /* This fails only without memory, when everything else is about to fail too. */
                 (void)nghttp2_submit_rst_stream(connection->session, NGHTTP2_FLAG_NONE,
                                                 call->stream_id, NGHTTP2_CANCEL);
                 grpc_connection_mark(connection);
@@ -195,8 +193,8 @@ static const GrpcMethod *find_method(const GrpcService *service, nghttp2_vec pat
         return NULL;
 }
 
-/* "application/grpc", "application/grpc+proto", "application/grpc;..." (doc/PROTOCOL-HTTP2.md of
- * grpc/grpc). */
+/* Accepts "application/grpc", alone or followed by "+proto", ";..." or the like (doc/PROTOCOL-HTTP2.md
+ * of grpc/grpc). */
 static bool is_grpc_type(nghttp2_vec value) {
         static const char wanted[] = "application/grpc";
         size_t n = sizeof wanted - 1;
@@ -227,7 +225,7 @@ void grpc_server_call_on_header(GrpcServerCall *call, nghttp2_vec name, nghttp2_
         }
 }
 
-/* Refuses a request before the service sees it, or ends it for a broken rule. */
+/* Ends the call with an error of the server's own, before or after the service has seen it. */
 static void call_refuse(GrpcServerCall *call, int http_status, GrpcCode code, const char *message) {
         call->http_status = http_status;
         grpc_server_call_lose(call, code, message);
@@ -254,7 +252,7 @@ void grpc_server_call_on_headers_end(GrpcServerCall *call) {
                 call_set_timer(call);
 }
 
-/* Reads what has arrived of the body; a broken rule ends the call. */
+/* Parses the next bytes of the request body. Ends the call if they are invalid or exceed a limit. */
 static void call_read(GrpcServerCall *call, const uint8_t *bytes, size_t n_bytes) {
         int r = grpc_frame_reader_feed(&call->reader, bytes, n_bytes);
 
@@ -314,8 +312,8 @@ void grpc_server_call_on_closed(GrpcServerCall *call) {
 
 /* Reporting to the service. */
 
-/* Is there a message to pass on? A method that takes one gets it once the client has ended its
- * side, when no other can follow. */
+/* Is a message ready for the service? With `takes_one`, the message is held back until the client has
+ * finished sending, so that no second one can follow. */
 static bool call_has_message(const GrpcServerCall *call) {
         return call->code < 0 && !call->is_paused && !list_is_empty(&call->reader.messages) &&
                (call->is_finished || !call->method->takes_one);
@@ -333,7 +331,7 @@ static void call_report_messages(GrpcServerCall *call, void *service) {
         }
 }
 
-/* Reports that the client sends no more. */
+/* Tells the service, once, that the client has finished sending. */
 static void call_report_finished(GrpcServerCall *call, void *service) {
         if (call->code >= 0 || !call->is_finished || call->is_finish_reported || call->is_paused)
                 return;
@@ -349,8 +347,8 @@ static void call_report_finished(GrpcServerCall *call, void *service) {
         call->method->finished(call, service);
 }
 
-/* If the method takes one message, has the client sent exactly one? Anything else is the client's
- * mistake (doc/statuscodes.md of grpc/grpc). */
+/* Returns false if the method takes one message, and the client has finished after sending none or
+ * several. That is an error of the client (doc/statuscodes.md of grpc/grpc). */
 static bool call_has_its_one(const GrpcServerCall *call) {
         const List *messages = &call->reader.messages;
 
@@ -393,7 +391,7 @@ static size_t add_status(const GrpcServerCall *call, nghttp2_nv *headers, size_t
         headers[n_headers++] = grpc_header("grpc-status", code);
         if (call->status_message && *call->status_message) {
                 headers[n_headers] = grpc_header("grpc-message", call->status_message);
-                /* It may differ every time, and would drive out headers that repeat (RFC 7541). */
+                /* The text varies, and would evict reusable headers from HPACK's table (RFC 7541). */
                 headers[n_headers++].flags = NGHTTP2_NV_FLAG_NO_INDEX;
         }
         return n_headers;
@@ -427,8 +425,8 @@ static ssize_t call_on_read(nghttp2_session *session, int32_t stream_id, uint8_t
         return (ssize_t)n;
 }
 
-/* Starts the answer: headers with a body to follow or, if nothing is queued, headers that also end
- * it. */
+/* Submits the response headers. If no message is queued, they also carry the status and end the call;
+ * otherwise a body follows. */
 static int call_begin_answer(GrpcServerCall *call) {
         const nghttp2_data_provider body = { .read_callback = call_on_read };
         bool is_end = call->output.n_bytes == 0;
@@ -457,8 +455,8 @@ int grpc_server_call_submit(GrpcServerCall *call) {
         else
                 r = call_begin_answer(call);
 
-        /* Other errors are harmless: nghttp2 was not waiting, or the stream is already being
-         * reset. */
+        /* Errors other than NOMEM are harmless: nghttp2 was not waiting for data, or the stream is
+         * already being reset. */
         call->is_submitted = true;
         return r == NGHTTP2_ERR_NOMEM ? -ENOMEM : 0;
 }

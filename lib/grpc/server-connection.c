@@ -2,24 +2,23 @@
 
 /* One client: a Stream below, an nghttp2 session in the middle, its calls above.
  *
- * As in channel.c, nghttp2's callbacks only record what arrived. The service is called when nghttp2 has
- * returned, and what it does only changes lists; the server's hook before the loop's next wait
- * passes the output to nghttp2 and to the stream. So no service's code runs below nghttp2, and what
- * is answered in one turn leaves in one write.
+ * As in channel.c, nghttp2's callbacks only record what arrived. The service is called after nghttp2
+ * has returned, and its answers are only queued. Before the loop next waits, the server's hook passes
+ * them to nghttp2 and to the stream. So the service's code never runs inside nghttp2, and all answers
+ * of one turn are sent in one write.
  *
  * What a hostile peer may try, and what stops it:
- *   - bodies without end: the limits of server-call.c
+ *   - endless bodies: the limits of server-call.c
  *   - not reading answers: the limits on queues; a call that has ended is reset after a while
  *   - control frames whose answers it does not read: nghttp2's limit, and ours on waiting frames
- *   - opening and resetting calls without end: counted here
+ *   - endlessly opening and resetting calls: RESETS_MAX
  *   - headers: HPACK's table is small, nghttp2 limits a block, and server-call.c their sum
  *   - silence: we send a PING, then drop the connection
  *   - connecting without speaking HTTP/2: dropped after ten seconds
  *   - a revoked key: its calls are answered with the reason, and it is dropped after ten seconds
  *
- * Memory: an idle client costs its socket, its session and this object. Hence the small tables of
- * HPACK; the stream's buffers are given back when they are empty.
- */
+ * Memory: an idle client costs its socket, its session and this object. That is why HPACK's tables are
+ * small, and the stream's buffers are freed when they are empty. */
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -33,19 +32,19 @@
 #include "lib/grpc/server-private.h"
 
 enum {
-        STREAM_WINDOW_BYTES = 256 << 10,   /* credit of one call's request */
-        CONNECTION_WINDOW_BYTES = 1 << 20, /* of all of them */
-        HEADER_TABLE_BYTES = 1 << 10,      /* of HPACK (RFC 7541), each way */
-        OUTPUT_QUEUE_BYTES = 64 << 10,  /* while more than this is unsent, frames wait in nghttp2 */
-        OUTPUT_FRAMES_MAX = 2000,       /* waiting there; no well-behaved client causes so many */
-        RESETS_MAX = 500,               /* resets by the client, or for its errors... */
-        RESETS_US = 10 * US_PER_S,      /* ...in this time */
-        SILENCE_US = 30 * US_PER_S,     /* then a PING is sent */
-        PING_ANSWER_US = 20 * US_PER_S, /* and something must have arrived; clients may take 15 s */
+        STREAM_WINDOW_BYTES = 256 << 10,   /* flow-control window of one call's request */
+        CONNECTION_WINDOW_BYTES = 1 << 20, /* flow-control window of the whole connection */
+        HEADER_TABLE_BYTES = 1 << 10,      /* size of HPACK's table (RFC 7541), in each direction */
+        OUTPUT_QUEUE_BYTES = 64 << 10,     /* while this much is unsent, frames wait in nghttp2 */
+        OUTPUT_FRAMES_MAX = 2000, /* frames waiting in nghttp2; more means a misbehaving client */
+        RESETS_MAX = 500, /* resets by the client, or for its errors, allowed per RESETS_US */
+        RESETS_US = 10 * US_PER_S,      /* the period for RESETS_MAX */
+        SILENCE_US = 30 * US_PER_S,     /* after this long without input, we send a PING */
+        PING_ANSWER_US = 20 * US_PER_S, /* wait for input after a PING; clients may take 15 s */
         TLS_HELLO = 0x16,               /* first byte from a client that speaks TLS */
 };
 
-/* A failure that is not worth reporting. */
+/* As the reason for dropping a connection: drop it without a report. */
 #define NOTHING ""
 
 /* What the client sent: nghttp2's callbacks, which only record it. */
@@ -94,8 +93,8 @@ static int connection_on_data(nghttp2_session *session, uint8_t flags, int32_t s
                        : 0;
 }
 
-/* Calls that are opened only to be reset cost us more than the client. They count whether the
- * client resets them, or breaks rules so that we do. */
+/* Limits resets, since opening and resetting a call costs us more than the client. Counts both the
+ * client's own resets, and those that we send because it broke the protocol. */
 static void connection_count_reset(GrpcConnection *connection) {
         uint64_t now_us = loop_now_us(connection->server->loop);
 
@@ -129,8 +128,7 @@ static int connection_on_sent(nghttp2_session *session, const nghttp2_frame *fra
                                                                           frame->hd.stream_id);
         GrpcConnection *connection = userdata;
 
-        /* If we have answered a call to which the client is still sending, tell it to stop (RFC 9113,
- * 8.1). */
+        /* We have answered, but the client is still sending: tell it to stop (RFC 9113, 8.1). */
         if (grpc_frame_ends_stream(frame) && call && !call->is_finished &&
             nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                                       NGHTTP2_NO_ERROR) == NGHTTP2_ERR_NOMEM)
@@ -155,8 +153,6 @@ static int connection_on_stream_close(nghttp2_session *session, int32_t stream_i
                 grpc_server_call_on_closed(call);
         return 0;
 }
-
-/* The session. */
 
 static int connection_begin_session(GrpcConnection *connection) {
         const nghttp2_settings_entry settings[] = {
@@ -191,7 +187,7 @@ static int connection_begin_session(GrpcConnection *connection) {
                                    CONNECTION_WINDOW_BYTES);
 }
 
-/* The end. */
+/* Ending the connection. */
 
 static void connection_free(GrpcConnection *connection) {
         GrpcServer *server = connection->server;
@@ -223,7 +219,7 @@ void grpc_connection_drop(GrpcConnection *connection) {
         connection_free(connection);
 }
 
-/* Drops the connection, and reports why unless that is NULL or NOTHING. */
+/* Drops the connection. Reports `why` to the service, unless it is NULL or NOTHING. */
 static void connection_give_up(GrpcConnection *connection, const char *why) {
         if (why && *why)
                 grpc_server_report(connection->server, connection->peer, "%s", why);
@@ -238,7 +234,7 @@ static bool connection_is_over(const GrpcConnection *connection) {
                stream_queued_bytes(connection->stream) == 0;
 }
 
-/* Reports all that has been noted. This may free the connection. */
+/* Reports the pending events of all calls to the service. This may free the connection. */
 static void connection_report(GrpcConnection *connection) {
         ListNode *node;
 
@@ -271,7 +267,7 @@ static const char *connection_refusal(const GrpcConnection *connection) {
                        : NULL;
 }
 
-/* Returns 0 or -ENOMEM. */
+/* Reads the fingerprint of the client's key, and checks whether it is refused. Returns 0 or -ENOMEM. */
 static int connection_identify(GrpcConnection *connection) {
         if (connection->is_tls &&
             stream_tls_fingerprint(connection->stream, connection->fingerprint) < 0)
@@ -310,7 +306,7 @@ static int connection_send(GrpcConnection *connection) {
                 r = grpc_server_call_submit(container_of(node, GrpcServerCall, ready_node));
         if (r == 0)
                 r = grpc_session_send(connection->session, connection->stream, OUTPUT_QUEUE_BYTES);
-        return r == -ENOTCONN ? 0 : r; /* the stream reports its end */
+        return r == -ENOTCONN ? 0 : r; /* STREAM_CLOSED will report a lost connection */
 }
 
 void grpc_connection_flush(GrpcConnection *connection) {
@@ -416,8 +412,8 @@ static void connection_on_event(Stream *stream, StreamEvent event, void *userdat
                         connection_give_up(connection, NOTHING);
                         return;
                 }
-                /* This may come after the server's hook of this turn: then only the deferred call
- * keeps the loop from waiting with output left to send. */
+                /* The server's hook may already have run in this turn. The deferred call then keeps the
+                 * loop from sleeping while output is left to send. */
                 grpc_connection_mark(connection);
                 if (connection->session && nghttp2_session_want_write(connection->session))
                         loop_defer(connection->server->loop, &connection->pending);
@@ -429,8 +425,6 @@ static void connection_on_event(Stream *stream, StreamEvent event, void *userdat
                 return;
         }
 }
-
-/* Constructor. */
 
 static void print_peer(int fd, char text[static GRPC_SERVER_PEER_BYTES]) {
         Address peer = { 0 };
@@ -461,8 +455,8 @@ int grpc_connection_new(GrpcServer *server, int fd, const StreamTlsServer *tls) 
                 .is_tls = tls,
         };
         print_peer(fd, connection->peer);
-        /* Answers must not wait until earlier ones are acknowledged (tcp(7)). Unix sockets have no
-         * such option. */
+        /* Send answers without waiting for the ACK of earlier ones (tcp(7)). On a Unix socket this
+         * fails, which is harmless. */
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
 
         r = tls ? stream_accept_tls(&connection->stream, server->loop, fd, tls,

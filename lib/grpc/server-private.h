@@ -14,10 +14,10 @@ typedef struct GrpcListener GrpcListener;
 
 enum {
         GRPC_SERVER_PEER_BYTES = 64,            /* room for an address and a port as text */
-        GRPC_SERVER_HELLO_US = 10 * US_PER_S,   /* for the TLS handshake; then again for HTTP/2's */
-        GRPC_SERVER_REQUEST_US = 60 * US_PER_S, /* for a request of one message to arrive */
-        GRPC_SERVER_TAKE_US = 30 * US_PER_S,    /* for a client to take its answer */
-        GRPC_SERVER_CLOSE_US = 1 * US_PER_S,    /* for all connections, when closing */
+        GRPC_SERVER_HELLO_US = 10 * US_PER_S,   /* limit for each handshake: TLS, then HTTP/2 */
+        GRPC_SERVER_REQUEST_US = 60 * US_PER_S, /* limit for a `takes_one` request to arrive */
+        GRPC_SERVER_TAKE_US = 30 * US_PER_S,    /* limit for a client to read its answer */
+        GRPC_SERVER_CLOSE_US = 1 * US_PER_S,    /* limit for connections to end when closing */
 };
 
 /* A call. It is in its connection's `calls` while HTTP/2 knows the stream or the service holds the
@@ -28,28 +28,28 @@ struct GrpcServerCall {
         void *data;                 /* the service's own pointer */
         int32_t stream_id;
         ListNode node;       /* in the connection's `calls` */
-        ListNode event_node; /* in its `events`: there is something to report to the service */
-        ListNode ready_node; /* in its `ready`: there is something to submit to HTTP/2 */
+        ListNode event_node; /* in the connection's `events`: has news for the service */
+        ListNode ready_node; /* in the connection's `ready`: has output to submit to HTTP/2 */
         ListNode full_node;  /* in the server's `full`: it waits for room in a queue */
         GrpcFrameReader reader;
         GrpcOutput output;
-        LoopTimer timer;         /* bounds what the call is waiting for: see call_on_timer() */
-        uint64_t deadline_us;    /* the client's; UINT64_MAX = none */
-        size_t n_withheld_bytes; /* of the client's credit, held back while the call is paused */
+        LoopTimer timer;         /* limits the call's current wait: see call_on_timer() */
+        uint64_t deadline_us;    /* from the client's grpc-timeout; UINT64_MAX = none */
+        size_t n_withheld_bytes; /* flow-control credit withheld while the call is paused */
         size_t n_input_bytes;    /* its part of the connection's `n_input_bytes` */
-        size_t n_header_bytes;   /* of its request, as RFC 9113 counts them */
-        size_t n_notice_bytes;   /* notices that were added to a full queue */
+        size_t n_header_bytes;   /* size of the request's headers, as RFC 9113 counts it */
+        size_t n_notice_bytes;   /* size of the notices added since the queue became full */
         int http_status;         /* of the answer */
         int code;                /* GRPC_*; -1 until the end is decided */
         char *status_message;    /* owned; percent-encoded; or NULL */
-        bool is_post : 1;        /* from the request's headers... */
+        bool is_post : 1;        /* this and the next three flags come from the request's headers */
         bool is_grpc : 1;
         bool is_encoded : 1;
-        bool has_bad_timeout : 1; /* ...up to here */
-        bool is_open : 1;         /* HTTP/2 knows the stream */
-        bool is_held : 1;         /* the service has the call: not ended, nor reported gone */
-        bool is_gone : 1;         /* to be reported, if the service has the call */
-        bool is_finished : 1;     /* the client has ended its side */
+        bool has_bad_timeout : 1;
+        bool is_open : 1;     /* HTTP/2 knows the stream */
+        bool is_held : 1;     /* the service has seen the call, and may still use it */
+        bool is_gone : 1;     /* GrpcMethod.gone is due, if the service still holds the call */
+        bool is_finished : 1; /* the client has ended its side */
         bool is_finish_reported : 1;
         bool is_paused : 1;
         bool is_drained : 1;   /* there is room in the queue again; to be reported */
@@ -62,12 +62,12 @@ struct GrpcConnection {
         Stream *stream;            /* owned */
         nghttp2_session *session;  /* owned; NULL until the stream is connected, TLS included */
         ListNode node;             /* in the server's `connections` */
-        ListNode dirty_node;       /* in its `dirty`: there may be something to send */
+        ListNode dirty_node;       /* in the server's `dirty`: there may be something to send */
         List calls;                /* GrpcServerCall.node */
         List events;               /* GrpcServerCall.event_node */
         List ready;                /* GrpcServerCall.ready_node */
-        GrpcServerCall *reporting; /* whose callback is running; NULL also if that freed the call */
-        LoopDeferred pending;      /* reports what was noted outside the stream's callbacks */
+        GrpcServerCall *reporting; /* the call in a callback; NULL if none, or if freed there */
+        LoopDeferred pending;      /* reports events that arose outside the stream's callbacks */
         LoopTimer silence;         /* see connection_on_silence() */
         size_t n_input_bytes;      /* of all calls: received, and not yet passed to the service */
         size_t n_output_bytes;     /* of all calls: queued for the client */
@@ -75,15 +75,15 @@ struct GrpcConnection {
         unsigned n_resets;         /* streams reset, by the client or for its errors */
         bool is_tls;
         bool has_heard;       /* the client has sent something */
-        bool is_greeted;      /* and shown that it speaks HTTP/2 */
-        bool is_reading;      /* nghttp2 is on the stack; what it finds is reported afterwards */
+        bool is_greeted;      /* the client has sent its HTTP/2 SETTINGS */
+        bool is_reading;      /* nghttp2 is parsing input; events are reported when it returns */
         bool is_ping_pending; /* we sent a PING, and nothing has arrived since */
         bool is_closing;      /* the client was told to go away (GOAWAY) */
         const char *failure;  /* static; why the connection is dropped in the next turn; "" = not
                                  worth reporting; or NULL */
         char peer[GRPC_SERVER_PEER_BYTES];
         char fingerprint[TLS_FINGERPRINT_BYTES]; /* of the client's key; empty without one */
-        const char *refusal;                     /* static; why no call is served; or NULL */
+        const char *refusal; /* static; why all of this client's calls are refused, or NULL */
 };
 
 /* A listening socket. */
@@ -106,33 +106,33 @@ struct GrpcServer {
         List dirty;       /* GrpcConnection.dirty_node */
         List full;        /* GrpcServerCall.full_node */
         unsigned n_connections;
-        unsigned n_silent;    /* of all listeners: clients that are not connections yet */
-        size_t n_input_bytes; /* of all connections */
+        unsigned n_silent;    /* number of SilentClients: accepted, but no first byte yet */
+        size_t n_input_bytes; /* this and `n_output_bytes` are sums over all connections */
         size_t n_output_bytes;
         LoopHook hook;     /* sends output before every wait */
         LoopTimer pause;   /* while it is set, no client is accepted: descriptors ran out */
-        LoopTimer bound;   /* bounds closing */
+        LoopTimer bound;   /* drops the remaining connections if closing takes too long */
         LoopDeferred done; /* reports that everything is closed */
-        void (*closed)(GrpcServer *server, void *service); /* NULL unless it is closing */
+        void (*closed)(GrpcServer *server, void *service); /* NULL until grpc_server_close() */
         bool is_calling_out; /* a callback of the service is on the stack */
         RateLimit troubles;
 };
 
-/* Report trouble with a peer (or NULL) to the service, but not too often. */
+/* Report trouble with a client to the service, with a rate limit. `peer` may be NULL. */
 void grpc_server_report(GrpcServer *server, const char *peer, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 
-/* Tell calls that waited for room in a queue, if there is some. */
+/* Schedule GrpcMethod.drained for the calls whose full queues have room again. */
 void grpc_server_check_room(GrpcServer *server);
 
-/* Count a connection that has ended. */
+/* A connection has ended: lower the count, and finish closing the server if it was the last. */
 void grpc_server_note_end(GrpcServer *server);
 
 /* Serve a connected socket; takes the descriptor, also on error. Returns 0 or a negative errno. */
 int grpc_connection_new(GrpcServer *server, int fd, const StreamTlsServer *tls);
 
-/* End the connection at once: its calls are gone, and it is freed. Only from the loop, and not from a
- * callback of the service. */
+/* Drop the connection at once: report its calls as gone, and free it. Call this only from the loop,
+ * never from a callback of the service. */
 void grpc_connection_drop(GrpcConnection *connection);
 
 /* Tell the client to go away, and end its streaming calls. */
@@ -144,7 +144,7 @@ void grpc_connection_flush(GrpcConnection *connection);
 /* Have grpc_connection_flush() called before the next wait. */
 void grpc_connection_mark(GrpcConnection *connection);
 
-/* Make the call for a stream whose request begins. Returns NULL when out of memory. */
+/* Create the call for a new HTTP/2 stream. Returns NULL when out of memory. */
 GrpcServerCall *grpc_server_call_new(GrpcConnection *connection, int32_t stream_id);
 
 /* What HTTP/2 received: a header of the request, the end of the headers, bytes of the body, the end
@@ -155,12 +155,12 @@ void grpc_server_call_on_data(GrpcServerCall *call, const uint8_t *bytes, size_t
 void grpc_server_call_on_finished(GrpcServerCall *call);
 void grpc_server_call_on_closed(GrpcServerCall *call);
 
-/* Report to the service what has been noted. This may free the call. */
+/* Run the service's callbacks for the call's pending events. This may free the call. */
 void grpc_server_call_report(GrpcServerCall *call);
 
-/* End the call without the service, unless it has already ended. The client gets `code` and
- * `message`. */
+/* End the call on the server's own initiative: unless it has already ended, the client gets `code` and
+ * `message`. If the service holds the call, it is told that the call is gone. */
 void grpc_server_call_lose(GrpcServerCall *call, GrpcCode code, const char *message);
 
-/* Submit what is new in the call to HTTP/2. Returns 0 or -ENOMEM. */
+/* Submit the call's new output or status to nghttp2. Returns 0 or -ENOMEM. */
 int grpc_server_call_submit(GrpcServerCall *call);

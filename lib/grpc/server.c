@@ -2,10 +2,9 @@
 
 /* The server: listening, the number of connections, the queue limit that they share, and closing.
  *
- * At the limit, a further client is accepted, told so in HTTP/2 (GOAWAY), and closed: in the
- * kernel's queue it would only wait. Without descriptors no client can be accepted, and the socket
- * stays readable, so the server ignores it for half a second at a time.
- */
+ * At the limit of connections, a further client is accepted, sent a GOAWAY, and closed, rather than
+ * left waiting in the kernel's backlog. When descriptors run out, accept() fails but the socket stays
+ * readable, so the server ignores the socket for half a second at a time. */
 
 #include "lib/grpc/server.h"
 
@@ -21,8 +20,8 @@
 
 enum {
         PAUSE_US = 500 * US_PER_MS,
-        ACCEPT_MAX = 16,  /* per turn */
-        TROUBLES_MAX = 5, /* per minute */
+        ACCEPT_MAX = 16,  /* connections accepted per turn of the loop */
+        TROUBLES_MAX = 5, /* reports to GrpcService.trouble per minute */
 };
 
 /* A client of a listener that takes both TLS and plain, until its first byte shows which it speaks. */
@@ -64,8 +63,8 @@ void grpc_server_note_end(GrpcServer *server) {
 
 /* Accepting. */
 
-/* The bytes that tell an HTTP/2 client that there is no room (RFC 9113): empty SETTINGS, and a
- * GOAWAY of ENHANCE_YOUR_CALM with a text for the client's log. */
+/* Tells an HTTP/2 client that the server is full, and closes its socket. The bytes are an empty
+ * SETTINGS frame, and a GOAWAY with ENHANCE_YOUR_CALM and a text for the client's log (RFC 9113). */
 static void refuse(int fd) {
         static const char bytes[] = "\0\0\0\4\0\0\0\0\0"
                                     "\0\0\34\7\0\0\0\0\0"
@@ -94,7 +93,7 @@ static void server_on_pause_end(LoopTimer *timer) {
                 listener_watch(listener);
 }
 
-/* Frees it, and returns its descriptor. */
+/* Frees the client, and returns its descriptor, which stays open. */
 static int silent_release(SilentClient *client) {
         int fd = client->fd;
 
@@ -122,7 +121,7 @@ static void silent_on_readable(LoopIo *io) {
         fd = silent_release(client);
         if (n <= 0)
                 (void)close(fd);
-        /* HTTP/2 begins with "PRI". */
+        /* Plain HTTP/2 begins with "PRI"; treat anything else as TLS. */
         else if (grpc_connection_new(listener->server, fd, first == 'P' ? NULL : &listener->tls) <
                  0)
                 grpc_server_report(listener->server, NULL, "out of memory: a client was refused");
@@ -247,7 +246,7 @@ int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                 return diag_set(diag, -EINVAL, "%s is not an address, and names are not looked up",
                                 host);
 
-        parsed.items[0].v4.sin_port = htons(port); /* both families have it in this place */
+        parsed.items[0].v4.sin_port = htons(port); /* sin6_port is at the same offset */
         fd = address_listen(&parsed.items[0], false);
         if (fd < 0)
                 return diag_set(diag, fd, "cannot listen on %s port %u: %s", host, (unsigned)port,

@@ -28,44 +28,44 @@ typedef struct GrpcServerCall GrpcServerCall;
 
 /* Limits on the resources that peers can use (docs/limits.md). */
 enum {
-        GRPC_SERVER_CONNECTIONS_MAX = 256, /* any further one is closed at once */
-        GRPC_SERVER_CALLS_MAX = 128, /* open calls of one connection; HTTP/2 tells the client */
-        GRPC_SERVER_REQUEST_MAX_BYTES = 2 << 20,  /* one message of a client; as etcd: 1.5 MiB and
-                                                     512 KiB for what is around them */
+        GRPC_SERVER_CONNECTIONS_MAX = 256, /* further connections are closed at once */
+        GRPC_SERVER_CALLS_MAX = 128, /* open calls per connection; sent in HTTP/2's SETTINGS */
+        /* One message from a client. As in etcd: 1.5 MiB, plus 512 KiB of overhead. */
+        GRPC_SERVER_REQUEST_MAX_BYTES = 2 << 20,
         GRPC_SERVER_HEADERS_MAX_BYTES = 16 << 10, /* all headers of a request (RFC 9113, 6.5.2) */
         GRPC_SERVER_INPUT_MAX_BYTES =
-                32 << 20, /* incomplete or held-back messages of one connection... */
-        GRPC_SERVER_ALL_INPUT_MAX_BYTES = 128 << 20, /* ...and of all connections */
-        GRPC_SERVER_OUTPUT_MAX_BYTES = 4 << 20,      /* a call whose queue has reached this takes no
-                                                        further message... */
+                32 << 20, /* incomplete or held-back messages of one connection */
+        GRPC_SERVER_ALL_INPUT_MAX_BYTES = 128 << 20, /* the same, summed over all connections */
+        /* Once a call has this much output queued, it accepts no further message. */
+        GRPC_SERVER_OUTPUT_MAX_BYTES = 4 << 20,
         GRPC_SERVER_OUTPUT_LOW_BYTES =
-                1 << 20, /* ...and gets a callback when it has fallen to this */
-        GRPC_SERVER_NOTICE_MAX_BYTES = 64 << 10, /* what notices may add to a full queue */
-        GRPC_SERVER_CONNECTION_OUTPUT_MAX_BYTES = 16 << 20, /* the same for all calls of one... */
-        GRPC_SERVER_ALL_OUTPUT_MAX_BYTES = 64 << 20,        /* ...and of all connections */
+                1 << 20, /* GrpcMethod.drained runs once a full queue has shrunk to this */
+        GRPC_SERVER_NOTICE_MAX_BYTES = 64 << 10,            /* see grpc_server_call_add_notice() */
+        GRPC_SERVER_CONNECTION_OUTPUT_MAX_BYTES = 16 << 20, /* queued output of one connection */
+        GRPC_SERVER_ALL_OUTPUT_MAX_BYTES = 64 << 20,        /* queued output of all connections */
 };
 
-/* A method of a service. The strings and the row are static. */
+/* A method of a service. The struct and its strings are static. */
 typedef struct GrpcMethod {
         const char *path; /* "/package.Service/Method" */
         bool takes_one;   /* the client sends exactly one message (unary, server streaming); the
                              server itself refuses any other number */
 
-        /* A message has arrived; the service frees it. This is the first callback of every call,
-         * unless the client of a stream ends its side, or is gone, before it has sent anything. */
+        /* A message has arrived; the service frees it. This is the first callback of every call, unless
+         * a streaming client finishes or disappears before it has sent a message. */
         void (*message)(GrpcServerCall *call, GrpcMessage *message, void *service);
 
-        /* The client of a streaming method sends no more. NULL = the server ends the call with
-         * GRPC_OK, and reports it as gone. Not called if `takes_one`. */
+        /* A streaming client has finished sending. If NULL, the server ends the call with GRPC_OK, and
+         * reports it as gone. Not called if `takes_one` is set. */
         void (*finished)(GrpcServerCall *call, void *service);
 
         /* The output, which was full (-ENOBUFS), has room again. May be NULL. */
         void (*drained)(GrpcServerCall *call, void *service);
 
-        /* The call has ended without the service. Only called if the service has had another
-         * callback of the call before. May be NULL. */
+        /* The call has ended, and the service did not end it. Only called if another callback has
+         * already passed this call to the service. May be NULL. */
         void (*gone)(GrpcServerCall *call, void *service);
-        const void *userdata; /* for callbacks that serve several rows */
+        const void *userdata; /* for callbacks that several methods share */
 } GrpcMethod;
 
 /* What a server serves. */
@@ -79,26 +79,26 @@ typedef struct GrpcService {
          * the next report says how many were left out. May be NULL. */
         void (*trouble)(const char *peer, const char *words, void *service);
 
-        void *service; /* for the callbacks */
+        void *service; /* passed to the callbacks */
 
-        /* Why the client with this key, whose certificate is valid, is refused; static, or NULL if it
-         * is not. Its calls then end with UNAVAILABLE and these words. May be NULL. */
+        /* Returns a static reason to refuse the client with this key, although its certificate is
+         * valid; or NULL to admit it. Refused calls end with UNAVAILABLE. May be NULL. */
         const char *(*refusal)(const char *fingerprint, void *service);
 
-        /* Listeners with TLS also serve clients that begin without it, and so without a
-         * certificate. */
+        /* If set, TLS listeners also serve clients that connect in plain text, and that therefore have
+         * no certificate. */
         bool admits_plain;
 } GrpcService;
 
 /* Make a server that does not listen yet. Returns 0 or -ENOMEM. */
 int grpc_server_new(GrpcServer **ret_server, Loop *loop, const GrpcService *service);
 
-/* Listen on an IPv4 or IPv6 address, "::" = all of both; `port` 0 = any free one. `tls` NULL = plain;
- * it is copied, and its files are checked at once. Returns 0, or a negative errno with a message. */
+/* Listen on an IPv4 or IPv6 address ("::" = all of both); `port` 0 = any free port. `tls` is copied,
+ * and its files are checked at once; NULL = no TLS. Returns 0, or a negative errno with a message. */
 int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                        const StreamTlsServer *tls, Diag *diag);
 
-/* Ask GrpcService.refusal again, and drop the connections that it now refuses in the next turn. */
+/* Call GrpcService.refusal again for each client. Those now refused are dropped in the next turn. */
 void grpc_server_check_clients(GrpcServer *server);
 
 /* The address of a connected client on another machine. Returns false, and writes "", if there is
@@ -118,26 +118,26 @@ void grpc_server_close(GrpcServer *server, void (*closed)(GrpcServer *server, vo
 GrpcServer *grpc_server_free(GrpcServer *server);
 DEFINE_CLEANUP(GrpcServer, grpc_server_free)
 
-/* The service's own pointer for this call; NULL at first. */
+/* Set or get the service's own pointer for this call. It is initially NULL. */
 void grpc_server_call_set_data(GrpcServerCall *call, void *data);
 void *grpc_server_call_data(const GrpcServerCall *call);
 
 /* The call's row in the table of methods. */
 const GrpcMethod *grpc_server_call_method(const GrpcServerCall *call);
 
-/* Queue a message of `n_bytes` for the client; the caller fills it at once. While the queues are
- * below their limits, a message of any size is taken. Returns 0, -ENOMEM, -EMSGSIZE beyond
- * GRPC_MESSAGE_MAX_BYTES, or -ENOBUFS if the queue of the call, its connection, or the server is
- * full. Do not wait for a client that is slower than its stream: end the call, or whatever in it is
- * slow. */
+/* Queue a message of `n_bytes` for the client; the caller fills it at once. While the queues are below
+ * their limits, a message of any size is accepted. Returns 0, -ENOMEM, -EMSGSIZE beyond
+ * GRPC_MESSAGE_MAX_BYTES, or -ENOBUFS if the queue of the call, its connection, or the server is full.
+ * If a client cannot keep up with its stream, do not wait for it: end the call, or the part of the call
+ * that lags. */
 int grpc_server_call_add_message(GrpcServerCall *call, size_t n_bytes, uint8_t **ret_bytes);
 
-/* The same for a short notice about a full queue; GRPC_SERVER_NOTICE_MAX_BYTES are kept free for
- * these. */
+/* Like grpc_server_call_add_message(), for a short notice that the queue is full. Notices may exceed
+ * the queue's limit by GRPC_SERVER_NOTICE_MAX_BYTES in total. */
 int grpc_server_call_add_notice(GrpcServerCall *call, size_t n_bytes, uint8_t **ret_bytes);
 
-/* Hold back the client's further messages, and its sending, until called with false: for a service
- * that is busy with the last message. */
+/* Pause or resume the delivery of the client's messages, for a service that is still busy with the last
+ * one. While the call is paused, flow control also slows the client down. */
 void grpc_server_call_pause(GrpcServerCall *call, bool is_paused);
 
 /* End the call, once: the queued messages are sent, then this status. `message` is for people, ""

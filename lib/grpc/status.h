@@ -33,7 +33,7 @@ typedef enum GrpcCode {
 typedef struct GrpcStatus {
         GrpcCode code;
         const char *message; /* never NULL; for people; borrowed until the callback returns */
-        bool is_local;       /* decided on this side: the server has not said how the call ended */
+        bool is_local;       /* the client library made this status; the server sent none */
         bool may_have_run;   /* all bytes of the request may have reached the server */
 } GrpcStatus;
 
@@ -59,8 +59,7 @@ char *grpc_message_decode(const uint8_t *text, size_t n_bytes);
  * of `text`. */
 void grpc_message_encode(const char *text, char ret_text[GRPC_STATUS_MESSAGE_TEXT_BYTES]);
 
-/* Write a grpc-timeout header value for the time left, in milliseconds, at least 1 and at most
- * 99999999 ms. */
+/* Write a grpc-timeout header value for the time left, clamped to between 1 and 99999999 ms. */
 void grpc_timeout_format(uint64_t timeout_us, char ret_text[GRPC_TIMEOUT_TEXT_BYTES]);
 
 /* Parse a grpc-timeout header value: at most 8 digits and a unit. Returns 0, or -EINVAL if it is
