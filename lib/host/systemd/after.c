@@ -25,8 +25,8 @@
 static const char drop_in_name[] = "90-fleet-after.conf";
 static const char rest_drop_in_name[] = "91-fleet-after.conf";
 
-/* Not part of the package, since the drop-ins outlast a downgrade. Then the program is missing (203) or
- * prints its usage (1). */
+/* fleetd writes this template itself, since the drop-ins that need it outlast a downgrade. An older
+ * package lacks the program (exit status 203), or its program only prints the usage (1). */
 static const char template_text[] =
         "# Written by fleet: keeps After= where systemd does not wait for a health check.\n"
         "[Unit]\n"
@@ -50,7 +50,7 @@ static int write_template(const HostSystemd *host) {
                        : file_write(path, template_text, strlen(template_text), 0644);
 }
 
-/* Appends what makes the unit wait for the checks of those in `after` that are active early. */
+/* Appends dependencies that make the unit wait for the checks of the active-early units in `after`. */
 static int print_dependencies(const HostSystemd *host, const char *name, const UnitFile *file,
                               const StrList *after, Buf *out) {
         _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
@@ -74,8 +74,8 @@ static int print_dependencies(const HostSystemd *host, const char *name, const U
         return r;
 }
 
-/* Writes or removes the drop-in of the unit's own fleet-after@.service, and appends what pulls that in.
- * `file` may be NULL. */
+/* Copies the Before= of an active-early unit into a drop-in of its fleet-after@.service, and appends a
+ * Wants= on that service to `out`. Otherwise, or if `file` is NULL, removes the drop-in. */
 static int bind_before(const HostSystemd *host, const char *name, const UnitFile *file, Buf *out) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(strlist_done) StrList before = { 0 };

@@ -34,28 +34,28 @@
 
 static const char hold_description[] = "fleet: delays the start of ";
 
-/* How long the barriers of a batch last if this daemon dies. */
+/* The barriers of a batch end by themselves after this many seconds, in case this daemon dies. */
 #define BATCH_SECONDS "10"
 
 typedef struct BarrierKind {
         char type[8];    /* Type= */
         char order[7];   /* Before or After */
         char seconds[9]; /* the argument of sleep(1) */
-        char mode[20];   /* of its start job */
+        char mode[20];   /* mode of the barrier's start job */
         int stop_signal; /* KillSignal= */
 } BarrierKind;
 
 static const BarrierKind for_hold = { "oneshot", "Before", "infinity", "fail", SIGTERM };
 static const BarrierKind for_starts = { "oneshot", "Before", BATCH_SECONDS, "fail", SIGTERM };
-/* Its start must not wait for the jobs of its units, and its stop must not end its process. */
+/* The start must not wait for other units' jobs. SIGCONT makes the stop last until barrier_kill(). */
 static const BarrierKind for_stops = { "simple", "After", BATCH_SECONDS, "ignore-dependencies",
                                        SIGCONT };
 
-/* Over a message bus, each hold takes two of the jobs that job.c leaves spare. */
+/* Over a message bus, each hold uses two of the 256 jobs that job.c's limit leaves spare. */
 enum { BUS_HOLDS_MAX = SYSTEMD_BUS_JOBS_MAX / 4 };
 
-/* Beyond this many, a unit that runs gets its barrier only once systemd has said that it is related to
- * others. Barriers for hundreds of independent units would triple systemd's work in an update. */
+/* Beyond this many holds, a running unit gets a barrier only if systemd says that it is related to
+ * other units. Barriers for hundreds of independent units would triple systemd's work in an update. */
 enum { UNASKED_HOLDS_MAX = 16 };
 
 typedef struct BarrierName {
@@ -64,14 +64,14 @@ typedef struct BarrierName {
 
 typedef struct Hold {
         HashNode node;       /* first; in HostSystemd.holds, by the name of the unit */
-        BarrierName barrier; /* empty until systemd_hold_confirm(), if that is to decide */
-        uint64_t pulled;     /* see systemd_hold_confirm(); 0 = it has no job of ours */
+        BarrierName barrier; /* empty while systemd_hold_confirm() has yet to decide */
+        uint64_t pulled;     /* digest_pulled() when we requested a restart job; 0 = no such job */
 } Hold;
 
 struct SystemdBatch {
         HostSystemd *host;
-        BarrierName starts, stops; /* empty if it needs none */
-        size_t n_ops;              /* whose jobs systemd does not have yet */
+        BarrierName starts, stops; /* names of the two barriers; empty if not needed */
+        size_t n_ops;              /* number of operations whose jobs systemd does not have yet */
         List ops;                  /* SystemdOp.node; those that have not begun */
         ListNode node;             /* in HostSystemd.batches, until `stops` has started */
         sd_bus_slot *slot;         /* owned; the call that starts `stops`, or NULL */
@@ -94,7 +94,7 @@ static void stop(HostSystemd *host, const char *name, const char *mode) {
         send_or_disconnect(host, call, r);
 }
 
-/* In another mode, this would wait for the stops of the barrier's units. */
+/* In any other job mode, the barrier's stop would wait for the stops of the units that it delays. */
 static void barrier_end(HostSystemd *host, const BarrierName *barrier) {
         stop(host, barrier->text, "ignore-dependencies");
 }
@@ -113,7 +113,7 @@ static int append_properties(sd_bus_message *call, const BarrierKind *kind,
 
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(texts); i++)
                 r = sd_bus_message_append(call, "(sv)", texts[i][0], "s", texts[i][1]);
-        /* The last argument is the prefix "-": the signal that ends it is no failure. */
+        /* The last argument stands for the prefix "-", so that being killed is no failure. */
         return r < 0 ? r
                      : sd_bus_message_append(call, "(sv)", "ExecStart", "a(sasb)", 1, "/bin/sleep",
                                              2, "/bin/sleep", kind->seconds, true);
@@ -143,7 +143,7 @@ static int barrier_open(HostSystemd *host, const BarrierKind *kind, const char *
         return r < 0 ? r : sd_bus_message_open_container(*ret_call, 'a', "s");
 }
 
-/* `r` is the result of composing the call so far. */
+/* Completes the call that barrier_open() began. A negative `r`, from an earlier step, is returned. */
 static int barrier_close(sd_bus_message *call, int r) {
         enum { OPEN_CONTAINERS = 4 };
 
@@ -203,13 +203,13 @@ void systemd_release(Host *base, const char *name, HostRelease how) {
         free(hold);
 }
 
-/* Goes to the first of the unit names in a property. */
+/* Moves to the first unit name in the list property `key`. */
 static bool enter_names(sd_bus_message *properties, const char *key) {
         return systemd_find_property(properties, key, "as") > 0 &&
                sd_bus_message_enter_container(properties, 'a', "s") > 0;
 }
 
-/* The same for each order in which systemd may list the names; never 0. */
+/* Hashes the names of the units that a start pulls in, independently of their order. Never 0. */
 static uint64_t digest_pulled(sd_bus_message *properties) {
         static const char keys[][10] = { "Requires", "Requisite", "Wants",
                                          "BindsTo",  "Upholds",   "Conflicts" };
@@ -226,7 +226,7 @@ static uint64_t digest_pulled(sd_bus_message *properties) {
         return sum ?: 1;
 }
 
-/* Every unit is related to some of the machine's own, so of these only those count that need it. */
+/* Is the unit related to others? Units outside fleet count only if they need or trigger this one. */
 static bool has_relations(const HostSystemd *host, sd_bus_message *properties) {
         static const struct {
                 char key[12];
@@ -285,7 +285,7 @@ uint32_t systemd_hold_find_job(const HostSystemd *host, const char *name,
         return systemd_read_job(properties);
 }
 
-/* A barrier that holds none of our units is left over. */
+/* Recreates the hold of a barrier found in systemd, or ends the barrier if its unit is not ours. */
 static void adopt(HostSystemd *host, const char *barrier, const char *description) {
         const char *name = begins_with(description, hold_description)
                                    ? description + strlen(hold_description)
@@ -309,7 +309,7 @@ static void on_listed(HostSystemd *host, sd_bus_message *reply) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         uint32_t job;
 
-        /* A hold that we do not know of would never end. */
+        /* Reconnect to list the barriers again: a hold that we do not know of would never end. */
         if (systemd_error_is_timeout(error) || (error && systemd_error_is_lack(error)))
                 systemd_disconnect(host);
         if (error || sd_bus_message_enter_container(reply, 'a', "(ssssssouso)") <= 0)
@@ -346,7 +346,7 @@ static bool op_stops(const SystemdOp *op) {
         return op->base.verb != HOST_VERB_START && unit && !systemd_unit_is_down(&unit->base.unit);
 }
 
-/* No barrier may delay the guard when it stops an Exclusive unit. */
+/* Does the operation stop a non-Exclusive unit? No barrier may delay the guard's stop of the others. */
 static bool op_stops_freely(const SystemdOp *op) {
         return op_stops(op) &&
                !guard_is_bound(systemd_of_op(op)->link_directory, host_op_name(&op->base));
@@ -360,7 +360,7 @@ static size_t count_ops(const List *ops, bool (*counts)(const SystemdOp *op)) {
         return n;
 }
 
-/* Completes the call that barrier_open() has begun with the result `r`. */
+/* Appends the delayed units to the call, and completes it. `r` is the result of barrier_open(). */
 static int append_units(sd_bus_message *call, int r, const List *ops,
                         bool (*is_delayed)(const SystemdOp *op)) {
         FOREACH_IN_LIST (const SystemdOp, op, ops, node)
@@ -369,7 +369,7 @@ static int append_units(sd_bus_message *call, int r, const List *ops,
         return barrier_close(call, r);
 }
 
-/* The stops that no barrier delays are requested last, so they find the jobs of the others. */
+/* Stops of Exclusive units, which no barrier delays, go last, when the other jobs already exist. */
 static void begin_ops(List *ops) {
         List first = { 0 }, last = { 0 };
         ListNode *node;
@@ -386,7 +386,7 @@ static void begin_ops(List *ops) {
         }
 }
 
-/* The barrier for the stops runs, or has failed to start. */
+/* Called when the barrier for the stops has started, or failed to: begins the batch's operations. */
 static void batch_continue(SystemdBatch *batch) {
         list_remove(&batch->node);
         batch->slot = sd_bus_slot_unref(batch->slot);
@@ -419,7 +419,7 @@ static void batch_delay_starts(SystemdBatch *batch) {
         send_or_disconnect(batch->host, call, append_units(call, r, &batch->ops, op_starts));
 }
 
-/* Returns 0 if batch_continue() follows, or a negative errno. */
+/* Starts the barrier for the stops. Returns 0 if batch_continue() will run, or a negative errno. */
 static int batch_delay_stops(SystemdBatch *batch) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         int r = barrier_open(batch->host, &for_stops, "fleet: stops units together", &batch->stops,

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* What all calls to systemd share, and the calls of single operations.
+/* Helpers for all D-Bus calls to systemd, and the calls that a single operation makes.
  *
- * An operation has at most one in flight. At most SYSTEMD_CALLS_MAX are
- * in flight together; further ones wait in order. Calls are sent from the loop (the flush), never
- * from the callback of another call. */
+ * An operation has at most one call in flight, and all operations together at most SYSTEMD_CALLS_MAX.
+ * Further calls wait in order. Calls are sent from the loop (the flush), never from the callback of
+ * another call. */
 
 #include <assert.h>
 #include <ctype.h>
@@ -226,8 +226,8 @@ void systemd_op_end_by_error(SystemdOp *op, int status, const char *what,
         if (systemd_error_is_timeout(error))
                 host_op_end(&op->base, -ETIMEDOUT, "%s: systemd does not answer", what);
         else if (sd_bus_error_has_name(error, systemd_disk_full))
-                /* systemd's message contains the free space, so it would be a new reason each
-                 * time. */
+                /* Do not quote systemd: its message has the free space, so the reason would change with
+                 * every try. */
                 host_op_end(&op->base, status, "%s with less than 16 MB free in /run", what);
         else
                 host_op_end(&op->base, status, "%s: %s", what,

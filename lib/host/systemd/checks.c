@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Health checks: binds a unit to fleet-health, and follows the results that this writes
+/* Health checks: binds a unit to fleet-health, and follows the results that fleet-health writes
  * (lib/host/files/check.h). Their folder is watched only while a unit has a check. */
 
 #include <stdio.h>
@@ -18,10 +18,10 @@
 /* A unit that has a check. */
 typedef struct CheckedUnit {
         HashNode node;       /* first; in SystemdChecks.units, by name */
-        char *reason;        /* owned; while it is failing */
+        char *reason;        /* owned; why the check is failing, else NULL */
         uint32_t n_restarts; /* CheckResult.n_restarts, as read last */
         bool is_active_early;
-        /* Interned; systemd's own states while the unit is shown as starting, or else NULL. */
+        /* Interned; systemd's real states while we show the unit as starting, or else NULL. */
         const char *early_active, *early_sub;
 } CheckedUnit;
 
@@ -43,7 +43,7 @@ static bool has_passed(const HostSystemd *host, const char *name) {
         return check_has_passed(host->checks_directory, host->link_directory, name);
 }
 
-/* A unit that runs already does not return to its start, as when it is given a check. */
+/* A unit that is already up is never shown as starting again, for example when it gets a check. */
 void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const char **active,
                                 const char **sub) {
         CheckedUnit *checked = checked_find(host, unit->name);
@@ -108,7 +108,7 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
 
         if (!entry)
                 return;
-        /* A failing unit whose result was reset is not announced before it passes. */
+        /* A failing unit whose result was reset stays failing until a new probe has a result. */
         if (check_result_read(host->checks_directory, checked->node.key, &result) == 0 &&
             result.verdict == CHECK_STARTING && entry->unit.check == HOST_CHECK_FAILING &&
             result.n_restarts == checked->n_restarts &&
@@ -122,7 +122,7 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
                      !streq_optional(reason, checked->reason);
 
         entry->unit.check = check;
-        /* The failure may be over before it is reported; a rollout must still learn of it. */
+        /* Count the restarts: the unit may recover before we report it, and a rollout must know. */
         if (result.n_restarts > checked->n_restarts) {
                 const uint32_t n_new = result.n_restarts - checked->n_restarts;
 
@@ -222,8 +222,8 @@ void systemd_checks_reset(HostSystemd *host, const char *name, bool has_result) 
         systemd_checks_read(host, name);
 }
 
-/* A failing result is written as it is, which makes fleet-health read the check again. Returns false if
- * the unit has no check. */
+/* Rewrites the result file, so that fleet-health reads the check again. A passing result is reset to
+ * CHECK_STARTING, a failing one only with `resets_failure`. Returns false if the unit has no check. */
 static bool renew_result(HostSystemd *host, const char *name, bool resets_failure) {
         CheckedUnit *checked = checked_find(host, name);
         CheckResult result;
@@ -276,9 +276,9 @@ void host_systemd_set_address(Host *base, const char *address) {
                 write_address(host);
 }
 
-/* Units */
+/* Adding and removing the checks of units */
 
-/* After checked_add(). The drop-in has to be there. */
+/* Reads `is_active_early` from the drop-in, which must exist. Call checked_add() first. */
 static int checked_read_spec(HostSystemd *host, const char *name) {
         _cleanup_(check_spec_done) CheckSpec spec = { 0 };
         const int r = check_spec_read(host->link_directory, name, &spec);
@@ -304,7 +304,7 @@ static int checked_add(HostSystemd *host, const char *name) {
                 checked = hash_map_put_new(&host->checks->units, name, sizeof(CheckedUnit));
                 if (!checked)
                         return -ENOMEM;
-                /* Earlier restarts are not this host's to count. */
+                /* So that the first read does not count restarts from before this daemon as new. */
                 checked->n_restarts = UINT32_MAX;
         }
         checked_read(host, checked);
@@ -376,8 +376,8 @@ int systemd_checks_admit(const char *name, const char *text, Diag *why) {
         return check_print_drop_in(name, text, &drop_in, why) == -EINVAL ? HOST_E_LOAD : 0;
 }
 
-/* Up to fleet 2.2, a unit with PermissionsStartOnly= got fleet-await, which then ran as root. Returns
- * whether the drop-in has changed. */
+/* Rewrites a drop-in from fleet 2.2 or earlier, in which a unit with PermissionsStartOnly= ran
+ * fleet-await as root. Returns whether the drop-in has changed. */
 static bool renew_drop_in(HostSystemd *host, const char *name) {
         _cleanup_(buf_done) Buf drop_in = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(freep) char *text = NULL;

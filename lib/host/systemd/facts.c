@@ -50,7 +50,7 @@ static UnitResult result_of(HostSystemd *host, const HostUnit *unit, const char 
 
         if (streq(word, "exec-condition"))
                 return UNIT_RESULT_SUCCESS;
-        /* A start waits for the check to pass. */
+        /* A start waits for the health check, so a timeout may be due to a failing check. */
         if (streq(word, "timeout") && !unit->was_active)
                 check = systemd_checks_last_failure(&host->base, unit->name);
         return check ? UNIT_RESULT_HEALTH_CHECK : unit_result_from_string(word);
@@ -73,14 +73,14 @@ static void read_end(HostSystemd *host, HostEntry *entry, const Times *times, sd
 
         (void)systemd_read_properties(own, wanted, ELEMENTSOF(wanted));
         end.result = result_of(host, &entry->unit, word);
-        /* A start that the limit refuses leaves the result of the run before. */
+        /* If the start limit refused this start, Result is still that of the previous run. */
         if (!has_run && end.result == former.result)
                 return;
         if (end.result == UNIT_RESULT_SUCCESS &&
             !streq_optional(strrchr(entry->unit.name, '.'), ".service"))
                 return;
 
-        /* Result is of the first process that failed; systemd may then have killed the main one. */
+        /* Result describes the first process that failed; systemd may then have killed the main one. */
         if (code == CLD_EXITED && status > 0 && end.result != UNIT_RESULT_SIGNAL &&
             end.result != UNIT_RESULT_CORE_DUMP)
                 end.exit_status = (uint32_t)status;
@@ -88,7 +88,7 @@ static void read_end(HostSystemd *host, HostEntry *entry, const Times *times, sd
                  end.result != UNIT_RESULT_EXIT_CODE)
                 end.signal = (uint32_t)status;
 
-        /* The pause before a restart counts as activating. */
+        /* The unit's own times include the pause before a restart, so use the process's times then. */
         end.run_ms = former.n_restarts > 0 || host_unit_is_restarting(&entry->unit) || !has_run
                              ? span_ms(forked_us, exited_us)
                              : span_ms(times->began_us, times->changed_us);
@@ -111,7 +111,7 @@ static void read_runs(HostSystemd *host, HostEntry *entry, const Times *times,
                 other_s = to_seconds(times->changed_wall_us + next_us - times->changed_us);
         if (next_s == 0 || (other_s > 0 && other_s < next_s))
                 next_s = other_s;
-        /* During a run, the properties still have the time of that run. */
+        /* While the timer's service runs, the "next" properties still have the time of that run. */
         host_facts_set_runs(&host->base, entry, streq(entry->unit.sub, "waiting") ? next_s : 0,
                             to_seconds(last_wall_us));
 }
@@ -130,7 +130,7 @@ void systemd_facts_read(HostSystemd *host, HostEntry *entry, const SystemdBefore
         const bool is_timer = own && systemd_name_is_timer(entry->unit.name);
         Times times;
 
-        /* A reload gives a unit that has never changed the present time. */
+        /* Skip unchanged units: a reload sets the timestamp of one that never ran to the present. */
         if (!is_changed && !is_timer)
                 return;
 
@@ -143,7 +143,7 @@ void systemd_facts_read(HostSystemd *host, HostEntry *entry, const SystemdBefore
                 read_runs(host, entry, &times, own);
 }
 
-/* Catching up */
+/* Catching up on what happened without a connection */
 
 static void check_next(HostSystemd *host);
 
@@ -166,7 +166,7 @@ static void catch_up(HostSystemd *host, HostEntry *entry, sd_bus_message *reply)
         const bool is_new = changed_s > entry->unit.since_s;
         uint32_t n_restarts = 0;
 
-        /* It has never run, so the time is that of a reload. */
+        /* The unit has never run, so its timestamp is only that of a reload. */
         if (phase == HOST_PHASE_DOWN && times.began_us == 0)
                 return;
         if (changed_s > 0)
@@ -202,7 +202,7 @@ static int ask(HostSystemd *host, const HostEntry *entry, const char *property,
         return r < 0 ? r : systemd_call_send(host, &host->facts_call, call, 0, on_answer);
 }
 
-/* Times are reported in seconds, so they can hide a change. */
+/* Has the unit failed without a recorded cause? Times in whole seconds can hide such a change. */
 static bool lacks_cause(const HostUnit *unit) {
         const UnitResult result = host_unit_facts(unit).result;
 
@@ -219,7 +219,7 @@ static void on_time(HostSystemd *host, sd_bus_message *reply) {
                 if ((to_seconds(changed_us) > entry->unit.since_s || lacks_cause(&entry->unit)) &&
                     ask(host, entry, NULL, on_all) >= 0)
                         return;
-                /* systemd forgets a unit that has ended well. */
+                /* systemd forgets a unit that has ended successfully, so the time is unknown. */
                 if (changed_us == 0 && !entry->unit.was_reported_inactive)
                         set_since(host, entry, 0);
         }
@@ -252,7 +252,7 @@ void systemd_facts_check(Host *base) {
         check_next(host);
 }
 
-/* The answer to a call can overtake the signal. */
+/* The answer to a call can report the end of a run before the signal with its facts arrives. */
 void systemd_facts_miss(HostSystemd *host, HostEntry *entry, HostPhase former) {
         if (!host_run_has_ended(&entry->unit, former) || entry->unit.awaits_facts)
                 return;

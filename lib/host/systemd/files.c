@@ -65,7 +65,7 @@ static void check_unit(HostSystemd *host, HostEntry *entry) {
         else if (!unit->own_hash && entry->unit.hash[0] != '\0')
                 unit->own_hash = strdup(entry->unit.hash);
         memcpy(entry->unit.hash, hash, sizeof(hash));
-        /* If systemd does not have the unit loaded, it now finds another file. */
+        /* If systemd does not have the unit loaded, it will read the new file: LoadState may change. */
         systemd_refresh_unit(host, unit);
         host_entry_changed(&host->base, entry);
 }
@@ -84,8 +84,8 @@ static void add_found_unit(HostSystemd *host, const char *name) {
         host_entry_changed(&host->base, entry);
 }
 
-/* Returns the operation that is changing this unit's file, or NULL. It reports its own change, and
- * a change by others is checked when it has ended. A job does not touch the file, and may take
+/* Returns the load or unload that is changing this unit's file, or NULL. Changes by others are checked
+ * when that operation ends. Starts and stops do not count: they leave the file alone, and may take
  * arbitrarily long. */
 static SystemdOp *file_op(const HostSystemd *host, const char *name) {
         SystemdOp *op = systemd_op_find(host, name);
@@ -94,7 +94,7 @@ static SystemdOp *file_op(const HostSystemd *host, const char *name) {
                                                                                             : NULL;
 }
 
-/* Does the file differ from what the operation on it has written? */
+/* Does the unit's file differ from what fleet last wrote? */
 static bool file_is_foreign(HostSystemd *host, const char *name, const HostEntry *entry) {
         char hash[UNIT_HASH_BYTES];
 
@@ -159,14 +159,14 @@ static void on_change(DirectoryWatch *watch, const char *name) {
         systemd_files_scan(host);
 }
 
-/* Reloads */
+/* Delaying a reload until the files that others changed are restored */
 
 int systemd_files_keep(SystemdOp *op) {
         return unit_directory_read(&systemd_of_op(op)->directory, host_op_name(&op->base),
                                    &op->old_text, &op->n_old_bytes);
 }
 
-/* Writes the file if the text has this hash. Returns whether it did. */
+/* Writes `text` as the unit's file if its hash is `wanted`. Returns whether the file was written. */
 static bool put_back(HostSystemd *host, const char *name, const char *text, size_t n_bytes,
                      const char *wanted) {
         char hash[UNIT_HASH_BYTES];
@@ -178,7 +178,7 @@ static bool put_back(HostSystemd *host, const char *name, const char *text, size
                unit_directory_write(&host->directory, name, text, n_bytes) >= 0;
 }
 
-/* Is the unit's file as fleet wrote it? Restores it first, if its operation has the text. */
+/* Is the unit's file as fleet wrote it? First restores the file, if an operation has its text. */
 static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
         const char *name = unit->base.unit.name;
         SystemdOp *op = systemd_op_find(host, name);
@@ -195,7 +195,7 @@ static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
         return !unit->own_hash;
 }
 
-/* Returns how many files are not back. With `gives_up`, later reloads do not wait for them. */
+/* Returns how many files are not restored yet. With `gives_up`, later reloads do not wait for them. */
 static size_t files_restore(HostSystemd *host, bool gives_up) {
         size_t n_missing = 0;
 
@@ -243,9 +243,9 @@ void systemd_files_clear(HostSystemd *host) {
         timer_clear(&host->reload_timer);
 }
 
-/* Adoption */
+/* Adopting the files found at startup */
 
-/* Can systemd have the unit loaded? */
+/* Does the unit have a link? Without one, systemd cannot have loaded it. */
 static bool is_linked(const HostSystemd *host, const char *name) {
         char path[PATH_MAX];
         struct stat st;
@@ -254,8 +254,8 @@ static bool is_linked(const HostSystemd *host, const char *name) {
         return lstat(path, &st) >= 0;
 }
 
-/* Units loaded by the 2.0.0 preview lack the drop-in of lib/host/files/isolation.c. systemd learns of
- * it with one reload for all. */
+/* Adds the drop-in of lib/host/files/isolation.c to units that the 2.0.0 preview loaded without it. One
+ * reload then makes systemd read them all. */
 static void adopt_isolation(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
@@ -266,7 +266,7 @@ static void adopt_isolation(HostSystemd *host, const char *name) {
                 (void)unit_directory_set_stale(&host->directory, true);
 }
 
-/* The drop-in of an older fleetd does not say how an Exclusive unit is killed. */
+/* Rewrites the guard's drop-in from an older fleetd, which lacks the settings for killing the unit. */
 static void adopt_guard(HostSystemd *host, const char *name) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
@@ -282,7 +282,7 @@ static int adopt(const char *name, void *userdata) {
         HostEntry *entry;
         int r = file_hash(host, name, hash);
 
-        /* Something with that name may exist that cannot be read as a file. */
+        /* Skip an entry that has a unit's name but cannot be read as a file. */
         if (r < 0 || hash[0] == '\0')
                 return r;
 
@@ -300,7 +300,7 @@ static int adopt(const char *name, void *userdata) {
 int systemd_files_adopt(HostSystemd *host) {
         int r = files_watch(host);
 
-        /* Without a watch, only changes by hand go unnoticed. */
+        /* Go on without the watch: only changes made by hand will go unnoticed. */
         if (r < 0)
                 log_line(
                         LOG_NOTICE,

@@ -38,7 +38,7 @@ static void on_stop_asked(SystemdOp *op, sd_bus_message *reply) {
                 systemd_op_end_by_error(op, HOST_E_JOB, "systemd does not stop the unit", error);
 }
 
-/* A full /run must not keep the unit on this machine for ever. */
+/* Go on even if the reload fails: a full /run must not keep the unit on this machine for ever. */
 static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
         (void)id;
         if (error)
@@ -65,7 +65,7 @@ static void on_unit(SystemdOp *op, sd_bus_message *reply) {
 static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
         const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
 
-        (void)error; /* the last known state has to do */
+        (void)error; /* after an error, use the last known state */
         if (unit->has_job || STREQ_ANY(unit->active, "activating", "active") ||
             guard_is_bound(systemd_of_op(op)->link_directory, unit->name))
                 systemd_op_ask(op, "GetUnit", on_unit);
@@ -80,7 +80,7 @@ void systemd_forget(SystemdOp *op, SystemdThen then) {
                 then(op);
                 return;
         }
-        /* The signals of a start by Upholds= may still be on their way. */
+        /* Read the state first: the signals of a start by Upholds= may not have arrived yet. */
         op->then = then;
         op->on_refreshed = on_refreshed;
         systemd_refresh_unit(systemd_of_op(op), unit);

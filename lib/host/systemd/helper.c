@@ -40,7 +40,8 @@ static void on_reply(SystemdOp *op, sd_bus_message *reply) {
                 systemd_job_await(op, reply);
 }
 
-/* Both methods begin with the unit and the mode of the job. "fail" never cancels a shutdown. */
+/* Creates a StartTransientUnit or StopUnit call; both begin with the unit and the job mode. A start
+ * uses the mode "fail", so that it never cancels the jobs of a shutdown. */
 static int call_new(SystemdOp *op, const char *method, const char *mode,
                     sd_bus_message **ret_call) {
         char name[sizeof(systemd_helper_prefix) + sizeof(QuadletName)];

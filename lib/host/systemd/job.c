@@ -30,7 +30,7 @@
 
 static const struct {
         const char *verb;
-        const char *method; /* of the manager */
+        const char *method; /* the D-Bus method of systemd's manager */
 } jobs[] = {
         [HOST_VERB_START] = { "start", "StartUnit" },
         [HOST_VERB_RESTART] = { "restart", "RestartUnit" },
@@ -151,8 +151,8 @@ static int status_of_start_error(const sd_bus_error *error) {
         return HOST_E_JOB;
 }
 
-/* systemd names the unit that it lacks only in its message. Returns false for other errors, and if
- * that is the unit itself. */
+/* Ends the operation with advice if another unit that it needs is missing; only systemd's message names
+ * that unit. Returns false for other errors, and if the missing unit is the operation's own. */
 static bool end_by_missing_unit(SystemdOp *op, const char *what, const sd_bus_error *error) {
         static const char before[] = "Unit ", after[] = " not found.";
         char name[UNIT_NAME_MAX_BYTES + 1];
@@ -189,7 +189,7 @@ static void on_job_asked(SystemdOp *op, sd_bus_message *reply) {
         else if (is_stop && sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit"))
                 host_op_end(&op->base, 0, NULL);
         else if (op->base.verb == HOST_VERB_RELOAD && !systemd_error_is_timeout(error))
-                op->on_job(op, error->message ?: error->name); /* it restores the former files */
+                op->on_job(op, error->message ?: error->name); /* on_job restores the old files */
         else if (!end_by_missing_unit(op, what, error))
                 systemd_op_end_by_error(op, is_stop ? HOST_E_JOB : status_of_start_error(error),
                                         what, error);
@@ -222,8 +222,8 @@ static bool op_resets_failure(const SystemdOp *op, const HostUnit *unit) {
                (op->base.verb == HOST_VERB_START && unit && streq(unit->active, "failed"));
 }
 
-/* systemd sends about twenty messages for each start. With many jobs, waking for each would take
- * processor time from them. */
+/* systemd sends about twenty messages for each start. While many jobs run, read the messages in
+ * batches, because waking for each would take processor time from the jobs. */
 static void set_n_jobs(HostSystemd *host, unsigned n_jobs) {
         enum { MANY_JOBS = 64, GATHER_US = 10 * US_PER_MS };
 

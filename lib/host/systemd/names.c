@@ -28,9 +28,9 @@ enum { RETRY_MIN_US = US_PER_S, RETRY_MAX_US = 8 * US_PER_S, OWNER_MAX_BYTES = 1
 static const char port_owner_path[] = "/run/fleet/dns-port-owner"; /* units/fleet-dns.socket.in */
 static const char host_service[] = "fleet-host-names.service";
 static const char host_service_directory[] =
-        "/run/fleet-host-names"; /* exists while it is active */
+        "/run/fleet-host-names"; /* exists while host_service is active */
 
-/* Wants=, since a restart of the resolver must not stop the unit. */
+/* Uses Wants= rather than Requires=, since a restart of the resolver must not stop the unit. */
 #define DROP_IN                                                                  \
         "# Written by fleet: the unit has Names= or WaitFor= (fleet.unit(5)).\n" \
         "[Unit]\n"                                                               \
@@ -39,13 +39,13 @@ static const char host_service_directory[] =
         "[Service]\n"                                                            \
         "BindReadOnlyPaths=" NAMES_DIRECTORY "/resolv.conf:/etc/resolv.conf\n"
 
-/* glibc prefers the sockets of systemd-resolved and nscd to resolv.conf. The sources exist only on a
- * machine that has these folders. */
+/* Hides the sockets of systemd-resolved and nscd, which glibc prefers to resolv.conf. The "-" is there
+ * because the mount sources exist only if the machine has the folders to hide. */
 #define HIDE_SOCKETS                                                            \
         "BindReadOnlyPaths=-" NAMES_DIRECTORY "/resolve:/run/systemd/resolve\n" \
         "BindReadOnlyPaths=-" NAMES_DIRECTORY "/nscd:/run/nscd\n"
 
-/* Such a root has none of the machine's sockets, and may have no room for mount points. */
+/* A service's own root has none of the machine's sockets, and may have no room for mount points. */
 static bool has_own_root(const UnitFile *file) {
         return unit_file_get_last(file, "Service", "RootDirectory") ||
                unit_file_get_last(file, "Service", "RootImage");
@@ -59,8 +59,8 @@ int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why
                 "Names=true needs the system's service manager, and this machine has systemd_user=true");
 }
 
-/* `generated` is the text of a generated service, which wants the resolver itself
- * (programs/quadlet/names.c); else NULL. */
+/* Sets HostUnit.needs_resolver. `generated` is the text of a Quadlet service, which has the Wants= in
+ * its own file (programs/quadlet/names.c); NULL for other units, which have it in a drop-in. */
 static void note_need(const HostSystemd *host, HostEntry *entry, const char *generated) {
         entry->unit.needs_resolver =
                 generated ? strstr(generated, "\nWants=fleet-dns.service\n") != NULL
@@ -108,7 +108,7 @@ int systemd_names_address(const Host *base, const char *name, char ret_address[I
         return 0;
 }
 
-/* "fail" never cancels a shutdown. */
+/* Requests a job in the mode "fail", so that it never cancels the jobs of a shutdown. */
 static int ask_job(HostSystemd *host, const char *method, const char *name,
                    sd_bus_message_handler_t on_reply) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
@@ -121,7 +121,7 @@ static int ask_job(HostSystemd *host, const char *method, const char *name,
 
 /* The resolver */
 
-/* Takes over the text; NULL = there is no fault. */
+/* Takes ownership of `fault` (NULL = none), and reports the affected units if it has changed. */
 static void set_fault(HostSystemd *host, char *fault) {
         _cleanup_(freep) char *former = host->base.resolver_fault;
 
@@ -137,8 +137,8 @@ static void set_fault(HostSystemd *host, char *fault) {
                         host_entry_changed(&host->base, entry);
 }
 
-/* A unit that has failed may have done so for lack of names, and must keep that reason. But it does not
- * keep a resolver that works from being stopped as unneeded. */
+/* A failed unit counts only while the resolver has a fault, which may have caused the failure and must
+ * stay its reason. So failed units do not keep a working resolver from being stopped as unneeded. */
 static bool is_resolver_needed(const HostSystemd *host) {
         FOREACH_IN_MAP (const HostUnit, unit, &host->base.units, node)
                 if (unit->needs_resolver &&
@@ -163,7 +163,7 @@ static int on_resolver_job(sd_bus_message *reply, void *userdata, sd_bus_error *
         (void)ret_error;
         if (systemd_reply_is_void(userdata) || !error)
                 return 0;
-        /* Other errors pass, such as a conflict with a stop. */
+        /* Only masking is a fault. Other errors, such as a conflict with a stop, are temporary. */
         if (sd_bus_error_has_name(error, "org.freedesktop.systemd1.UnitMasked"))
                 set_fault(
                         userdata,
@@ -187,7 +187,7 @@ static void on_resolver_timer(LoopTimer *timer) {
                 start_resolver_later(host);
 }
 
-/* NULL if the last try of the socket has not found the port taken. */
+/* Returns a reason that names the program on port 53; NULL if the last bind did not find it taken. */
 static char *explain_port(void) {
         _cleanup_(freep) char *owner = NULL;
 
@@ -208,7 +208,7 @@ void systemd_names_on_job(HostSystemd *host, const char *name, const char *resul
         const HostUnit *unit = host_entry_unit(&host->base, name);
 
         if (!streq(name, systemd_resolver)) {
-                /* A resolver that is masked gets no job of its own. */
+                /* A masked resolver gets no job that could fail, so check after its users' jobs. */
                 if ((unit && unit->needs_resolver) || streq(name, host_service))
                         start_resolver_later(host);
         } else if (systemd_job_succeeded(result))
@@ -229,7 +229,7 @@ void systemd_names_clear(HostSystemd *host) {
         free(TAKE(host->base.resolver_fault));
 }
 
-/* The whole machine */
+/* fleet's names for the whole machine (host_names) */
 
 static int on_answer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
@@ -264,7 +264,7 @@ static void adopt_unit(const HostSystemd *host, HostEntry *entry) {
 
 void systemd_names_connect(HostSystemd *host) {
         if (!host->is_adopted && !host->use_user_manager) {
-                /* Else the units would be reported as healthy until the next try has failed. */
+                /* Otherwise the units would be reported as healthy until the next try fails. */
                 if (!host->base.resolver_fault)
                         host->base.resolver_fault = explain_port();
                 FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A oneshot service that is stopped and exits with 0 is "inactive", like one that has finished, and
- * systemd keeps nothing that tells them apart. But it runs ExecStartPost= only for the latter. So a
- * start leaves a marker file, and a drop-in removes it with such a command:
+ * systemd keeps nothing that tells them apart. But it runs ExecStartPost= only if the service finished.
+ * So fleet writes a marker file before each start, and a drop-in removes it in ExecStartPost=:
  *
  *   <link_directory>/<name>.d/50-fleet-finish.conf   the drop-in
  *   <link_directory>/<name>.d/fleet-unfinished       the marker; systemd reads only *.conf
@@ -13,8 +13,7 @@
  * Another drop-in has systemd skip the service while a second marker exists (host_skip_starts()).
  *
  * The signal of a failure does not say whether the time limit caused it. The unit's properties do, and
- * systemd keeps those of a failed unit.
- */
+ * systemd keeps those of a failed unit. */
 
 #include <stdio.h>
 
@@ -32,7 +31,7 @@ static const char marker_name[] = "fleet-unfinished";
 static const char skip_drop_in_name[] = "50-fleet-skip.conf";
 static const char skip_marker_name[] = "fleet-has-just-run";
 
-/* Skipping */
+/* Skipping starts (host_skip_starts()) */
 
 static void skip_bind(const HostSystemd *host, const char *name, bool is_oneshot) {
         char text[2 * PATH_MAX];
@@ -55,11 +54,11 @@ void systemd_outcome_skip(Host *base, const char *name, bool skips) {
                 (void)drop_in_write(directory, name, skip_marker_name, "");
 }
 
-/* The marker */
+/* The marker of an unfinished run */
 
-/* systemd makes these mounts for a command with "+", too. Through a source that it can write, or a link
- * at the destination, the job's user could then replace the program. With truncate:, systemd would
- * empty the job's output for the command. */
+/* Is it safe to add the privileged ExecStartPost=? Not with these mounts, which also apply to a "+"
+ * command: the job's user could replace the program through a writable source, or a link at the
+ * destination. Nor with truncate:, since starting the command would empty the job's output. */
 static bool can_add_command(const UnitFile *file) {
         static const char mounts[][24] = {
                 "BindPaths",       "BindReadOnlyPaths", "ExtensionDirectories",
@@ -111,7 +110,7 @@ void systemd_outcome_begin(const HostSystemd *host, const char *name) {
                 (void)drop_in_write(host->link_directory, name, marker_name, "");
 }
 
-/* A start that a condition skips runs no command. */
+/* Removes the marker here too, since ExecStartPost= does not run if a condition skips the start. */
 void systemd_outcome_finish(const HostSystemd *host, const char *name) {
         (void)drop_in_remove(host->link_directory, name, marker_name);
 }
@@ -128,8 +127,8 @@ static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *r
                 { "SubState", "s", &sub },
                 { "Result", "s", &result },
                 { "TimeoutStartUSec", "t", &limit_us },
-                /* systemd checks the conditions, sets the timer, forks, and only then records
-                 * InactiveExitTimestamp. Counted from that, a run could be shorter than its limit. */
+                /* Count from the check of the conditions, just before systemd sets its timer. Counted
+                 * from the later InactiveExitTimestamp, a run could seem shorter than its limit. */
                 { "ConditionTimestampMonotonic", "t", &began_us },
                 { "InactiveEnterTimestampMonotonic", "t", &ended_us },
         };
@@ -139,7 +138,7 @@ static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *r
         (void)ret_error;
         if (systemd_reply_is_void(host))
                 return 0;
-        /* As in refresh.c: the unit's state cannot be trusted. */
+        /* Without this answer the unit's state cannot be trusted: reconnect, as refresh.c does. */
         if (systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) < 0) {
                 systemd_disconnect(host);
                 return 0;
@@ -152,7 +151,7 @@ static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *r
         host_entry_set_states(&host->base, entry, NULL, intern_word(&host->intern, active),
                               intern_word(&host->intern, sub));
         systemd_facts_read(host, entry, &before, reply, reply);
-        /* A stop that takes too long has the same result. */
+        /* A stop that takes too long also has the result "timeout", so check the run's duration. */
         entry->unit.has_timed_out = streq(result, "timeout") && !entry->unit.was_interrupted &&
                                     ended_us > began_us && ended_us - began_us >= limit_us;
         return 0;
@@ -172,7 +171,7 @@ static int ask_cause(HostSystemd *host, HostEntry *entry) {
 
         if (r >= 0)
                 r = sd_bus_call_async(host->bus, NULL, call, on_failed_unit, host, 0);
-        /* systemd answers in order, so the host does not become ready before it has the cause. */
+        /* Queue a refresh behind the call: the host does not become ready until that is answered. */
         if (r >= 0)
                 systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
         return r;

@@ -43,7 +43,7 @@
 #include "lib/host/files/unit-directory.h"
 #include "lib/host/systemd/systemd.h"
 
-/* Followed by the name of a service, the transient unit in which fleet-quadlet runs for it. */
+/* fleet-quadlet runs in a transient unit whose name is this prefix plus that of the service. */
 static const char systemd_helper_prefix[] = "fleet-quadlet-";
 
 enum {
@@ -71,7 +71,7 @@ typedef enum SystemdConnection {
         SYSTEMD_CONNECTION_RELOADING, /* doing a reload that an earlier daemon left undone */
         SYSTEMD_CONNECTION_SYNCING,   /* reading the states */
         SYSTEMD_CONNECTION_RELINKING, /* linking files that systemd cannot find */
-        SYSTEMD_CONNECTION_RESYNCING, /* reading the states of those units */
+        SYSTEMD_CONNECTION_RESYNCING, /* reading the states of the relinked units */
         SYSTEMD_CONNECTION_READY,
 } SystemdConnection;
 
@@ -94,7 +94,7 @@ typedef void (*SystemdOnJob)(SystemdOp *op, const char *result);
 /* Creates the call of an operation. Returns a negative errno on failure, which ends the operation. */
 typedef int (*SystemdCompose)(SystemdOp *op, sd_bus_message **ret_call);
 
-/* Gets the answer to a SystemdCall, which may be an error, but not that of a lost connection. */
+/* Gets the answer to a SystemdCall, even an error reply. Not called if the connection was lost. */
 typedef void (*SystemdOnAnswer)(HostSystemd *host, sd_bus_message *reply);
 
 /* The place for one call in flight that belongs to no operation. */
@@ -132,16 +132,16 @@ typedef struct SystemdFailure {
 /* An operation on systemd. */
 struct SystemdOp {
         HostOp base;
-        ListNode node;                  /* in a stage, or in a list of those that wait to call */
-        sd_bus_slot *slot;              /* owned; its own call in flight, or NULL */
-        SystemdCompose compose;         /* creates the call that it waits to send */
+        ListNode node;          /* in a stage, a batch, or a list of operations waiting to call */
+        sd_bus_slot *slot;      /* owned; its own call in flight, or NULL */
+        SystemdCompose compose; /* creates the call that it waits to send */
         const char *interface, *member; /* static; for systemd_op_ask() and systemd_op_get() */
         SystemdOnReply on_reply;
         SystemdOnStage on_stage;
         SystemdOnJob on_job;
-        SystemdThen on_queued; /* systemd has the job, which has not ended; or NULL */
-        SystemdThen then;      /* after probe.c, forget.c, slices.c or barrier.c */
-        SystemdBatch *batch;   /* shared; until systemd has the job (barrier.c), or NULL */
+        SystemdThen on_queued; /* called once systemd has queued the job; or NULL */
+        SystemdThen then;      /* the next step after probe.c, forget.c, slices.c or barrier.c */
+        SystemdBatch *batch;   /* its batch (barrier.c) until systemd has the job; or NULL */
         /* Called when the unit's states were read; NULL = not waiting for them. */
         void (*on_refreshed)(SystemdOp *op, const sd_bus_error *error);
         HashNode job;        /* in HostSystemd.jobs, by job_key */
@@ -149,16 +149,16 @@ struct SystemdOp {
         bool has_job_credit; /* counted in HostSystemd.n_jobs */
         bool is_job_asked;   /* waiting for the reply that names the job */
         SystemdEarlyJob early[SYSTEMD_EARLY_JOBS];
-        unsigned n_early;        /* how many were stored so far; the oldest is replaced */
+        unsigned n_early;        /* results stored in `early` so far; the oldest is overwritten */
         LoopTimer proof;         /* proof.c: when to check next */
-        uint64_t proof_until_us; /* when to stop waiting for the program, or its check */
+        uint64_t proof_until_us; /* when to stop waiting for the program or its health check */
         uint32_t main_pid;       /* of the started service; 0 = not noted */
-        bool is_late;            /* its process had not executed the program at the last check */
+        bool is_late; /* at the last check, the process had not executed the program yet */
         SystemdFailure failure;
-        char *reload_why;         /* owned; why the reload of the service has failed, or NULL */
-        uint32_t n_auto_restarts; /* of the service, before that reload or the wait for its check */
-        uint32_t n_check_restarts; /* those that its check has asked for */
-        StrList aliases;           /* of the file to load */
+        char *reload_why;          /* owned; why the reload of the service has failed, or NULL */
+        uint32_t n_auto_restarts;  /* the unit's count before a reload or the wait for its check */
+        uint32_t n_check_restarts; /* restarts that fleet-health had requested before the reload */
+        StrList aliases;           /* the aliases that the file being loaded gives the unit */
         ListNode alias_node;       /* in HostSystemd.alias_loads */
         char *old_text;            /* owned; the file as it was when the operation began, or NULL */
         size_t n_old_bytes;        /* of old_text */
@@ -172,8 +172,8 @@ struct SystemdOp {
         bool is_probing;           /* checking whether systemd has the unit loaded */
         bool was_known;            /* systemd had the unit in memory before the load */
         bool was_running;          /* the unit was not down when the stop began */
-        bool stops_by_restart;     /* the unit is held, so the stop is that of a restart job */
-        bool has_reloaded;         /* took part in a reload */
+        bool stops_by_restart;     /* the unit is held, so a restart job is used to stop it */
+        bool has_reloaded;         /* systemd has reloaded for this operation */
         bool needs_reload;         /* systemd has other content loaded under this name */
         bool is_alone;             /* a shared call failed, so it gets a call of its own */
 };
@@ -184,12 +184,12 @@ typedef struct SystemdUnit {
         ListNode refresh;      /* in HostSystemd.refresh_wanted or refresh_running */
         bool is_refresh_alone; /* a shared read failed, so it gets one of its own */
         bool is_relinked;      /* relinking it was tried on this connection */
-        bool is_timer_kept;    /* already handled for the next reload (timer.c) */
-        bool has_sub_slice;    /* it has the drop-in for one (slices.c) */
+        bool is_timer_kept;    /* timer.c has prepared this timer for the next reload */
+        bool has_sub_slice;    /* it has the drop-in that names a sub-slice (slices.c) */
         /* HostSystemd.n_changes when its file was changed, if systemd may have the old one loaded; 0
          * = no reload is needed for it. */
         uint64_t changed_at;
-        char *own_hash; /* owned; of the file before others changed it; NULL if none is awaited */
+        char *own_hash; /* owned; hash to restore after others changed the file; else NULL */
 } SystemdUnit;
 
 /* The host. */
@@ -199,47 +199,47 @@ struct HostSystemd {
         DirectoryWatch files;          /* reports changes to them */
         char *link_directory;          /* owned; where systemd keeps its runtime links, or NULL */
         const char *files_directory;   /* owned; see HostSystemdOptions */
-        const char *quadlet_directory; /* likewise */
+        const char *quadlet_directory; /* owned; see HostSystemdOptions */
         const char *guard_path;        /* owned; or NULL */
-        const char *checks_directory;  /* likewise */
+        const char *checks_directory;  /* owned; or NULL */
         SystemdChecks *checks;         /* owned; NULL while no unit has a health check */
-        char address[ADDRESS_BYTES];   /* of the machine, for those; may be empty */
+        char address[ADDRESS_BYTES];   /* this machine's, for health checks; may be empty */
         bool use_user_manager;
         bool has_names; /* see HostSystemdOptions */
-        int given_fd;   /* owned; -1 once used */
-        bool is_given;  /* the connection was passed in; there is no other way */
-        Intern intern;  /* states and results */
+        int given_fd;   /* owned; HostSystemdOptions.bus_fd, or -1 once it is used */
+        bool is_given;  /* the connection was passed in, so reconnecting is impossible */
+        Intern intern;  /* the names of states and results */
 
-        SystemdConnection connection; /* the state of the connection */
+        SystemdConnection connection; /* changed only by systemd.c */
         bool is_adopted;              /* the units found at startup have been reported */
         bool relinks_alone; /* linking several files in one call failed: link them one by one */
         sd_bus *bus;        /* owned; NULL while down */
         BusGlue glue;
         bool is_bus;            /* `bus` is a connection to a message bus */
         SystemdCall setup_call; /* sets up the connection */
-        unsigned candidate;     /* the way to reach systemd to try next */
-        unsigned n_attempts;    /* since the host was last ready */
+        unsigned candidate;     /* which address of systemd to try next: private socket or bus */
+        unsigned n_attempts;    /* attempts to connect since the host was last ready */
         LoopTimer retry;        /* connects again, later */
         LoopDeferred reconnect; /* connects, or drops a broken connection */
 
         SystemdCall end_call, ping_call, reboot_call; /* manager.c */
 
-        HashMap holds;          /* barrier.c */
-        SystemdCall holds_call; /* lists them */
+        HashMap holds;          /* Hold.node (barrier.c), by the name of the unit */
+        SystemdCall holds_call; /* lists the barriers after connecting */
         List to_batch;          /* SystemdOp.node; starts and stops that begin in the next flush */
         List batches;           /* SystemdBatch.node; those that wait for a barrier to start */
 
         SystemdReading *reading; /* owned; NULL while relations.c has nothing to read */
 
         SystemdCall timer_call; /* timer.c */
-        char *timer_name;       /* owned; the timer that it asks about, or NULL */
+        char *timer_name;       /* owned; the timer that `timer_call` asks about, or NULL */
         uint64_t startup_us;    /* when systemd started, on the monotonic clock; 0 = not asked */
 
         LoopTimer resolver_timer;  /* names.c: starts the resolver if it is needed */
-        unsigned n_resolver_tries; /* since it last ran */
+        unsigned n_resolver_tries; /* attempts to start the resolver since it last ran */
 
-        sd_bus_message *own_signal; /* owned; the first of a unit's two signals, or NULL */
-        StrList unchecked;          /* units whose facts must be asked for, from the last one */
+        sd_bus_message *own_signal; /* owned; last signal with type-specific properties, or NULL */
+        StrList unchecked;          /* units whose facts must be read, starting at the end */
         SystemdCall facts_call;     /* facts.c */
         bool are_facts_checked;     /* each unit with `awaits_facts` is in `unchecked` */
 
@@ -249,20 +249,20 @@ struct HostSystemd {
 
         LoopDeferred flush; /* sends waiting calls */
         SystemdStage stages[_SYSTEMD_STAGE_MAX];
-        List calls;               /* SystemdOp.node; those waiting to call */
-        unsigned n_calls;         /* single calls in flight */
-        unsigned n_probing;       /* loads that will need a link soon */
-        uint64_t n_changes;       /* number of file changes that need a reload */
-        unsigned n_reloads;       /* reloads of systemd so far, whoever asked for them */
-        List alias_loads;         /* SystemdOp.alias_node; their links may not exist yet */
-        HashMap jobs;             /* SystemdOp.job */
-        unsigned n_jobs;          /* operations that have a job or are requesting one */
-        List job_waiters;         /* SystemdOp.node; those that may not request a job yet */
-        List refresh_wanted;      /* SystemdUnit.refresh */
-        List refresh_running;     /* SystemdUnit.refresh */
-        size_t n_refreshing;      /* number of units in the read in flight */
-        SystemdCall refresh_call; /* that read */
-        void (*on_refreshed)(HostSystemd *host); /* all wanted states have been read */
+        List calls;           /* SystemdOp.node; those waiting to call */
+        unsigned n_calls;     /* single calls in flight */
+        unsigned n_probing;   /* loads that will need a link soon */
+        uint64_t n_changes;   /* number of file changes that need a reload */
+        unsigned n_reloads;   /* reloads of systemd so far, whoever asked for them */
+        List alias_loads;     /* SystemdOp.alias_node; loads whose alias links may not exist yet */
+        HashMap jobs;         /* SystemdOp.job */
+        unsigned n_jobs;      /* operations that have a job or are requesting one */
+        List job_waiters;     /* SystemdOp.node; those that may not request a job yet */
+        List refresh_wanted;  /* SystemdUnit.refresh */
+        List refresh_running; /* SystemdUnit.refresh */
+        size_t n_refreshing;  /* number of units in the read in flight */
+        SystemdCall refresh_call;                /* the ListUnitsByNames call in flight */
+        void (*on_refreshed)(HostSystemd *host); /* called when all wanted states are read */
 };
 
 /* Returns where the links of a unit are; it borrows from both arguments. */
@@ -302,8 +302,8 @@ static inline bool systemd_job_succeeded(const char *result) {
 
 /* call.c */
 
-/* Create the call of a method of the manager, with arguments as for sd_bus_message_append(3). This and
- * the following return a negative errno on failure. */
+/* Create a call to a method of the manager, with arguments as for sd_bus_message_append(3). This and
+ * the following functions return a negative errno on failure. */
 int systemd_manager_call(HostSystemd *host, sd_bus_message **ret_call, const char *member,
                          const char *types, ...);
 
@@ -334,11 +334,11 @@ void systemd_disconnect(HostSystemd *host);
 /* Queue a call. `on_reply` also gets error replies, but not those of a lost connection. */
 void systemd_op_call(SystemdOp *op, SystemdCompose compose, SystemdOnReply on_reply);
 
-/* The same for a method of the manager that takes only the unit's name. */
+/* Like systemd_op_call(), for a method of the manager that takes only the unit's name. */
 void systemd_op_ask(SystemdOp *op, const char *member, SystemdOnReply on_reply);
 
-/* The same for a property of the unit, or all if `property` is NULL. An `interface` of NULL means that
- * of the unit's type, and "" all interfaces. */
+/* Like systemd_op_call(), to get a property of the unit, or all if `property` is NULL. `interface` NULL
+ * means the interface of the unit's type, and "" all interfaces. */
 void systemd_op_get(SystemdOp *op, const char *interface, const char *property,
                     SystemdOnReply on_reply);
 
@@ -364,5 +364,5 @@ bool systemd_error_is_lack(const sd_bus_error *error);
 void systemd_op_end_by_error(SystemdOp *op, int status, const char *what,
                              const sd_bus_error *error);
 
-/* End an operation because of an error on this side. */
+/* End an operation because of a local error, such as a call that could not be sent. */
 void systemd_op_end_by_errno(SystemdOp *op, int error);

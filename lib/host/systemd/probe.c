@@ -39,7 +39,7 @@ typedef struct FoundUnit {
         const char *file_state; /* UnitFileState */
 } FoundUnit;
 
-/* Files */
+/* Files and aliases that prevent a load */
 
 static bool folder_has(const char *folder, const char *name) {
         char path[PATH_MAX];
@@ -47,9 +47,9 @@ static bool folder_has(const char *folder, const char *name) {
         return path_format(path, "%s/%s", folder, name) == 0 && access(path, F_OK) >= 0;
 }
 
-/* Returns the folder of an operator's file that takes precedence over a link of this name, or of a
- * template that the link would hide; or NULL. systemd cannot be asked about a template, and the machine
- * may need its own at any time. */
+/* Returns the folder of an operator's file that would override our link, or of a template that our link
+ * would hide; or NULL. Templates are looked for on disk because systemd cannot be asked about them, and
+ * the machine may need its own template at any time. */
 static const char *find_own_file(const HostSystemd *host, const char *name) {
         static const char *const folders[] = { "/run/systemd/generator",
                                                "/usr/local/lib/systemd/system",
@@ -74,8 +74,8 @@ static bool alias_is_pending(SystemdOp *op, const char *name) {
         return false;
 }
 
-/* Several units may have one alias: a successor is loaded while the unit that it replaces is still
- * here. */
+/* Is the alias the name of another unit? Sharing an alias is allowed, since a new unit is loaded while
+ * the unit that it replaces is still here. */
 static bool alias_is_taken(SystemdOp *op, const char *alias) {
         const HostSystemd *host = systemd_of_op(op);
         const HostOp *other = host_op_find(&host->base, alias);
@@ -96,8 +96,8 @@ static bool name_is_alias(SystemdOp *op) {
         return (owner && host_entry_find(&host->base, owner)) || alias_is_pending(op, name);
 }
 
-/* A unit and an alias of the same name would share one link. Whichever came second would replace it,
- * and systemd could no longer stop the first. So the first keeps the name. */
+/* A unit and an alias of the same name would share one link. The later one would replace the link, and
+ * systemd could no longer stop the earlier one. So the later one is refused. */
 static int admit_aliases(SystemdOp *op, const UnitFile *file, Diag *why) {
         const char *name = host_op_name(&op->base);
         int r;
@@ -154,8 +154,8 @@ int systemd_probe_admit(SystemdOp *op, const UnitFile *file, Diag *why) {
         return 0;
 }
 
-/* Did systemd load the unit from a link of fleet? That may be gone after an unload, or lead to an
- * earlier units_directory. */
+/* Did systemd load the unit from a link of fleet? The link may be gone after an unload, or point into
+ * an earlier units_directory. */
 static bool file_is_fleets(const HostSystemd *host, const char *name, const char *path) {
         char target[PATH_MAX];
 
@@ -188,7 +188,7 @@ static void refuse(SystemdOp *op, const char *where) {
                 where);
 }
 
-/* systemd has not said whose unit it is. `error` is NULL if its answer cannot be read. */
+/* Fails the load because the unit's owner is unknown. `error` is NULL if the answer was unreadable. */
 static void give_up(SystemdOp *op, const sd_bus_error *error) {
         if (error) {
                 systemd_op_end_by_error(op,
@@ -298,8 +298,8 @@ static void on_unit_got(SystemdOp *op, sd_bus_message *reply) {
         if (systemd_error_is_timeout(error))
                 systemd_op_end_by_error(op, HOST_E_LOAD, "cannot load the unit", error);
         else if (sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit")) {
-                /* systemd will read the file when the unit is next named. Any other error leaves open
-                 * whether it has the unit. */
+                /* systemd does not have the unit, and will read the file on its next use. After any
+                 * other error, we cannot tell whether it has the unit. */
                 op->needs_reload = false;
                 if (unit)
                         unit->changed_at = 0;
@@ -314,7 +314,7 @@ void systemd_probe_begin(SystemdOp *op, SystemdThen then) {
         assert(op->base.verb == HOST_VERB_LOAD && !op->is_probing);
 
         op->then = then;
-        /* Any number of its instances may be loaded, even from a former file. */
+        /* Always reload for a template: instances may be loaded, even from an older file. */
         if (unit_name_is_template(host_op_name(&op->base))) {
                 op->needs_reload = true;
                 probe_end(op);

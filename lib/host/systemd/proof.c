@@ -30,7 +30,7 @@ enum {
         MANY_UNITS = 200,
         STAT_MAX_BYTES = 2048,
         PROOF_US = 50 * US_PER_MS,
-        PROOF_MAX_US = 10 * US_PER_S, /* then a process that still sets up counts as started */
+        PROOF_MAX_US = 10 * US_PER_S, /* after this, a process still in setup counts as started */
 };
 
 /* /proc/PID/stat */
@@ -66,8 +66,8 @@ static bool is_systemd(const char *command) {
         return false;
 }
 
-/* Is a process of the unit still to execute its program? (sd-pam) is a process of systemd's own
- * that stays (PAMName=). */
+/* Has some process of the unit not executed its program yet? "(sd-pam)" does not count: it is systemd's
+ * helper for PAMName=, and keeps that name. */
 static bool is_preparing(sd_bus_message *reply) {
         const char *command = NULL;
         size_t n_processes = 0;
@@ -82,7 +82,7 @@ static bool is_preparing(sd_bus_message *reply) {
                         return true;
                 n_processes++;
         }
-        /* Beside other processes it is the service's own, as in a container. */
+        /* A process named systemd counts only if it is alone; otherwise the service runs it itself. */
         return n_processes == 1 && is_systemd(command);
 }
 
@@ -102,7 +102,7 @@ static void conclude(SystemdOp *op, bool is_still_preparing) {
         const bool was_late = op->is_late;
 
         op->is_late = is_still_preparing && loop_now_us(loop) < op->proof_until_us;
-        /* If it was late, the program has only just begun. */
+        /* If it was still preparing last time, the program has only just begun: check once more. */
         if (op->is_late || was_late)
                 timer_set_in(loop, &op->proof, PROOF_US);
         else
@@ -110,7 +110,7 @@ static void conclude(SystemdOp *op, bool is_still_preparing) {
 }
 
 static void on_processes(SystemdOp *op, sd_bus_message *reply) {
-        /* The signal may have been unread when the question was sent. */
+        /* The signal of a failure may have arrived since the question was sent. */
         if (!explain_failure(op))
                 conclude(op, !sd_bus_message_is_method_error(reply, NULL) && is_preparing(reply));
 }
@@ -126,9 +126,9 @@ void systemd_proof_note(HostSystemd *host, const char *name, sd_bus_message *own
                 op->main_pid = pid;
 }
 
-/* Up to version 254, systemd prepares a service in a fork of itself. Later ones execute
- * systemd-executor, whose name may at first be the number of a descriptor. Both soon take the name of
- * the program in parentheses. */
+/* Up to version 254, systemd prepares a service in a fork of itself. Later versions execute
+ * systemd-executor, whose name may at first be the number of a descriptor. In both cases the process
+ * soon takes the name of the program in parentheses. */
 ProcessProgress process_progress(const char *stat) {
         const char *name = strchr(stat, '('), *end = strrchr(stat, ')');
         unsigned long flags;
@@ -148,7 +148,7 @@ ProcessProgress process_progress(const char *stat) {
                 return PROCESS_PREPARING;
         if (begins_with(name, "systemd"))
                 return flags & FLAG_NOT_EXECUTED ? PROCESS_PREPARING : PROCESS_UNKNOWN;
-        /* The daemon of a Type=forking service has not executed anything either. */
+        /* A Type=forking daemon also has this flag, and a numeric name may be systemd-executor. */
         if ((flags & FLAG_NOT_EXECUTED) || name + strspn(name, "0123456789") == end)
                 return PROCESS_UNKNOWN;
         return PROCESS_EXECUTED;

@@ -13,7 +13,7 @@
 #include "lib/host/systemd/state.h"
 
 enum {
-        RELATED_MAX = 32, /* names in a list; the units that are left out name this one in theirs */
+        RELATED_MAX = 32, /* names per list; a unit that is left out lists this one in turn */
         BUSY_JOBS = 16,
 };
 
@@ -48,7 +48,7 @@ void systemd_relations_renew(HostSystemd *host, const char *name) {
         loop_defer(host->base.loop, &host->flush);
 }
 
-/* systemd would have to load a unit that is down again for each call. */
+/* Skips units that are down, because systemd would have to load them again for each call. */
 void systemd_relations_renew_all(HostSystemd *host) {
         FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
                 if (!systemd_unit_is_down(&entry->unit))
@@ -62,7 +62,7 @@ static void forget_unit(SystemdReading *reading) {
                 strlist_done(&reading->found[i]);
 }
 
-/* systemd lists the names in any order. Returns NULL if there are none, or no memory. */
+/* Sorts the names, and joins the first RELATED_MAX. Returns NULL if there are none, or no memory. */
 static char *join_first(StrList *names) {
         StrList first = *names;
 
@@ -96,7 +96,7 @@ static void on_property(HostSystemd *host, sd_bus_message *reply) {
                 if (host_entry_find(&host->base, name))
                         (void)strlist_add(found, origin ? origin->unit.name : name);
         }
-        /* systemd knows Upholds= since version 249. */
+        /* Give up on an error, except for Upholds=, which systemd has only since version 249. */
         if (!has_names && properties[reading->i_property].relation != HOST_UPHOLDS)
                 forget_unit(reading);
         else if (++reading->i_property == ELEMENTSOF(properties))
@@ -104,7 +104,7 @@ static void on_property(HostSystemd *host, sd_bus_message *reply) {
         loop_defer(host->base.loop, &host->flush);
 }
 
-/* A call would make systemd load a file that is being replaced or removed. */
+/* Do not ask during a load or unload: the call would make systemd load a file that is changing. */
 static bool can_ask(const HostSystemd *host, const char *name) {
         const HostOp *op = host_op_find(&host->base, name);
 
@@ -112,7 +112,7 @@ static bool can_ask(const HostSystemd *host, const char *name) {
                (!op || (op->verb != HOST_VERB_LOAD && op->verb != HOST_VERB_UNLOAD));
 }
 
-/* Returns false if no unit is left. */
+/* Picks the next unit to read, unless the current one can go on. Returns false if none is left. */
 static bool choose_unit(HostSystemd *host) {
         SystemdReading *reading = host->reading;
 

@@ -61,7 +61,7 @@ static bool unit_name_from_path(const char *path, char ret_name[UNIT_NAME_MAX_BY
         return n > 0;
 }
 
-/* A unit that goes down by itself has no job meanwhile. */
+/* Notes whether a job is stopping the unit. A unit that goes down by itself has no job. */
 static void note_job(const HostSystemd *host, HostUnit *unit, const char *active,
                      sd_bus_message *signal) {
         if (!STREQ_ANY(active, "deactivating", "inactive", "failed"))
@@ -86,7 +86,7 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
         if ((!entry && !streq(name, systemd_resolver)) ||
             sd_bus_message_read_basic(signal, 's', &interface) <= 0)
                 return;
-        /* The properties of the unit's type come first. Most changes need none of them. */
+        /* The signal for the unit's type comes first. Keep it unparsed: most changes do not need it. */
         if (!streq(interface, systemd_unit_interface)) {
                 host->own_signal = sd_bus_message_ref(signal);
                 return;
@@ -100,7 +100,7 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
         if (own && !streq(sd_bus_message_get_path(own), sd_bus_message_get_path(signal)))
                 own = sd_bus_message_unref(own);
 
-        /* systemd forgets a unit that has ended, and will not find it again if its file is gone. */
+        /* systemd unloads a unit that has ended. If the file is gone, LoadState changes: read it. */
         if (streq_optional(active, "inactive") && !streq(entry->unit.active, "inactive") &&
             entry->unit.hash[0] == '\0')
                 systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
@@ -148,7 +148,7 @@ static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {
                 host->n_reloads++;
                 if (host->connection >= SYSTEMD_CONNECTION_SYNCING)
                         systemd_refresh_all(host);
-                /* Whoever else asks for a reload may have changed a drop-in. */
+                /* A reload that we did not request may have changed drop-ins, and thus relations. */
                 if (!host->stages[SYSTEMD_STAGE_RELOAD].slot)
                         systemd_relations_renew_all(host);
         }

@@ -70,7 +70,7 @@ void systemd_slices_bind(SystemdOp *op, const UnitFile *file) {
         if (!is_concerned(host, unit))
                 return;
 
-        /* Without a state, it may run if systemd has it loaded. */
+        /* If the state is unknown, assume that the unit runs if systemd has it loaded. */
         is_fixed = unit->base.unit.active[0] != '\0' ? !systemd_unit_is_down(&unit->base.unit)
                                                      : op->needs_reload;
         has_one = is_wanted(host, unit, file, is_fixed);
@@ -94,7 +94,7 @@ static void on_unit_got(SystemdOp *op, sd_bus_message *reply) {
                 systemd_op_end_by_error(op, HOST_E_JOB, "cannot start the unit", error);
                 return;
         }
-        /* Other instances may have changed their slices meanwhile. */
+        /* Check again: other instances may have changed their slices during the call. */
         if (sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit") &&
             is_due(systemd_of_op(op), unit, &file))
                 set(systemd_of_op(op), unit, file, !unit->has_sub_slice);

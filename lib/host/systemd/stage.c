@@ -19,8 +19,8 @@
 #include "lib/host/systemd/steps.h"
 
 static const struct {
-        char member[20];  /* of the manager */
-        char failure[40]; /* begins the reason */
+        char member[20];  /* the D-Bus method of systemd's manager */
+        char failure[40]; /* the first words of the reason if the call fails */
 } kinds[_SYSTEMD_STAGE_MAX] = {
         [SYSTEMD_STAGE_DISABLE] = { "DisableUnitFiles", "systemd cannot disable the unit" },
         [SYSTEMD_STAGE_LINK] = { "LinkUnitFiles", "systemd cannot link the unit file" },
@@ -97,8 +97,8 @@ static void stage_answer(List *done, SystemdStageId id, bool is_shared, const sd
         }
 }
 
-/* Disables the gathered units that need no call for that (lib/host/files/links.h), and resumes their
- * operations. */
+/* Removes the links of the gathered units itself where no call is needed (lib/host/files/links.h), and
+ * resumes their operations. */
 static void stage_remove_links(SystemdStage *stage) {
         _cleanup_(strlist_done) StrList names = { 0 };
         List gathered = { 0 }, done = { 0 };
@@ -142,7 +142,7 @@ static int stage_append_units(SystemdStage *stage, sd_bus_message *call) {
         return sd_bus_message_append(call, id == SYSTEMD_STAGE_DISABLE ? "b" : "bb", true, true);
 }
 
-/* A reload has ended that began after this number of file changes. */
+/* A reload has ended: it covers the file changes up to number `n_changes`. */
 static void units_reloaded(HostSystemd *host, uint64_t n_changes) {
         bool is_stale = false;
 

@@ -16,7 +16,7 @@ bool systemd_name_can_be_loaded(const char *name);
 void systemd_refresh_unit(HostSystemd *host, SystemdUnit *unit);
 void systemd_refresh_all(HostSystemd *host);
 
-/* Send waiting calls; or drop all wanted reads and the one in flight. */
+/* Send the next call for the wanted states; or drop all wanted reads and the call in flight. */
 void systemd_refresh_flush(HostSystemd *host);
 void systemd_refresh_clear(HostSystemd *host);
 
@@ -26,19 +26,19 @@ void systemd_refresh_clear(HostSystemd *host);
  * gone. The unit can run without it, so failures are ignored. */
 void systemd_outcome_bind(const HostSystemd *host, const char *name, const UnitFile *file);
 
-/* End a skip of an earlier daemon, and replace the drop-in of fleet 2.2 and earlier. Returns true if
- * systemd must reload for that. */
+/* Undo an earlier daemon's host_skip_starts(), and replace a drop-in of fleet 2.2 or earlier. Returns
+ * true if systemd must reload for that. */
 bool systemd_outcome_adopt(HostSystemd *host, const char *name);
 
 /* See HostVtable.skip_starts. */
 void systemd_outcome_skip(Host *base, const char *name, bool skips);
 
-/* systemd is about to be asked to start the unit; or has answered that the start was successful. */
+/* Write the marker of an unfinished run before a start; remove it when the start has succeeded. */
 void systemd_outcome_begin(const HostSystemd *host, const char *name);
 void systemd_outcome_finish(const HostSystemd *host, const char *name);
 
-/* As host_entry_set_states(), with words that need not be interned. The failure of a run that has a
- * time limit is set only when systemd has reported its cause. */
+/* Like host_entry_set_states(), but interns the words itself. If a oneshot service with a time limit
+ * fails, its states are set only once systemd has reported the cause. */
 void systemd_set_states(HostSystemd *host, HostEntry *entry, const char *load, const char *active,
                         const char *sub);
 
@@ -55,11 +55,11 @@ void systemd_files_scan(HostSystemd *host);
  * operation, it can be restored from there. Returns as unit_directory_read(). */
 int systemd_files_keep(SystemdOp *op);
 
-/* Call before a reload. Returns false while files that others have changed are being put back; a
- * flush follows, in which to call again. */
+/* Call before a reload. Returns false while files that others have changed are being restored; in that
+ * case call again in the next flush, which this function schedules. */
 bool systemd_files_allow_reload(HostSystemd *host);
 
-/* Forget the wait of a reload. */
+/* No reload waits any more: reset the deadline and timer of systemd_files_allow_reload(). */
 void systemd_files_clear(HostSystemd *host);
 
 /* timer.c */
@@ -71,7 +71,7 @@ bool systemd_name_is_timer(const char *name);
  * that takes an answer from systemd; then call again in the next flush. */
 bool systemd_timers_keep(HostSystemd *host);
 
-/* A reload has ended, or the connection: drop the call in flight, and forget what was done. */
+/* A reload or the connection has ended: drop the call in flight, and reset `is_timer_kept`. */
 void systemd_timers_clear(HostSystemd *host);
 
 /* The unit has stopped, or gets another file: remove a timer's drop-in. Returns whether it had one. */
@@ -83,23 +83,23 @@ int systemd_timer_set_stamp(Host *base, const char *name, uint64_t wall_us);
 
 /* facts.c */
 
-/* A unit before its states are set. */
+/* A unit's states as they were before an update. */
 typedef struct SystemdBefore {
         const char *active, *sub; /* interned */
         HostPhase phase;
 } SystemdBefore;
 
-/* Take it from the unit. */
+/* Copy the unit's present states, before they are updated. */
 static inline SystemdBefore systemd_before(const HostUnit *unit) {
         return (SystemdBefore){ unit->active, unit->sub, host_unit_phase(unit) };
 }
 
-/* Take the facts from a unit's properties, after its states were set from them. `own` has those of the
- * unit's type, and may be `common` or NULL. */
+/* Update the facts from a unit's properties, after its states were set from them. `common` has the
+ * properties of all units, `own` those of the unit's type; `own` may be `common` or NULL. */
 void systemd_facts_read(HostSystemd *host, HostEntry *entry, const SystemdBefore *before,
                         sd_bus_message *common, sd_bus_message *own);
 
-/* The states of a unit were set without its properties: ask for them if that is needed. */
+/* A unit's states were set without its other properties. If a run has ended, read its facts later. */
 void systemd_facts_miss(HostSystemd *host, HostEntry *entry, HostPhase former);
 
 /* See HostVtable. */
@@ -130,10 +130,10 @@ void systemd_checks_read(HostSystemd *host, const char *name);
  * its check, unless `has_result` says that the result still applies. */
 void systemd_checks_reset(HostSystemd *host, const char *name, bool has_result);
 
-/* How the unit's check has failed last, which the caller frees; NULL if it has not. */
+/* Why the unit's check last failed, or NULL if it has not. The caller frees the text. */
 char *systemd_checks_last_failure(const Host *base, const char *name);
 
-/* How many restarts its check has asked for, by a fresh read of the result; 0 if it has none. */
+/* How many restarts fleet-health has requested for the unit, read afresh; 0 without a check. */
 uint32_t systemd_checks_count_restarts(HostSystemd *host, const char *name);
 
 /* The unit now runs another version: reset the result of its check, even a failing one, and have it
@@ -144,28 +144,29 @@ bool systemd_checks_forget(HostSystemd *host, const char *name);
  * SystemdOp.proof. */
 void systemd_checks_await(SystemdOp *op, void (*poll)(LoopTimer *timer));
 
-/* What the probes since then amount to. */
+/* Read the verdict from the unit's result file; CHECK_STARTING if there is none. */
 CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name);
 
 /* See CheckSpec.is_active_early; false for a unit without a check. */
 bool systemd_checks_is_active_early(const HostSystemd *host, const char *name);
 
-/* Is any unit active early? */
+/* Does any unit have CheckSpec.is_active_early? */
 bool systemd_checks_any_active_early(const HostSystemd *host);
 
-/* systemd reports these states, or NULL, of the unit. While it is active early and its check has yet to
- * pass, replace them by the ones that it would have in fleet-await. */
+/* `active` and `sub` are the states that systemd reports, or NULL. While the unit is active early
+ * (CheckSpec.is_active_early) and its check has not passed, replace them by "activating", "start-post".
+ */
 void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const char **active,
                                 const char **sub);
 
-/* Are its states replaced in that way? */
+/* Is systemd_checks_show_states() showing the unit as starting, although systemd has it active? */
 bool systemd_checks_is_starting(const HostSystemd *host, const char *name);
 
 /* See HostVtable. */
 void systemd_checks_renew(Host *base, const char *name);
 const char *systemd_checks_reason(const Host *base, const char *name);
 
-/* Stop following the results, and free all. */
+/* Stop following the results, and free the state of all checks. */
 void systemd_checks_clear(HostSystemd *host);
 
 /* names.c */
@@ -173,12 +174,12 @@ void systemd_checks_clear(HostSystemd *host);
 /* The unit of the resolver. */
 static const char systemd_resolver[] = "fleet-dns.service";
 
-/* Returns 0, or HOST_E_LOAD with a message if the file, which may be NULL, requires the names and this
- * machine cannot give them. */
+/* Returns 0, or HOST_E_LOAD with a message if the file, which may be NULL, requires fleet's DNS names
+ * and this machine cannot provide them. */
 int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why);
 
-/* Add or remove the unit's drop-in. `text` is that of `file`; NULL = the unit is gone. Returns 0 or a
- * negative errno. */
+/* Add or remove the drop-in that gives a unit fleet's names. `file` is the parsed `text`; NULL = the
+ * unit is gone. Returns 0 or a negative errno. */
 int systemd_names_bind(const HostSystemd *host, const char *name, const char *text,
                        const UnitFile *file);
 
@@ -186,7 +187,7 @@ int systemd_names_bind(const HostSystemd *host, const char *name, const char *te
  * the resolver if it is needed. Failures are logged. */
 void systemd_names_connect(HostSystemd *host);
 
-/* systemd reports the ActiveState of the resolver, which may be NULL; or the end of any unit's job. */
+/* Handle a signal: the resolver's ActiveState (which may be NULL), or the end of any unit's job. */
 void systemd_names_on_resolver(HostSystemd *host, const char *active);
 void systemd_names_on_job(HostSystemd *host, const char *name, const char *result);
 
@@ -203,16 +204,16 @@ void systemd_hold(Host *base, const char *name);
 bool systemd_is_held(const Host *base, const char *name);
 void systemd_release(Host *base, const char *name, HostRelease how);
 
-/* Call this before a held unit is stopped. `properties` is the reply to GetAll for its interface
- * Unit. Returns true if the unit is to get a restart job, and notes the units that this job pulls
- * in. Otherwise ends the hold, and returns false. */
+/* Call this before a held unit is stopped; `properties` is the reply to GetAll for its interface Unit.
+ * If the hold has or needs a barrier, notes the units that a start pulls in and returns true: stop the
+ * unit with a restart job. Otherwise ends the hold, and returns false. */
 bool systemd_hold_confirm(HostSystemd *host, const char *name, sd_bus_message *properties);
 
-/* Was that done for the unit's present hold? */
+/* Has systemd_hold_confirm() chosen a restart job for the unit's present hold? */
 bool systemd_hold_has_job(const HostSystemd *host, const char *name);
 
-/* Returns the ID of that job, by a later answer. Returns 0 if it has ended, or if the unit now pulls in
- * other units, so that it needs a new transaction. */
+/* Returns the ID of the held unit's restart job, from a later reply to GetAll. Returns 0 if the job has
+ * ended, or if the unit now pulls in other units, and so needs a new transaction. */
 uint32_t systemd_hold_find_job(const HostSystemd *host, const char *name,
                                sd_bus_message *properties);
 
@@ -226,13 +227,13 @@ void systemd_holds_clear(HostSystemd *host);
  * when all operations have left the batch. */
 void systemd_batch_add(SystemdOp *op, SystemdThen then);
 
-/* Begin that batch. */
+/* Begin the operations that systemd_batch_add() has collected. */
 void systemd_batch_flush(HostSystemd *host);
 
-/* A job of any unit has ended. */
+/* A job of any unit has ended. If it started a batch's barrier for stops, continue that batch. */
 void systemd_batch_on_job(HostSystemd *host, const char *name);
 
-/* systemd has the operation's job, or will not get it soon. May be called repeatedly. */
+/* Leave the batch, since systemd has the job or will not get it soon. May be called repeatedly. */
 void systemd_batch_leave(HostSystemd *host, SystemdOp *op);
 
 /* relations.c. Without memory, a unit keeps the relations that it has. */
@@ -241,19 +242,19 @@ void systemd_batch_leave(HostSystemd *host, SystemdOp *op);
 void systemd_relations_renew(HostSystemd *host, const char *name);
 void systemd_relations_renew_all(HostSystemd *host);
 
-/* Continue reading; or give it up, because the connection has ended. */
+/* Send the next call for relations; or give up reading them, because the connection has ended. */
 void systemd_relations_flush(HostSystemd *host);
 void systemd_relations_clear(HostSystemd *host);
 
 /* after.c */
 
-/* Write or remove the drop-in of the unit with this file; NULL = it is being removed. Returns 1 if the
- * drop-in has changed, 0, or a negative errno. */
+/* Write or remove the drop-in that makes the unit's After= wait for health checks. A NULL file means
+ * that the unit is being removed. Returns 1 if the drop-in has changed, 0, or a negative errno. */
 int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file);
 
-/* The same for a unit that is in place. A file that cannot be read changes nothing. */
+/* Like systemd_after_bind(), with the unit's file on disk. An unreadable file changes nothing. */
 int systemd_after_renew(HostSystemd *host, const char *name);
 
-/* Add what the unit's file does not show. `reply` has its property After. Returns 1 if systemd must
- * reload for that, 0, or a negative errno. */
+/* Also wait for the checks of units that only systemd's property After names, which is in `reply`.
+ * Returns 1 if systemd must reload for that, 0, or a negative errno. */
 int systemd_after_complete(HostSystemd *host, const char *name, sd_bus_message *reply);

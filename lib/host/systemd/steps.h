@@ -10,7 +10,7 @@
 /* Include the operation in the next call of this kind. */
 void systemd_stage_add(SystemdOp *op, SystemdStageId id, SystemdOnStage then);
 
-/* End the operation because that call has failed. */
+/* End the operation because the shared call of the stage `id` has failed. */
 void systemd_stage_fail(SystemdOp *op, SystemdStageId id, const sd_bus_error *error);
 
 /* Send waiting calls; or drop those in flight. */
@@ -19,8 +19,8 @@ void systemd_stages_clear(HostSystemd *host);
 
 /* probe.c */
 
-/* Does something on the machine prevent a load? `file` is the text to load; NULL if it does not parse.
- * Returns 0, or with a message the status that ends the operation. */
+/* Does something on the machine prevent a load? `file` is the parsed text to load, or NULL if it does
+ * not parse. Returns 0, or with a message the status that ends the operation. */
 int systemd_probe_admit(SystemdOp *op, const UnitFile *file, Diag *why);
 
 /* Find out whether systemd has the unit loaded, and whose it is. Ends the operation if the machine
@@ -35,7 +35,7 @@ void systemd_renew(SystemdOp *op, SystemdThen if_current, SystemdOnStage on_relo
 /* Add or remove the drop-in during a load, after its probe. A NULL file means that the unit is gone. */
 void systemd_slices_bind(SystemdOp *op, const UnitFile *file);
 
-/* The same before a start. Then continue, unless the operation has ended. */
+/* Add or remove the sub-slice's drop-in before a start. Calls `then` unless the operation ends. */
 void systemd_slices_renew(SystemdOp *op, SystemdThen then);
 
 /* Find the instances to which an earlier daemon has given sub-slices. */
@@ -43,20 +43,20 @@ void systemd_slices_adopt(HostSystemd *host);
 
 /* job.c */
 
-/* Request the job that the operation's verb names, at once or when another has ended. If systemd
- * refuses, the operation ends. */
+/* Request the job for the operation's verb: at once, or when another job ends if there are too many. If
+ * systemd refuses, the operation ends. */
 void systemd_job_ask(SystemdOp *op, SystemdOnJob then);
 
-/* The SystemdCompose of StopUnit, for an operation whose own job is another one. */
+/* A SystemdCompose that calls StopUnit, for an operation whose own verb is not a stop. */
 int systemd_job_compose_stop(SystemdOp *op, sd_bus_message **ret_call);
 
 /* Wait for the job that systemd's reply names, then call SystemdOp.on_job. */
 void systemd_job_await(SystemdOp *op, sd_bus_message *reply);
 
-/* The same for a job that exists already. */
+/* Wait for the existing job `id`, then call `then`. */
 void systemd_job_follow(SystemdOp *op, uint32_t id, SystemdOnJob then);
 
-/* The operation is done with its job, so another may request one. */
+/* Stop counting the operation in HostSystemd.n_jobs, and let a waiting one request its job. */
 void systemd_job_credit_return(HostSystemd *host, SystemdOp *op);
 
 /* Set HostUnit.has_job, and report the unit if that changes it. */
@@ -74,14 +74,14 @@ const char *systemd_job_verb(const SystemdOp *op);
  * refuses the job, `then` gets its message as the result. */
 void systemd_helper_stop(SystemdOp *op, SystemdOnJob then);
 
-/* Run the helper to prepare the unit, to remove it in an unload, or else to explain its failed
- * start. `then` as above. */
+/* Run fleet-quadlet: to prepare the unit, to remove it in an unload, or else to explain its failed
+ * start. If systemd refuses the job, `then` gets its message as the result. */
 void systemd_helper_run(SystemdOp *op, SystemdOnJob then);
 
 /* Read a file of lib/host/files/generated.h for the operation's unit. Returns as file_read(). */
 int systemd_helper_read(SystemdOp *op, const char *file, char **ret_text);
 
-/* Returns the path of such a file, in `room`. */
+/* Returns the path of a file of lib/host/files/generated.h for the operation's unit, in `room`. */
 const char *systemd_helper_path(SystemdOp *op, const char *file, char room[PATH_MAX]);
 
 /* forget.c */
@@ -92,13 +92,13 @@ void systemd_forget(SystemdOp *op, SystemdThen then);
 
 /* proof.c */
 
-/* A unit has become active; `own` is the signal with the properties of its type. */
+/* A unit has become active: note its MainPID from `own`, the signal with its type's properties. */
 void systemd_proof_note(HostSystemd *host, const char *name, sd_bus_message *own);
 
 /* The start job has succeeded: can the unit's program still fail to start? */
 bool systemd_proof_is_needed(SystemdOp *op);
 
-/* End the operation as soon as that is certain. */
+/* End the operation as soon as it is known whether the unit's program runs. */
 void systemd_proof_begin(SystemdOp *op);
 
 /* What is known about the main process of a service. */
@@ -108,7 +108,7 @@ typedef enum ProcessProgress {
         PROCESS_EXECUTED,  /* it runs that program */
 } ProcessProgress;
 
-/* Judge by the text of /proc/PID/stat (proc(5)). Pure. */
+/* Classify a process by the text of its /proc/PID/stat (proc(5)). Pure. */
 ProcessProgress process_progress(const char *stat);
 
 /* why.c */
@@ -116,12 +116,12 @@ ProcessProgress process_progress(const char *stat);
 /* Find out why the job failed, then end the operation. `job_result` is interned or static. */
 void systemd_explain(SystemdOp *op, const char *job_result);
 
-/* The same for a start that has taken too long, although systemd takes it for done. */
+/* Fail a start whose health check did not pass in time, although systemd's job has succeeded. */
 void systemd_explain_timeout(SystemdOp *op);
 
 /* The operations */
 
-/* Carry out the HostVerb of that name; a restart is a start. */
+/* Begin an operation with the HostVerb of that name. systemd_start_begin() also handles restarts. */
 void systemd_load_begin(SystemdOp *op);
 void systemd_unload_begin(SystemdOp *op);
 void systemd_start_begin(SystemdOp *op);
@@ -129,23 +129,23 @@ void systemd_stop_begin(SystemdOp *op);
 void systemd_prepare_begin(SystemdOp *op);
 void systemd_reload_unit_begin(SystemdOp *op);
 
-/* systemd reports that the unit is down. */
+/* systemd reports that the unit is down: complete a stop that uses a restart job, if there is one. */
 void systemd_stop_on_down(HostSystemd *host, const char *name);
 
-/* Find the units of which an earlier daemon has left a reload open. */
+/* Set HostUnit.is_reload_open for the units whose reload an earlier daemon did not finish. */
 void systemd_reload_unit_adopt(HostSystemd *host);
 
-/* The unit's attached files are those of its file, or it is gone: end HostUnit.is_reload_open. */
+/* Clear HostUnit.is_reload_open: the attached files match the unit's file, or the unit is gone. */
 void systemd_reload_unit_close(SystemdOp *op);
 
 /* Find the Quadlet units of an earlier daemon. Returns 0 or a negative errno. */
 int systemd_quadlet_adopt(HostSystemd *host);
 
-/* Call before any operation begins. Gives the load of a Quadlet unit the text of its service.
- * Returns false if the operation must not begin; it is then ended here. */
+/* Call before any operation begins. For the load of a Quadlet unit, replaces the text by that of the
+ * generated service. Returns false if the operation must not begin, and has been ended. */
 bool systemd_quadlet_admit(SystemdOp *op);
 
-/* The unit's file is gone: remove what else a Quadlet unit has, and end the unload. */
+/* The unit's file is gone: remove the other remains of a Quadlet unit, and end the unload. */
 void systemd_unload_end(SystemdOp *op);
 
 /* See HostVtable. */
@@ -153,11 +153,10 @@ void systemd_end_begin(Host *base);
 void systemd_ping(Host *base);
 int systemd_reboot(Host *base);
 
-/* The connection has ended: drop the calls of those. */
+/* The connection has ended: drop the pending calls of the three functions above. */
 void systemd_manager_drop(HostSystemd *host);
 
 /* signal.c */
 
-/* Handle systemd's signals and, on a message bus, subscribe to them. Returns 0 or a negative
- * errno. */
+/* Handle systemd's signals, subscribing on a message bus. Returns 0 or a negative errno. */
 int systemd_signals_start(HostSystemd *host);

@@ -38,14 +38,14 @@
 #include "lib/host/files/secret-files.h"
 #include "lib/host/systemd/steps.h"
 
-/* The addresses. A way whose environment variable is missing cannot be used. */
+/* systemd's addresses. Those of a user's manager come from the environment, and may be missing. */
 static const char system_private_address[] = "unix:path=/run/systemd/private";
 static const char system_bus_address[] = "unix:path=/run/dbus/system_bus_socket";
 static const char system_link_directory[] = "/run/systemd/system";
 
 enum {
         SYSTEMD_WAYS = 2,
-        SYSTEMD_RETRY_MIN_US = 100 * US_PER_MS, /* back-off of connecting */
+        SYSTEMD_RETRY_MIN_US = 100 * US_PER_MS, /* back-off between attempts to connect */
         SYSTEMD_RETRY_MAX_US = 2 * US_PER_S,
 };
 
@@ -157,7 +157,7 @@ static void on_refreshed(HostSystemd *host) {
 static void on_reloaded(HostSystemd *host, sd_bus_message *reply) {
         systemd_timers_clear(host);
         if (sd_bus_message_is_method_error(reply, NULL)) {
-                /* Any unit may have other content loaded than its file: its next load reloads. */
+                /* systemd may have old content for any unit, so each unit's next load must reload. */
                 host->n_changes++;
                 FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
                         unit->changed_at = host->n_changes;
@@ -231,7 +231,7 @@ static void on_lost(BusGlue *glue, int error) {
         connection_lost(container_of(glue, HostSystemd, glue), error);
 }
 
-/* Starts the connection, which is configured, and subscribes to systemd's signals. */
+/* Starts the configured connection in `host->bus`, and subscribes to systemd's signals. */
 static int connection_start(HostSystemd *host) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         int r = sd_bus_start(host->bus);

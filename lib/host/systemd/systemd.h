@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The systemd backend of the host, over sd-bus, fully asynchronous
- * (org.freedesktop.systemd1(5)). */
+/* The host's backend for systemd: asynchronous, over sd-bus (org.freedesktop.systemd1(5)). */
 
 #include "lib/host/host.h"
 

@@ -48,7 +48,7 @@ bool systemd_timer_release(HostSystemd *host, const char *name) {
                drop_in_remove(host->link_directory, name, drop_in_name) > 0;
 }
 
-/* Repeats all triggers of the file, in order, because an empty value there removes those before. */
+/* Appends the drop-in. Its empty OnActiveSec= removes all triggers, so it repeats them in order. */
 static int drop_in_print(const UnitFile *file, uint64_t active_us, Buf *out) {
         int r = buf_append_string(out,
                                   "# Written by fleet: a reload must not make the timer fire.\n"
@@ -85,7 +85,7 @@ static bool timer_counts(HostSystemd *host, const SystemdUnit *unit) {
         const char *name = unit->base.unit.name;
         const HostOp *op = host_op_find(&host->base, name);
 
-        /* The purpose of the reload is to unload this timer's drop-in. */
+        /* A timer that is being started reloads to get rid of its drop-in: do not write a new one. */
         if (op && (op->verb == HOST_VERB_START || op->verb == HOST_VERB_RESTART))
                 return false;
         return !drop_in_exists(host->link_directory, name, drop_in_name) &&
@@ -110,7 +110,7 @@ static void on_timer(HostSystemd *host, sd_bus_message *reply) {
         };
         int r = systemd_read_properties(reply, wanted, ELEMENTSOF(wanted));
 
-        /* One that has elapsed remains so. */
+        /* A timer that has elapsed stays so after a reload, and needs no drop-in. */
         if (r >= 0 && streq(active, "active") && !streq(sub, "elapsed"))
                 r = since_us < host->startup_us
                             ? -ENODATA
@@ -121,7 +121,7 @@ static void on_timer(HostSystemd *host, sd_bus_message *reply) {
         loop_defer(host->base.loop, &host->flush);
 }
 
-/* Asks when systemd started, and then about the timer. */
+/* Asks when systemd started or, once that is known, when the timer became active. */
 static int ask(HostSystemd *host, SystemdUnit *unit) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         int r;
@@ -167,7 +167,7 @@ void systemd_timers_clear(HostSystemd *host) {
                 unit->is_timer_kept = false;
 }
 
-/* Stamps: the files in whose modification times systemd keeps when persistent timers fired last */
+/* Stamps: the files whose modification time tells systemd when a persistent timer last fired */
 
 static int stamp_path(const HostSystemd *host, const char *name, char ret_path[PATH_MAX]) {
         const char *data = host->use_user_manager ? getenv("XDG_DATA_HOME") : "/var/lib";

@@ -149,7 +149,7 @@ static bool was_never_healthy(const SystemdOp *op) {
                quadlet_awaits_health(file);
 }
 
-/* What the signals have said of a run that the operation has started, and that has failed. */
+/* Returns the unit's facts if the run that this operation started has failed; else empty facts. */
 static UnitFacts failed_run(SystemdOp *op) {
         const SystemdUnit *unit = systemd_op_unit(op);
         UnitFacts facts = unit && op->base.has_run ? host_unit_facts(&unit->base.unit)
@@ -159,8 +159,9 @@ static UnitFacts failed_run(SystemdOp *op) {
         return unit_result_is_failure(facts.result) ? facts : (UnitFacts){ 0 };
 }
 
-/* Has the service ended without an error of its own while its check was awaited? systemd then reports
- * success, or the failure of fleet-await. A failed ExecStartPost= of the unit looks like the latter. */
+/* Did the service exit cleanly while its start waited for the health check? systemd then reports
+ * success, or the failure of fleet-await, which we cannot tell from that of the unit's own
+ * ExecStartPost=. */
 static bool has_ended_before_check(SystemdOp *op) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         const SystemdFailure *failure = &op->failure;
@@ -177,7 +178,8 @@ static bool has_ended_before_check(SystemdOp *op) {
                !unit_file_get_last(file, "Service", "ExecStartPost");
 }
 
-/* A unit that systemd has started again already has no Result any more. */
+/* Ends the operation if the health check is the cause of the failure, and returns whether it did.
+ * Result may be "success", because systemd resets it when it restarts the unit. */
 static bool end_by_check(SystemdOp *op) {
         const char *name = host_op_name(&op->base), *result = op->failure.result ?: "";
         _cleanup_(freep) char *last = NULL;
@@ -201,7 +203,7 @@ static bool end_by_check(SystemdOp *op) {
         return last;
 }
 
-/* `line` is podman's, another cause, or empty. */
+/* Fails the operation. `line` is added to the reason: podman's error, the resolver's fault, or "". */
 static void end_with_line(SystemdOp *op, const char *line) {
         const char *name = host_op_user_name(&op->base), *colon = *line ? ": " : "";
         char text[256] = "it did not become healthy in time (TimeoutStartSec=)";
@@ -230,7 +232,7 @@ static void on_explained(SystemdOp *op, const char *result) {
         end_with_line(op, line ?: "");
 }
 
-/* The likely cause of a failed start, or "". */
+/* Returns the resolver's fault if it is the likely cause of this failed start, or "". */
 static const char *resolver_fault(SystemdOp *op) {
         const SystemdUnit *unit = systemd_op_unit(op);
 

@@ -55,9 +55,9 @@ static void on_load_error(SystemdOp *op, sd_bus_message *reply) {
 
         if (!sd_bus_message_is_method_error(reply, NULL))
                 (void)sd_bus_message_read(reply, "v", "(ss)", &name, &message);
-        /* The file is linked, so systemd failed to look, for lack of descriptors. It looks again
-         * only after the link's folder has changed. Removing the link makes the next load change
-         * it. */
+        /* The file is linked, so "not-found" means that systemd lacked descriptors to look for it. It
+         * looks again only after the link's folder has changed. So remove the link, and the next load
+         * will create it anew. */
         is_unfound = streq(load, "not-found");
         if (is_unfound)
                 unit_directory_remove_link(&host->directory, host->link_directory,
@@ -120,11 +120,11 @@ static void load_verify(SystemdOp *op) {
         systemd_refresh_unit(systemd_of_op(op), unit);
 }
 
-/* The file */
+/* Writing, restoring and removing the file */
 
-/* Puts in place what the unit's content requires beside its file: its attached files, secrets
- * and drop-ins. A unit can run without those, so their failure is ignored, except for those that
- * it asks for. NULL = the unit is being removed. */
+/* Installs what the unit's content needs beside its file: attached files, secrets and drop-ins.
+ * Failures are ignored only for isolation, sub-slices and the oneshot marker, since the unit can run
+ * without them. A NULL `text` means that the unit is being removed. */
 static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
         HostSystemd *host = systemd_of_op(op);
         const char *directory = host->link_directory, *name = host_op_name(&op->base);
@@ -160,7 +160,7 @@ static int load_mark_change(HostSystemd *host, SystemdUnit *unit) {
         return r;
 }
 
-/* Removes what the new file's [Install] has linked, and links what that of the present file says. */
+/* Removes the links made for the new file's [Install], and recreates those of the restored file. */
 static void load_undo_install(SystemdOp *op) {
         const UnitLinks links = systemd_links(systemd_of_op(op), host_op_name(&op->base));
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -180,8 +180,8 @@ static void load_undo(SystemdOp *op) {
         if (!op->is_written || !unit)
                 return;
 
-        /* A reload since the write, for another unit or by someone else, has read the new file.
-         * Without one, systemd can have it only if it did not have the unit loaded before. */
+        /* Has systemd read the new file? Yes if there was a reload since the write, whoever asked for
+         * it. Otherwise only if it did not have the unit loaded before. */
         unit->changed_at = op->needs_reload ? op->old_changed_at : ++host->n_changes;
         if (host->n_reloads != op->n_reloads || host->stages[SYSTEMD_STAGE_RELOAD].slot)
                 (void)load_mark_change(host, unit);
@@ -190,7 +190,7 @@ static void load_undo(SystemdOp *op) {
                 load_undo_install(op);
                 unit_text_hash(op->old_text, op->n_old_bytes, unit->base.unit.hash);
                 host_entry_changed(&host->base, &unit->base);
-                /* It may have been linked again on the way. */
+                /* Read the states again: this load may have linked the unit meanwhile. */
                 systemd_refresh_unit(host, unit);
                 return;
         }
@@ -223,8 +223,7 @@ static int load_write(SystemdOp *op) {
         if (r >= 0)
                 r = unit_directory_write(&host->directory, name, op->base.text, op->base.n_bytes);
         if (r < 0) {
-                /* The binding must match the file that is in place, not the one that could not be
-                 * written. */
+                /* Restore the drop-ins and attached files of the old file, which is in place. */
                 (void)load_bind(op, op->old_text, op->n_old_bytes);
                 if (is_new)
                         host_entry_remove(&host->base, &unit->base);
@@ -240,7 +239,7 @@ static int load_write(SystemdOp *op) {
         return 0;
 }
 
-/* The file is in place, whatever others did to it before. */
+/* The right file is now in place, so forget any changes by others, and link it. */
 static void load_link(SystemdOp *op) {
         SystemdUnit *unit = systemd_op_unit(op);
 
@@ -282,9 +281,9 @@ static void unload_finish(SystemdOp *op) {
         systemd_unload_end(op);
 }
 
-/* After this error, does systemd still use the content from before the load? A reload that timed
- * out may still happen; after a refused one, the old file stays loaded. A running unit keeps its
- * new file, which was only written underneath it. */
+/* Should the load be undone after this error? Yes if systemd still uses the old content, as after a
+ * refused reload; but a reload that timed out may still happen. After a refused reload, a running unit
+ * keeps the new file. */
 static bool load_is_void(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
         const SystemdUnit *unit = systemd_op_unit(op);
 
@@ -299,8 +298,8 @@ static bool is_refusal(const sd_bus_error *error) {
         return error && !systemd_error_is_timeout(error) && !systemd_error_is_lack(error);
 }
 
-/* The units that are ordered after this one may have been loaded before it. Its aliases must exist.
- * Returns whether systemd has to read one of them again. */
+/* If this unit is active early, updates the drop-ins (after.c) of units loaded before it that are
+ * ordered after it. Its aliases must be linked already. Returns whether systemd has to reload. */
 static bool load_bind_later_units(SystemdOp *op) {
         HostSystemd *host = systemd_of_op(op);
         bool is_changed = false;
@@ -331,7 +330,7 @@ static void load_continue(SystemdOp *op, SystemdStageId id) {
 }
 
 static void load_on_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
-        /* A unit that systemd cannot disable may have lost its links already. */
+        /* Go on if systemd refuses to disable the unit: its links may be gone already. */
         if (id == SYSTEMD_STAGE_DISABLE && (!error || is_refusal(error))) {
                 if (op->base.verb == HOST_VERB_LOAD)
                         load_put(op);
@@ -340,7 +339,7 @@ static void load_on_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error *
                 return;
         }
 
-        /* The unit can still be started, as with systemctl. */
+        /* Go on if systemd refuses to enable the unit: it can still be started, as with systemctl. */
         if (id == SYSTEMD_STAGE_ENABLE && is_refusal(error)) {
                 log_unit(LOG_WARNING, host_op_name(&op->base),
                          "Its [Install] section has no effect, because systemd refuses it: %s",
@@ -357,7 +356,7 @@ static void load_on_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error *
         load_continue(op, id);
 }
 
-/* The beginning */
+/* Beginning a load */
 
 static void load_probed(SystemdOp *op) {
         if (op->had_install)
@@ -400,7 +399,7 @@ void systemd_load_begin(SystemdOp *op) {
                 return;
         }
 
-        /* The current file says what it has enabled, and may have to be restored. */
+        /* Keep the old file: it says what must be disabled, and may have to be restored. */
         if (op->is_changing && unit && systemd_files_keep(op) == -ENOMEM) {
                 host_op_end(&op->base, -ENOMEM, "out of memory");
                 return;
