@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A content is a file called "." and its hash; a name is another link to it. So what a name stands
- * for changes at once, and a content that is still needed is never written twice.
+/* Each content is stored as the file ".<hash>", and each File= name is a hard link to such a file. So a
+ * name switches to new content atomically, and content that is still needed is never written twice.
  *
- * A container may have written to a directory that it mounts. So no link is followed, and
+ * A container may have written to a directory that it mounts. So no symbolic link is followed, and
  * directories keep their inodes for as long as possible. */
 
 #include "lib/host/files/attached-files.h"
@@ -20,7 +20,7 @@
 #include "lib/base/system/file.h"
 #include "lib/unit/options/attached.h"
 
-static const char temporary_name[] = ".new~"; /* not a valid name */
+static const char temporary_name[] = ".new~"; /* not a valid name for File= */
 
 /* Opens the unit's folder. Returns its descriptor or a negative errno. */
 static int folder_open(const char *directory, const char *unit, bool creates) {
@@ -77,8 +77,8 @@ static int move_aside(int folder, const char *name) {
         return renameat(folder, name, folder, aside) < 0 ? -errno : 0;
 }
 
-/* Opens or creates a directory. Returns its descriptor or a negative errno. The daemon cannot write
- * to one that a container, or podman's option U, has given to another user. */
+/* Opens or creates a directory; returns its descriptor or a negative errno. Replaces one that a
+ * container, or podman's option U, has given to another user, since fleetd cannot write to it. */
 static int subfolder_open(int folder, const char *name) {
         struct stat status;
         int fd;
@@ -95,7 +95,7 @@ static int subfolder_open(int folder, const char *name) {
         return fd;
 }
 
-/* Gives the temporary file of `top` the name `path`, which is modified, in `folder`. */
+/* Renames the temporary file in `top` to `path` in `folder`, creating subfolders. Modifies `path`. */
 static int rename_to(int top, int folder, char *path) {
         const char *name = strsep(&path, "/");
         _cleanup_(fd_closep) int inner = -1;
@@ -111,7 +111,7 @@ static int rename_to(int top, int folder, char *path) {
         return inner < 0 ? inner : rename_to(top, inner, path);
 }
 
-/* Links the name to this content. */
+/* Makes the attached file's name a hard link to its stored content. */
 static int name_content(int folder, const AttachedFile *file) {
         char content[UNIT_HASH_BYTES + 1], name[ATTACHED_NAME_MAX_BYTES + 1];
         int r;
@@ -127,7 +127,7 @@ static int name_content(int folder, const AttachedFile *file) {
         return r;
 }
 
-/* Is the content without a name? */
+/* Is this stored content unused, that is, without a hard link under a File= name? */
 static bool is_nameless(int folder, const char *name) {
         struct stat status;
 
@@ -140,8 +140,8 @@ static bool is_named(const UnitFile *file, const char *path) {
         return file && attached_find(file, &found) && found == path;
 }
 
-/* Removes every name that the unit file does not have, or if `tidies` the contents without one; all
- * of it if `file` is NULL. `prefix` is the folder's path in the unit's, with its slash. */
+/* Removes the names that `file` lacks, or everything if `file` is NULL. With `tidies`, removes only
+ * unused contents. `prefix` is the path of `folder` in the unit's folder, with a final slash. */
 static void clean(int folder, const char *prefix, const UnitFile *file, bool tidies) {
         _cleanup_(directory_closep) DIR *entries = fdopendir(dup(folder));
         const struct dirent *entry;
@@ -171,7 +171,7 @@ static void clean(int folder, const char *prefix, const UnitFile *file, bool tid
         }
 }
 
-/* Files that a container's user has taken over keep their modes. */
+/* Sets the modes for what a container mounts. This fails for files that now belong to another user. */
 static void set_modes(int folder, const UnitFile *file) {
         mode_t own = 0700;
 

@@ -10,15 +10,15 @@
 
 #include "lib/unit/unit-file.h"
 
-/* Put a content into the unit's folder, `<directory>/<unit>/`. Creates the folders. Returns 0 or a
- * negative errno; -ENOTDIR if `directory` is NULL. */
+/* Store an attached file's content under its hash in `<directory>/<unit>/`. Creates the folders.
+ * Returns 0 or a negative errno; -ENOTDIR if `directory` is NULL. */
 int attached_files_put(const char *directory, const char *unit, const char *hash, const void *data,
                        size_t n_bytes);
 
-/* Give the contents the names that this unit file has for them, and remove other names. NULL = the
- * unit is gone: remove its folder. Returns 0, or a negative errno; -ENOENT if a content is
- * missing. */
+/* Link the stored contents under the names in the unit file's File= options, and remove other names. A
+ * NULL file means that the unit is gone: remove its folder. Returns 0, or a negative errno; -ENOENT if
+ * a content is missing. */
 int attached_files_set(const char *directory, const char *unit, const UnitFile *file);
 
-/* Remove contents without a name: what earlier versions of the unit had. */
+/* Remove the stored contents that no name links to, which only earlier versions of the unit used. */
 void attached_files_tidy(const char *directory, const char *unit);

@@ -51,7 +51,7 @@ static bool can_run_await(const UnitFile *service) {
                !sandbox_forbids(service, "/run/fleet/checks", false);
 }
 
-/* TimeoutStartSec= applies to each command of a start, so a short one takes several for a pause. */
+/* Returns how many commands a pause needs: TimeoutStartSec= limits each command of a start. */
 static size_t count_pauses(const UnitFile *service) {
         const char *value = service_value(service, "TimeoutStartSec")
                                     ?: service_value(service, "TimeoutSec");
@@ -64,7 +64,8 @@ static size_t count_pauses(const UnitFile *service) {
         return us < PAUSES_MAX ? (size_t)us : PAUSES_MAX;
 }
 
-/* systemd may give up a unit only if another machine then gets it (agent/moves/try-elsewhere.c). */
+/* Appends the restart settings. The start limit is turned off, unless another machine gets the unit
+ * when systemd gives up on it (agent/moves/try-elsewhere.c). */
 static int print_restarts(const UnitFile *service, const UnitFile *source, Buf *out) {
         _cleanup_(requirements_freep) Requirements *wanted = NULL;
         const char *restart = service_value(service, "Restart") ?: "no";
@@ -77,7 +78,7 @@ static int print_restarts(const UnitFile *service, const UnitFile *source, Buf *
         if (r == 0 && !streq(restart, "always"))
                 r = buf_printf(out, "Restart=%s\n",
                                streq(restart, "on-success") ? "always" : "on-failure");
-        /* Leaves fleetd the time to ask why a start has failed, and may be the only pause. */
+        /* RestartSec= gives fleetd time to ask why a start has failed, and may be the only pause. */
         if (r == 0 && (streq(restart, "no") || n_pauses == 0) &&
             !service_value(service, "RestartSec"))
                 r = buf_append_string(out, "RestartSec=1s\n");
@@ -221,7 +222,7 @@ void check_spec_done(CheckSpec *spec) {
         free(TAKE(spec->obstacle));
 }
 
-/* systemd keeps that link for its journal. */
+/* Compares the invocation that has passed with the current one, which systemd keeps as a link. */
 bool check_has_passed(const char *directory, const char *link_directory, const char *name) {
         _cleanup_(freep) char *passed = NULL;
         char path[PATH_MAX], invocation[INVOCATION_BYTES + 1] = "";
@@ -265,7 +266,7 @@ int check_result_write(const char *directory, const char *name, const CheckResul
         return file_write(check_path(directory, "", name, path), text, strlen(text), 0600);
 }
 
-/* ASCII's, and the C1 set, which terminals obey, too. */
+/* Matches ASCII's blanks and control characters, and the C1 controls, which terminals also obey. */
 static bool is_blank_or_control(const unsigned char *c, size_t n_bytes) {
         return *c <= ' ' || *c == 0x7f || (n_bytes == 2 && c[0] == 0xc2 && c[1] < 0xa0);
 }

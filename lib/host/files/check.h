@@ -35,11 +35,12 @@ static const char check_pause_folder[] = "pause/";
 static const char check_output_folder[] = "output/";
 
 enum {
-        CHECK_TEXT_BYTES = 400,             /* of a result, with its NUL */
-        CHECK_PAUSE_MAX_US = 30 * US_PER_S, /* how late a unit may notice that an outage is over */
+        CHECK_TEXT_BYTES = 400, /* size of a result's text, with its NUL */
+        /* Longest pause before a restart: it bounds how late a unit notices that an outage is over. */
+        CHECK_PAUSE_MAX_US = 30 * US_PER_S,
 };
 
-/* How long one command may pause under this TimeoutStartSec=, with room for a slow machine. */
+/* How long one ExecCondition= may pause under this TimeoutStartSec=, with room for a slow machine. */
 static inline uint64_t check_pause_step_us(uint64_t timeout_us) {
         return timeout_us / 2;
 }
@@ -51,10 +52,10 @@ const char *check_path(const char *directory, const char *prefix, const char *na
 /* A check as fleet-health needs it. */
 typedef struct CheckSpec {
         HealthCheck check;
-        char *container; /* owned; the command line that runs a command in it; NULL for a service */
+        char *container; /* owned; command prefix to exec in the container; NULL for a service */
         char *obstacle;  /* owned; see health_check_find_obstacle(); or NULL */
-        /* The service has no fleet-await in ExecStartPost=. So systemd calls it active at once, and
-         * fleetd and fleet-health take it for starting until check_has_passed(). */
+        /* The service has no fleet-await in ExecStartPost=. So systemd reports it as active at once,
+         * while fleetd and fleet-health treat it as starting until check_has_passed(). */
         bool is_active_early;
 } CheckSpec;
 
@@ -72,9 +73,9 @@ void check_spec_done(CheckSpec *spec);
 /* Has the check passed since systemd last started the service? Only for CheckSpec.is_active_early. */
 bool check_has_passed(const char *directory, const char *link_directory, const char *name);
 
-/* What the results so far amount to. The numbers are in files that outlive an upgrade. */
+/* The verdict on a unit's probes so far. The numbers are in files that outlive an upgrade. */
 typedef enum CheckVerdict {
-        CHECK_STARTING, /* its present version has not passed yet */
+        CHECK_STARTING, /* the unit's present version has not passed yet */
         CHECK_PASSING,
         CHECK_FAILING,
         CHECK_HOPELESS, /* it is failing, and several restarts in a row have not helped */
@@ -83,16 +84,16 @@ typedef enum CheckVerdict {
 /* The content of a result file. */
 typedef struct CheckResult {
         CheckVerdict verdict;
-        uint32_t n_restarts;         /* that fleet-health has asked for */
+        uint32_t n_restarts;         /* restarts that fleet-health has requested */
         char text[CHECK_TEXT_BYTES]; /* how it failed last; one line of UTF-8; empty if it passes */
 } CheckResult;
 
-/* Read it. Returns 0, -ENOENT, -EBADMSG, or an error of file_read(); after an error it is zeroed. */
+/* Read a unit's result. Returns 0, or with a zeroed result -ENOENT, -EBADMSG or file_read()'s error. */
 int check_result_read(const char *directory, const char *name, CheckResult *ret_result);
 
-/* Write it. Returns as file_write(). */
+/* Write a unit's result file. Returns as file_write(). */
 int check_result_write(const char *directory, const char *name, const CheckResult *result);
 
-/* Make a result's text of any bytes: runs of blanks and control characters become one blank, what is
- * not UTF-8 becomes "?", and the end is cut off. */
+/* Turn arbitrary bytes into a result's text: each run of blanks and control characters becomes one
+ * blank, invalid UTF-8 becomes "?", and what does not fit is cut off. */
 void check_clean_text(const char *bytes, size_t n_bytes, char ret_text[CHECK_TEXT_BYTES]);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Watching a folder. Each watch has its own descriptor, so all its events are about this folder. If
- * the folder was removed or events were lost, the callback has to check everything. */
+/* Each watch has its own inotify descriptor, so all its events are about one folder. */
 
 #include "lib/host/files/directory-watch.h"
 
@@ -25,8 +24,7 @@ static void on_readable(LoopIo *io) {
                 const struct inotify_event *event = (const struct inotify_event *)(bytes + at);
 
                 watch->fn(watch, event->len > 0 ? event->name : NULL);
-                /* If the callback restarted the watch, it has another descriptor, and these events
-                 * are obsolete. */
+                /* If the callback stopped or restarted the watch, these events are obsolete. */
                 if (!watch->is_on || watch->fd != fd)
                         return;
                 at += (ssize_t)(sizeof(*event) + event->len);

@@ -8,8 +8,8 @@
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 
-/* In place of a unit's name: the folder with a hard link to the last drop-in of each name that
- * drop_in_set() has written. systemd ignores hidden files. */
+/* Used like a unit's name. Its drop-in folder has a hard link to the latest file of each name that
+ * drop_in_set() has written, for the next unit to share. systemd ignores hidden files. */
 static const char last_written[] = ".fleet-shared";
 
 int drop_in_locate(const char *link_directory, const char *name, const char *file,
@@ -82,7 +82,7 @@ int drop_in_remove(const char *link_directory, const char *name, const char *fil
         return r ?: 1;
 }
 
-/* A drop-in that exists is replaced by a new file, since systemd tells a change by the file's time. */
+/* An existing drop-in is replaced by a new file, never a link: systemd detects changes by mtime. */
 static int write_shared(const char *link_directory, const char *name, const char *file,
                         const char *text) {
         char path[PATH_MAX], last[PATH_MAX];

@@ -8,7 +8,7 @@
 
 #include "lib/unit/unit-file.h"
 
-/* Its path; that of the folder if `file` is "". Returns 0, or a negative errno with an empty path. */
+/* Get the file's path, or the folder's if `file` is "". Returns 0, or a negative errno and "". */
 int drop_in_locate(const char *link_directory, const char *name, const char *file,
                    char ret_path[PATH_MAX]);
 
@@ -18,7 +18,7 @@ bool drop_in_exists(const char *link_directory, const char *name, const char *fi
 /* Write the file atomically, creating its folders. Returns 0 or a negative errno. */
 int drop_in_write(const char *link_directory, const char *name, const char *file, const char *text);
 
-/* Create it as a link to `target`. Returns 1, 0 if it exists already, or a negative errno. */
+/* Create the file as a symbolic link to `target`. Returns 1, 0 if it exists, or a negative errno. */
 int drop_in_link(const char *link_directory, const char *name, const char *file,
                  const char *target);
 
@@ -27,16 +27,16 @@ int drop_in_link(const char *link_directory, const char *name, const char *file,
 int drop_in_remove(const char *link_directory, const char *name, const char *file);
 
 /* Write the file, or remove it if `text` is NULL. The text must depend only on the unit's own file.
- * Units that get the same text one after the other share a file, which saves each a page of /run.
+ * Consecutive units with the same text share one file by hard links, which saves a page of /run each.
  * Returns 0 or a negative errno. */
 int drop_in_set(const char *link_directory, const char *name, const char *file, const char *text);
 
 /* The files by which a service gets fleet's names; fleetd and fleet-names share them. */
 
-/* What fleet-names keeps for the services to mount (units/fleet-names.service.in). */
+/* Where fleet-names keeps the files that services mount (units/fleet-names.service.in). */
 #define NAMES_DIRECTORY "/run/fleet-names"
 
-/* The drop-in of such a service. */
+/* The drop-in of a service that uses fleet's names. */
 static const char names_drop_in[] = "50-fleet-names.conf";
 
 /* isolation.c: keeps units running when systemd isolates a target (systemctl isolate, default, rescue).

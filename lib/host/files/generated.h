@@ -10,10 +10,10 @@
 
 #include "lib/base/buf.h"
 
-/* From fleetd: the sources, as host_prepare() takes them. */
+/* Written by fleetd: the sources, as host_prepare() takes them. */
 static const char generated_sources[] = "sources";
 
-/* From fleet-quadlet: the service; or why there will be none; or why it cannot start yet. */
+/* Written by fleet-quadlet: the service; why it was refused; why it cannot start yet. */
 static const char generated_service[] = "service";
 static const char generated_refusal[] = "refusal";
 static const char generated_delay[] = "delay";
@@ -21,13 +21,13 @@ static const char generated_delay[] = "delay";
 /* From fleet-quadlet, after a start has failed: podman's error line as plain text, or nothing. */
 static const char generated_error[] = "error";
 
-/* Append the file for a `service` that was generated from the unit `name` with the text `source`.
- * Errors as buf_append(). */
+/* Append the text of `service` with a header that has the name and text of its Quadlet file, and a
+ * checksum. Errors as buf_append(). */
 int generated_seal(const char *name, const char *source, const char *service, Buf *out);
 
-/* Was this file generated from the unit `name`? NULL = from any. */
+/* Was this text generated from the Quadlet unit `name`? If `name` is NULL, any unit matches. */
 bool generated_is_of(const char *text, const char *name);
 
-/* Replace such a file by its source, in place. Returns false, and leaves the text, if it is not such a
- * file or was changed since. */
+/* Replace the text of a generated service by that of its Quadlet file, in place. Returns false, and
+ * changes nothing, if the text is not a generated service or was edited. */
 bool generated_unseal(char *text);

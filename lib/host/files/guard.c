@@ -26,8 +26,8 @@ static const char drop_in_name[] = "50-fleet-exclusive.conf";
  * fleetd changes and removes it by that name. */
 static const char last_name[] = "~fleet-exclusive.conf";
 
-/* Overwrites the spare file, and swaps the two. What is left of a longer line does not
- * matter to guard_read(). */
+/* Overwrites the spare file with `text`, and swaps it with `path`. The spare is not truncated, since
+ * guard_read() reads only the first line. */
 static bool exchange(const char *path, const char *spare, const char *text) {
         _cleanup_(fd_closep) const int fd = open(spare, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
 
@@ -60,20 +60,21 @@ int guard_read(const char *path, uint64_t *ret_until_us) {
         return sscanf(text, "%" SCNu64 "%c", ret_until_us, &end) == 2 && end == '\n' ? 0 : -EBADMSG;
 }
 
-/* By default a socket or path comes before basic.target, and the guard after it. In a shutdown that
- * is a cycle, and the unit's stop waits for that of fleetd, which waits to release the unit's lock. */
+/* By default a socket or path is ordered before basic.target, and the guard after it. In a shutdown
+ * that is a cycle: the unit's stop waits for fleetd's, and fleetd waits to release the unit's lock. */
 static const char *ordering_of(const char *name) {
         return STREQ_ANY(strrchr(name, '.'), ".socket", ".path")
                        ? "DefaultDependencies=no\nConflicts=shutdown.target\nBefore=shutdown.target\n"
                        : "";
 }
 
-/* fleetd's stop counts as manual. A job that times out is cancelled, and the unit keeps its state. */
+/* Lets the stop succeed: systemd treats fleetd's stop as manual, and cancels a job that times out. */
 static const char stop_job[] = "RefuseManualStop=no\n"
                                "JobTimeoutSec=infinity\nJobRunningTimeoutSec=infinity\n";
 
-/* With FinalKillSignal=SIGQUIT, systemd would give up on a process that survives that signal. With
- * PAMName=, pam_systemd would move the processes to a session's scope, which a stop does not kill. */
+/* Appends settings that make a stop kill every process. FinalKillSignal=SIGQUIT could be survived, and
+ * with PAMName=, pam_systemd would move the processes to a session's scope, which a stop does not kill.
+ */
 static int print_stop(const UnitFile *file, const char *section, Buf *out) {
         const char *mode = unit_file_get_last(file, section, "KillMode");
         const char *timeout_key = streq(section, "Service") ? "TimeoutStopSec" : "TimeoutSec";

@@ -10,9 +10,9 @@
 
 #include "lib/unit/unit-file.h"
 
-/* Let Exclusive units run until then (CLOCK_BOOTTIME, microseconds). The write is atomic. Only the
- * first one needs free space, for this file and a spare beside it, so a full /run stops no unit.
- * Returns 0, or a negative errno, in which case the old time remains. */
+/* Let Exclusive units run until `until_us` (CLOCK_BOOTTIME). The write is atomic. Only the first write
+ * needs free space, for this file and a spare beside it, so a full /run stops no unit. Returns 0, or a
+ * negative errno, in which case the old time remains. */
 int guard_write(const char *path, uint64_t until_us);
 
 /* Read the time. Returns 0 or a negative errno; -ENOENT if none was written since boot. */
@@ -24,5 +24,5 @@ int guard_read(const char *path, uint64_t *ret_until_us);
  * Exclusive unit has no `link_directory` for the drop-in. */
 int guard_bind(const char *link_directory, const char *name, const UnitFile *file);
 
-/* Has this or an older fleetd bound the unit? */
+/* Does the unit have the drop-in that binds it to the guard, possibly from an older fleetd? */
 bool guard_is_bound(const char *link_directory, const char *name);

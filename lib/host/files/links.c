@@ -18,9 +18,9 @@
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
 
-enum { LINKS_MAX = 64 }; /* per unit: the loop waits while they are made */
+enum { LINKS_MAX = 64 }; /* per unit, since making links blocks the loop */
 
-/* Options that link a unit in a folder of another one. */
+/* The [Install] options that link a unit into a folder of another unit, such as NAME.wants. */
 static const struct {
         const char *key;
         const char *suffix; /* of that folder */
@@ -30,7 +30,7 @@ static const struct {
         { "UpheldBy", ".upholds" },
 };
 
-/* Which links? Each is a path below the link directory. -EOPNOTSUPP = systemd has to decide. */
+/* Listing the links, as paths below the link directory. -EOPNOTSUPP = leave the unit to systemd. */
 
 static int list_word(const char *name, const char *key, const char *other, StrList *list) {
         char link[3 * UNIT_NAME_MAX_BYTES];
@@ -80,7 +80,7 @@ static int list_installed(const UnitLinks *links, StrList *list) {
         return r;
 }
 
-/* Making them */
+/* Making links */
 
 static bool link_path(const UnitLinks *links, const char *link, char ret_path[PATH_MAX]) {
         return links->link_directory &&
@@ -144,7 +144,7 @@ char *links_resolve_alias(const char *link_directory, const char *name) {
         if (unit_name_check(name, NULL) < 0 || !link_path(&links, name, path) ||
             !file_read_link(AT_FDCWD, path, target) || !link_path(&links, basename(target), path))
                 return NULL;
-        /* systemd 257 makes such links by itself, with the whole path. */
+        /* systemd 257 also makes links from alias to unit itself, but with an absolute path. */
         return !strchr(target, '/') || streq(target, path) ? strdup(basename(target)) : NULL;
 }
 
@@ -168,7 +168,7 @@ int links_list_aliases(const UnitFile *file, const char *name, StrList *ret_alia
         return r;
 }
 
-/* Removing them */
+/* Removing links */
 
 static bool leads_to_file(const UnitLinks *links, const char *path) {
         struct stat of_link, of_file;
@@ -183,7 +183,7 @@ bool unit_links_can_disable(const UnitLinks *links) {
         _cleanup_(strlist_done) StrList list = { 0 };
         char path[PATH_MAX];
 
-        /* The link under the unit's name must be one that this process can remove, too. */
+        /* This process must also be able to remove the link under the unit's own name. */
         return link_path(links, links->name, path) && leads_to_file(links, path) &&
                access(links->link_directory, W_OK) == 0 && list_installed(links, &list) == 0;
 }

@@ -11,21 +11,21 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/host/files/unit-directory.h"
 
-/* Whose links, and where. All is borrowed. */
+/* Identifies a unit and the folders for its links. All members are borrowed. */
 typedef struct UnitLinks {
-        const UnitDirectory *directory; /* has the unit's file */
+        const UnitDirectory *directory; /* the folder that contains the unit's file */
         const char *link_directory;     /* NULL = unknown: everything is left to systemd */
         const char *name;
 } UnitLinks;
 
-/* Link the unit's file under its name, unless that is taken. */
+/* Link the unit's file into the link directory under the unit's name, unless that name exists. */
 void unit_links_link(const UnitLinks *links);
 
 /* Make the links that the file's [Install] section asks for. Replaces nothing. */
 void unit_links_enable(const UnitLinks *links);
 
-/* After systemd has enabled the unit: make each alias that it has linked to the file lead to the
- * unit. */
+/* After systemd has enabled the unit: make each alias that points at the unit's file point at the
+ * unit's link instead. Otherwise systemd would treat the alias as a separate unit. */
 void unit_links_fix_aliases(const UnitLinks *links);
 
 /* Returns the name of the unit that has this alias, which the caller frees; NULL if there is none, or
@@ -36,9 +36,10 @@ char *links_resolve_alias(const char *link_directory, const char *name);
  * refuse for their form are left out. Returns 0 or -ENOMEM. */
 int links_list_aliases(const UnitFile *file, const char *name, StrList *ret_aliases);
 
-/* Can links_disable() do for this unit what systemd would? */
+/* Can links_disable() replace systemd's DisableUnitFiles for this unit? */
 bool unit_links_can_disable(const UnitLinks *links);
 
-/* Remove all links to these units, whatever their files say now, except those under their own names.
- * Reads the whole folder, so pass many at once. Returns 0 or a negative errno. */
+/* Remove the alias and dependency links of these units, whatever their files say now, but not the links
+ * under their own names. Reads the whole folder, so pass many at once. Returns 0 or a negative errno.
+ */
 int links_disable(const char *link_directory, const StrList *names);

@@ -47,7 +47,8 @@ int host_origin_read(const Host *host, const char *name, char **ret_text, size_t
         return r;
 }
 
-/* A service that was changed by hand shows its own hash, which matches no assignment. */
+/* Updates the origin's hash to that of the Quadlet file. A service that was edited by hand shows its
+ * own hash instead, which matches no assignment. */
 static void origin_trace(const Host *host, HostOrigin *origin, const HostUnit *service) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes;

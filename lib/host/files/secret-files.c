@@ -21,7 +21,7 @@ static const char drop_in_name[] = "90-fleet-secrets.conf";
 /* A link in each folder, whose target is the name of the service. */
 static const char owner_name[] = ".service";
 
-/* Paths. One that is empty names no file, and stays empty. */
+/* Paths. An empty path stands for an error: it names no file, and appending leaves it empty. */
 
 static char *top_path(const char *files_directory, char room[PATH_MAX]) {
         const char *slash = files_directory ? strrchr(files_directory, '/') : NULL;
@@ -68,8 +68,8 @@ static bool is_noncharacter(const unsigned char *c, size_t n_bytes) {
                c[n_bytes - 1] >= 0xbe;
 }
 
-/* The line for EnvironmentFile=. In double quotes, systemd takes all but four characters as they are.
- * It would log a value that it refuses, so that must never get there. */
+/* Appends the line for EnvironmentFile=. Within double quotes, only four characters need escaping.
+ * Invalid values are refused here, because systemd would write them to its log. */
 static int print_variable(const SecretUse *use, const char *value, size_t n_bytes, Buf *out) {
         int r = buf_printf(out, "%s=\"", use->target);
 
@@ -127,7 +127,7 @@ int secret_files_put(const char *files_directory, const char *service, const Sec
         return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path, strerror(-r)) : 0;
 }
 
-/* Masking. Pieces are looked for, since a program may print only a part of a value, or quote it. */
+/* Masking. We search for pieces of a value, since a program may print only a part, or quote it. */
 
 enum { PIECE_BYTES = 8, STARS_MAX = 3 };
 
@@ -195,7 +195,7 @@ size_t secret_files_mask(const char *files_directory, const char *service, char 
                                                      entry->d_name),
                                              text, n_bytes, is_secret) == 0;
 
-        /* The last bytes of a text that was cut may be too few to be recognised. */
+        /* A truncated text may end in too short a part of a secret to recognise, so mask its end. */
         for (size_t i = 0; i < n_bytes; i++)
                 if (is_known && !is_secret[i] && !(is_cut && i + PIECE_BYTES > n_bytes)) {
                         text[n++] = text[i];

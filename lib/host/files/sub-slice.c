@@ -34,7 +34,7 @@ static const char shared_start[] =
         "# Written by fleet: systemd is slow with many units in a slice.\n"
         "[Service]\nSlice=";
 
-/* The choice */
+/* Deciding which instances get a sub-slice */
 
 bool sub_slice_applies(const char *name) {
         return unit_name_is_instance(name) && streq(strrchr(name, '.'), ".service");
@@ -61,7 +61,7 @@ bool sub_slice_is_wanted(const SubSliceSituation *situation) {
         return situation->n_outside >= SUB_SLICE_THRESHOLD && !has_weight(situation->file);
 }
 
-/* systemd escapes each '-' of the template's name, so no template has a slice with a further one. */
+/* No template's own slice can have this name, because systemd escapes each '-' in a template's name. */
 int sub_slice_name(const char *instance, bool is_user, unsigned number,
                    char ret_name[UNIT_NAME_MAX_BYTES]) {
         const int room = NAME_MAX + 1 - (int)strlen(".d");
@@ -75,7 +75,7 @@ int sub_slice_name(const char *instance, bool is_user, unsigned number,
         return n < room ? 0 : -ENAMETOOLONG;
 }
 
-/* The files */
+/* Writing and removing the files of sub-slices */
 
 /* Returns the number of instances that have the sub-slice, or -1 if it does not exist. */
 static long count_instances(const char *link_directory, const char *slice) {
@@ -93,8 +93,8 @@ static void remove_if_unused(const char *link_directory, const char *slice) {
         (void)drop_in_remove(link_directory, slice, shared_name);
 }
 
-/* Where the CPU controller is in use, a full sub-slice must weigh as much as its instances would. For
- * other units a weight would turn the controller on, for all services of the machine. */
+/* If the unit turns on the CPU controller, a full sub-slice needs the summed CPUWeight= of its
+ * instances. Otherwise it gets no weight, which would turn the controller on for all services. */
 static bool uses_cpu_controller(const UnitFile *file) {
         return unit_file_get_last(file, "Service", "CPUQuota") ||
                unit_file_is_true(file, "Service", "Delegate");

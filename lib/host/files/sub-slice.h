@@ -13,7 +13,7 @@ enum {
         SUB_SLICE_SIZE = 100,      /* instances in one sub-slice */
 };
 
-/* What the choice for one unit depends on. */
+/* The inputs for deciding whether a unit gets a sub-slice. */
 typedef struct SubSliceSituation {
         const char *name;
         const UnitFile *file; /* NULL = the unit is being removed */
@@ -25,7 +25,7 @@ typedef struct SubSliceSituation {
 /* Can a unit of this name have a sub-slice? Only an instance of a service can. */
 bool sub_slice_applies(const char *name);
 
-/* Is the unit to have a sub-slice? Pure. */
+/* Should the unit have a sub-slice? Pure. */
 bool sub_slice_is_wanted(const SubSliceSituation *situation);
 
 /* Name the sub-slice with this number for the template of an instance. Pure. Returns 0 or
@@ -36,17 +36,17 @@ int sub_slice_name(const char *instance, bool is_user, unsigned number,
 /* Does the instance have the drop-in that names a sub-slice? */
 bool sub_slice_is_joined(const char *link_directory, const char *name);
 
-/* Give it the one for the first sub-slice that has room, unless it has one. Returns 0, or a negative
- * errno, in which case nothing has changed. */
+/* Give the instance the drop-in of the first sub-slice with room, unless it has such a drop-in. Returns
+ * 0, or a negative errno, in which case nothing has changed. */
 int sub_slice_join(const char *link_directory, bool is_user, const char *name,
                    const UnitFile *file);
 
-/* Remove the drop-in, and with the last of a sub-slice also the files of that. Returns 0, also if there
- * was none, or a negative errno. */
+/* Remove the instance's drop-in, and the sub-slice's files if this was its last instance. Returns 0,
+ * also if there was no drop-in, or a negative errno. */
 int sub_slice_leave(const char *link_directory, const char *name);
 
 /* Call `found` for each instance that has the drop-in; it returns whether the machine has the unit.
- * Removes what a crash or an earlier version has left: the drop-ins of other units that are not linked
- * either, and sub-slices without instances. */
+ * Also removes leftovers of a crash or an earlier version: the drop-ins of units that are neither found
+ * nor linked, and sub-slices without instances. */
 void sub_slice_scan(const char *link_directory, bool (*found)(const char *name, void *userdata),
                     void *userdata);

@@ -137,7 +137,7 @@ int unit_directory_write(UnitDirectory *directory, const char *name, const char 
         return r;
 }
 
-/* Only a write shows a quota or a failing disk, and a smaller one may succeed. */
+/* Only a real write reveals a quota or a failing disk, and it must be as large as the failed one. */
 static int try_writing(UnitDirectory *directory) {
         const size_t n_bytes = directory->n_trial_bytes;
         _cleanup_(freep) char *zeros = calloc(1, n_bytes);
@@ -150,7 +150,7 @@ static int try_writing(UnitDirectory *directory) {
 }
 
 int unit_directory_check(UnitDirectory *directory) {
-        enum { UNIT_FILES = 3 }; /* its file and its drop-ins take a block and an inode each */
+        enum { UNIT_FILES = 3 }; /* a unit's file and drop-ins take a block and an inode each */
         struct statvfs fs;
         int r = directory->n_trial_bytes > 0 ? try_writing(directory) : 0;
 
@@ -161,8 +161,8 @@ int unit_directory_check(UnitDirectory *directory) {
                 return -EROFS;
         if (statvfs(directory->path, &fs) < 0)
                 return 0;
-        /* A file system without a limit reports a total of 0. geteuid() comes last, or an idle daemon
-         * would keep more pages of libc for it. */
+        /* A file system without a limit reports a total of 0. Root may use reserved blocks; geteuid()
+         * is called last, so that an idle daemon need not keep its page of libc in memory. */
         if (fs.f_blocks > 0 && fs.f_bavail < UNIT_FILES &&
             (fs.f_bfree < UNIT_FILES || geteuid() != 0))
                 return -ENOSPC;

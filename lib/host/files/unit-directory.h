@@ -11,7 +11,7 @@
 /* The folder. */
 typedef struct UnitDirectory {
         char *path;           /* owned; ends with a slash */
-        size_t n_trial_bytes; /* after a failed write: what unit_directory_check() tries; else 0 */
+        size_t n_trial_bytes; /* size of the test write to do after a failed write; else 0 */
 } UnitDirectory;
 
 /* Copy the path, without touching the file system. Returns 0, -ENOMEM, or -EINVAL if the path is
@@ -28,7 +28,7 @@ int unit_directory_locate(const UnitDirectory *directory, const char *name,
 /* Create the folder and any missing parents (mode 0755). Returns 0 or a negative errno. */
 int unit_directory_create(const UnitDirectory *directory);
 
-/* Does systemd take a file of this name for a unit? */
+/* Would systemd treat a file of this name as a unit? */
 bool unit_directory_is_unit(const char *name);
 
 /* Call `fn` for each entry that has a unit name and is no folder. Leftovers of an interrupted
@@ -42,7 +42,7 @@ int unit_directory_scan(const UnitDirectory *directory, int (*fn)(const char *na
 int unit_directory_read(const UnitDirectory *directory, const char *name, char **ret_text,
                         size_t *ret_n_bytes);
 
-/* Read and parse it. Errors as above, and as unit_file_parse(). */
+/* Read and parse a unit file. Errors as unit_directory_read() and unit_file_parse(). */
 int unit_directory_parse(const UnitDirectory *directory, const char *name, UnitFile **ret_file);
 
 /* Write a file atomically, with mode 0644. Creates the folder if it was removed. Returns 0, or a
@@ -50,8 +50,8 @@ int unit_directory_parse(const UnitDirectory *directory, const char *name, UnitF
 int unit_directory_write(UnitDirectory *directory, const char *name, const char *text,
                          size_t n_bytes);
 
-/* Find out whether a unit could be written. Writes a file only after a write has failed, until that
- * succeeds. Returns 0 (also if that is unknown), -ENOSPC, -EDQUOT, -EROFS or -EIO. */
+/* Find out whether a unit could be written. After a failed write, each call writes a test file, until
+ * one succeeds. Returns 0 (also if that is unknown), -ENOSPC, -EDQUOT, -EROFS or -EIO. */
 int unit_directory_check(UnitDirectory *directory);
 
 /* Remove a file; a missing one is not an error. Returns 0 or a negative errno. */
@@ -61,7 +61,7 @@ int unit_directory_remove(const UnitDirectory *directory, const char *name);
  * outlives the daemon. Returns 0 or a negative errno. */
 int unit_directory_set_stale(UnitDirectory *directory, bool is_stale);
 
-/* Is the mark set? */
+/* Is the mark of unit_directory_set_stale() set? */
 bool unit_directory_is_stale(const UnitDirectory *directory);
 
 /* Remove `<link_directory>/<name>` if it is a link to the file of this name in the folder. Does nothing
