@@ -23,7 +23,7 @@ typedef enum HostVerb {
         HOST_VERB_STOP,
         HOST_VERB_UNLOAD,
         HOST_VERB_PREPARE,
-        HOST_VERB_RELOAD, /* the backend turns it into a load once the service has reloaded */
+        HOST_VERB_RELOAD, /* the backend changes it to HOST_VERB_LOAD after the unit's reload */
 } HostVerb;
 
 /* A request in progress; the first member of the backend's own structure. */
@@ -31,22 +31,22 @@ struct HostOp {
         HostRequest *request; /* borrowed from the caller */
         HostVerb verb;
         bool has_begun;    /* it was passed to the backend */
-        bool has_run;      /* a start or restart: the unit has begun to run since */
+        bool has_run;      /* for a start or restart: the unit began to run during it */
         HostQueue *queue;  /* borrowed; NULL once the operation has ended */
         ListNode node;     /* in the queue of its unit */
         ListNode ready;    /* in Host.ready: begins in the next turn */
-        char *origin;      /* owned; the Quadlet unit requested (files/origin.h), or NULL */
+        char *origin;      /* owned; the Quadlet unit's name, like web.container; else NULL */
         char *text;        /* owned; the unit file to load, the sources to prepare, or NULL */
         size_t n_bytes;    /* of `text` */
         uint64_t began_us; /* loop_now_us() when it was passed to the backend */
-        int status;        /* its result */
+        int status;        /* the operation's result */
         char *why;         /* owned; why it failed, or NULL */
 };
 
 /* The operations of one unit name; exists only while it has any. */
 struct HostQueue {
         HashNode node; /* first; in the host's queues, by the name of the unit */
-        List ops;      /* the first has begun, or is about to */
+        List ops;      /* HostOp.node; the first has begun, or is about to */
 };
 
 /* A unit in the host's map; the first member of a backend's own structure. */
@@ -64,16 +64,16 @@ typedef struct HostVtable {
         /* See host_start(). */
         int (*start)(Host *host);
 
-        /* Carry out an operation, and call host_op_end() for it, here or later. */
+        /* Carry out an operation, and call host_op_end() for it, now or later. */
         void (*begin)(Host *host, HostOp *op);
 
-        /* An operation that has begun ends early: drop everything that refers to it. */
+        /* An operation that has begun is ended early: drop everything that refers to it. */
         void (*abandon)(Host *host, HostOp *op);
 
         /* The operation is about to be freed: free what the backend added to it. */
         void (*release)(Host *host, HostOp *op);
 
-        /* The unit leaves the map: remove it from the backend's lists. */
+        /* The unit is removed from the host's map: remove it from the backend's lists too. */
         void (*forget)(Host *host, HostEntry *unit);
 
         /* Return the text of a unit's file, which the caller frees. Errors as host_read(). */
@@ -121,13 +121,13 @@ typedef struct HostVtable {
         uint64_t (*stamp_us)(const Host *host, const char *name);
         int (*set_stamp)(Host *host, const char *name, uint64_t wall_us);
 
-        /* Find out why this process is being terminated, and call host_end_is(), here or later. */
+        /* Find out why this process is being terminated, and call host_end_is(), now or later. */
         void (*ask_end)(Host *host);
 
         /* Could a unit file be written now? Returns 0 or a negative errno. May be NULL. */
         int (*check_writable)(Host *host);
 
-        /* Ask for a sign of life, and keep Host.pinged_us. NULL if the manager cannot hang. */
+        /* Ping the service manager, and update Host.pinged_us. NULL if the manager cannot hang. */
         void (*ping)(Host *host);
 
         /* Ask for a reboot, and call Host.reboot_refused later if it is refused. Returns as
@@ -160,18 +160,18 @@ struct Host {
         void *end_userdata;
         void (*reboot_refused)(const char *why, void *userdata);
         void *reboot_userdata;
-        HostHealth health;        /* at the last check */
-        bool was_ready;           /* at any check */
-        uint64_t unready_us;      /* since when health.c finds it not ready; 0 = it does not */
+        HostHealth health;        /* result of the last host_check_health() */
+        bool was_ready;           /* some host_check_health() has found the host ready */
+        uint64_t unready_us;      /* since when the host is not ready (health.c); 0 = it is ready */
         uint64_t pinged_us;       /* when the unanswered ping was sent; 0 = there is none */
-        uint64_t n_auto_restarts; /* of all units so far */
+        uint64_t n_auto_restarts; /* automatic restarts of all units so far */
         size_t n_pending;         /* requests whose callback has not run */
-        bool owns_machine;        /* the manager is that of the system, not of a user */
+        bool owns_machine;        /* the service manager is the system's, not a user's */
         bool is_started;          /* host_start() was called */
         bool is_closing;          /* host_close() was called */
         bool is_ready;            /* as the backend reported last */
         bool is_ready_reported;   /* as last reported to the listener */
-        const char *lost_why;     /* borrowed, static; why it is no longer ready, or NULL */
+        const char *lost_why;     /* static; why the host is no longer ready, or NULL */
         char *resolver_fault;     /* owned by the backend; see host_resolver_fault() */
         void (*closed)(void *userdata);
         void *closed_userdata;
@@ -183,7 +183,7 @@ void host_init(Host *host, Loop *loop, const HostVtable *vtable);
 /* Returns the unit name of an operation that has not ended. Borrowed from its queue. */
 const char *host_op_name(const HostOp *op);
 
-/* The same as fleetctl knows it: for a Quadlet unit web.container, not web.service. */
+/* Like host_op_name(), but as users know it: web.container rather than web.service. */
 static inline const char *host_op_user_name(const HostOp *op) {
         return op->origin ?: host_op_name(op);
 }
@@ -202,15 +202,15 @@ void host_end_all(Host *host, int status, const char *why);
 /* Returns the entry of this name, or NULL. */
 HostEntry *host_entry_find(const Host *host, const char *name);
 
-/* Returns that entry's unit, or NULL. */
+/* Returns the HostUnit of the entry with this name, or NULL. */
 const HostUnit *host_entry_unit(const Host *host, const char *name);
 
 /* Add a unit with no known state to the map, without reporting it. Returns 0, -ENOMEM, or -EEXIST
  * if the map has one of this name. */
 int host_entry_add(Host *host, const char *name, HostEntry **ret_entry);
 
-/* A job of the unit was cancelled, whoever had asked for it. Takes any name. Call it before the
- * change of state that follows. */
+/* Note that a job of the unit was cancelled, whoever had requested the job. Unknown names are ignored.
+ * Call this before setting the states that result from the cancellation. */
 void host_note_cancelled_job(Host *host, const char *name);
 
 /* Set the unit's states, which must be interned; NULL keeps one as it is. If any changes, the unit
@@ -218,7 +218,7 @@ void host_note_cancelled_job(Host *host, const char *name);
 void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const char *active,
                            const char *sub);
 
-/* Give the unit these lists, and report it if they differ. `relations` is empty afterwards. */
+/* Move `relations` into the unit, leaving them empty. Reports the unit if they have changed. */
 void host_entry_set_relations(Host *host, HostEntry *entry, HostRelations *relations);
 
 /* The unit has changed: report it in the next turn. */
@@ -230,10 +230,10 @@ void host_entry_remove(Host *host, HostEntry *entry);
 /* Answer a pending host_ask_end(). */
 void host_end_is(Host *host, HostEnd end);
 
-/* Set whether the service manager is connected and every state known; if not, `why` (static) says
- * why. Reported after the changes of units; while it is false, those changes wait. */
+/* Set whether the service manager is connected and every state known; if not, `why` (static) says why.
+ * The listener hears of changed units first, and of none while the host is not ready. */
 void host_set_ready(Host *host, bool is_ready, const char *why);
 
-/* HostVtable.find_listener for this machine. It does not wait: the kernel has its answer when the
- * request returns. */
+/* HostVtable.find_listener for this machine. It never blocks: the kernel's reply is ready as soon as
+ * the request has been sent. */
 HostListening listener_find(int family, uint16_t port, bool is_udp);

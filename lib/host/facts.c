@@ -13,7 +13,7 @@
 struct HostFacts {
         UnitFacts facts;    /* without `since_s`, which every unit has */
         char *failure;      /* owned; see host_unit_failure() */
-        bool is_check_stop; /* the next end is the work of its health check */
+        bool is_check_stop; /* the run is being stopped because its health check fails */
 };
 
 UnitFacts host_unit_facts(const HostUnit *unit) {
@@ -34,7 +34,7 @@ void host_facts_done(HostUnit *unit) {
         free(TAKE(unit->facts));
 }
 
-/* Sets all but `since_s`. */
+/* Stores all facts but `since_s`, and reports the unit if they have changed. */
 static void facts_store(Host *host, HostEntry *entry, UnitFacts facts) {
         HostUnit *unit = &entry->unit;
         char text[UNIT_FACTS_TEXT_BYTES];
@@ -73,7 +73,7 @@ static void add_restarts(UnitFacts *facts, uint32_t n) {
         facts->n_restarts += n;
 }
 
-/* Following the states */
+/* Following the states of units */
 
 HostPhase host_unit_phase(const HostUnit *unit) {
         if (!*unit->active)
@@ -105,7 +105,7 @@ void host_facts_follow(Host *host, HostEntry *entry, HostPhase former) {
         const HostPhase phase = host_unit_phase(&entry->unit);
         UnitFacts facts = host_unit_facts(&entry->unit);
 
-        /* The change may be old. Keeping the earlier time makes host_check_facts() read the facts. */
+        /* A change seen while not ready may be old: keep `since_s`, so host_check_facts() asks. */
         entry->unit.awaits_facts |= !host->is_ready && host->vtable->check_facts;
         if (host->is_ready && !entry->unit.awaits_facts)
                 entry->unit.since_s = now_s(host);
@@ -136,7 +136,7 @@ void host_facts_set_end(Host *host, HostEntry *entry, const UnitFacts *end) {
         facts_store(host, entry, facts);
 }
 
-/* fleet-health reports the restart after it has asked for it, so the unit may be down already. */
+/* fleet-health reports a restart only after requesting it, so the unit may be down already. */
 void host_facts_add_check_restarts(Host *host, HostEntry *entry, uint32_t n) {
         HostUnit *unit = &entry->unit;
         UnitFacts facts = host_unit_facts(unit);
@@ -159,7 +159,7 @@ void host_facts_set_runs(Host *host, HostEntry *entry, uint32_t next_run_s, uint
         facts_store(host, entry, facts);
 }
 
-/* Pulls */
+/* Time spent preparing Quadlet units, which includes pulling their images */
 
 uint32_t host_pull_ms(const Host *host, const char *name) {
         const HostOrigin *origin = host_origin_find(host, name);
@@ -182,7 +182,7 @@ void host_facts_add_pull(Host *host, const char *name, uint64_t began_us) {
                                            ?: 1;
 }
 
-/* Catching up */
+/* Catching up on what happened while the host was not connected */
 
 void host_facts_raise_restarts(Host *host, HostEntry *entry, uint32_t n) {
         UnitFacts facts = host_unit_facts(&entry->unit);
@@ -206,7 +206,7 @@ void host_adopt_facts(Host *host, const char *name, const UnitFacts *facts, cons
         if (!entry)
                 return;
 
-        /* What this run has seen since it connected is newer. */
+        /* Facts that this daemon has seen since it connected are newer than the adopted ones. */
         seen = host_unit_facts(&entry->unit);
         if (seen.result != UNIT_RESULT_NONE)
                 replace_end(&merged, &seen);

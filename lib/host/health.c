@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A service manager that is not connected cannot be pinged, so that time is counted from the first
- * check that finds it disconnected. */
+/* A disconnected service manager cannot be pinged, so its silence counts from the unanswered ping, or
+ * else from the first check that finds it disconnected. */
 
 #include "lib/host/backend.h"
 #include "lib/host/host.h"

@@ -51,7 +51,7 @@ HostOp *host_op_find(const Host *host, const char *name) {
         return op && op->has_begun ? op : NULL;
 }
 
-/* Changes */
+/* Units, and reporting their changes */
 
 HostEntry *host_entry_find(const Host *host, const char *name) {
         return container_of_optional(hash_map_get(&host->units, name), HostEntry, unit.node);
@@ -62,8 +62,7 @@ int host_entry_add(Host *host, const char *name, HostEntry **ret_entry) {
         HostEntry *entry;
         int r;
 
-        /* The name follows the entry in memory, which saves the allocator's overhead for a second
-         * allocation. */
+        /* The name is stored right after the entry, which saves a second allocation. */
         entry = pool_allocate(host->vtable->entry_bytes + name_bytes);
         if (!entry)
                 return -ENOMEM;
@@ -245,8 +244,8 @@ static void host_on_completion(LoopDeferred *deferred) {
         HostDone done = request->done;
         const char *why = NULL;
 
-        /* These callbacks may make the owner of the host or of the request give it up, but both
-         * outlive this function. */
+        /* The listener and `done` may close the host or give up the request, but both objects stay
+         * valid until this function returns. */
         host_report_changes(host);
 
         if (op->status < 0)
@@ -290,8 +289,8 @@ static void host_queue_advance(Host *host, HostQueue *queue) {
         loop_defer(host->loop, &host->begin);
 }
 
-/* A reason is written in one transaction with the states of many other units, so it must not fill
- * it. */
+/* Truncates a reason to HOST_WHY_MAX_BYTES. It is written to the store in one transaction with the
+ * states of many other units, and must not fill that transaction. */
 static void cut_reason(char *why) {
         static const char rest[] = "...";
         size_t n_bytes = 0, n_more;
@@ -666,7 +665,7 @@ void host_close(Host *host, void (*closed)(void *userdata), void *userdata) {
         loop_defer_cancel(&host->answer);
         host_end_all(host, -ECANCELED, "fleetd is disconnecting from the service manager");
         host->vtable->close(host);
-        /* Runs after the completions, which were deferred before. */
+        /* `finish` runs after the requests' callbacks, which were deferred first. */
         loop_defer(host->loop, &host->finish);
 }
 
@@ -719,7 +718,7 @@ void host_drop_secrets(const Host *host, const char *name) {
         QuadletName room;
         const char *service = quadlet_service(name, &room);
 
-        /* Another unit may have that service. */
+        /* If a service of this name is loaded, the secrets may belong to another unit: keep them. */
         if (host->vtable->files_directory && !host_entry_find(host, service))
                 secret_files_tidy(host->vtable->files_directory(host), service, NULL);
 }

@@ -33,7 +33,7 @@ enum {
         HOST_E_LOAD,    /* the file cannot be installed, or the manager cannot use it */
         HOST_E_JOB,     /* the job did not succeed: failed, timeout, dependency... */
         HOST_E_NO_UNIT, /* the host has no unit of this name */
-        HOST_E_TAKEN,   /* the name or an alias belongs to another unit here, which stays */
+        HOST_E_TAKEN,   /* the name or an alias is taken by another unit on this machine */
         HOST_E_LACK,    /* the machine lacks disk space, memory or descriptors; a later try may
                            succeed */
         _HOST_E_MAX,
@@ -54,25 +54,25 @@ struct HostRequest {
         LoopDeferred completion; /* calls `done` */
 };
 
-/* What the health check of a unit (HealthCheck=) says. */
+/* The result of a unit's health check (HealthCheck=). */
 typedef enum HostCheck {
-        HOST_CHECK_NONE,    /* it has none */
+        HOST_CHECK_NONE,    /* the unit has no check */
         HOST_CHECK_UNKNOWN, /* there is no result yet, or the checker does not work */
         HOST_CHECK_PASSING,
-        HOST_CHECK_FAILING, /* also while the unit is restarted for that, until it passes again */
+        HOST_CHECK_FAILING, /* also during the restart that this causes, until the check passes */
 } HostCheck;
 
 /* How a unit depends on other units of the host, according to the service manager. */
 typedef enum HostRelation {
-        HOST_NEEDS,   /* their stop or restart takes it along */
+        HOST_NEEDS,   /* it is stopped or restarted whenever one of them is */
         HOST_AFTER,   /* it starts after them, and stops before them */
         HOST_BEFORE,  /* the reverse */
         HOST_UPHOLDS, /* while it runs, they are started again whenever they stop */
         _HOST_RELATION_MAX,
 } HostRelation;
 
-/* For each HostRelation the units' names, sorted and separated by spaces; or NULL. They are read when
- * the unit is started, so a relation to a unit that came later shows only in that unit's lists. */
+/* For each HostRelation, the related units' names, sorted and separated by spaces; or NULL. They are
+ * read when the unit starts, so a relation to a unit loaded later is listed only by that later unit. */
 typedef struct HostRelations {
         char *names[_HOST_RELATION_MAX];
 } HostRelations;
@@ -85,33 +85,34 @@ struct HostUnit {
         const char *load;   /* LoadState; "" = unknown */
         const char *active; /* ActiveState; "" = unknown */
         const char *sub;    /* SubState; "" = unknown */
-        /* Of the file in the units directory; empty if there is none or it cannot be read. */
+        /* Hash of the unit's file in the units directory; empty if that is missing or unreadable. */
         char hash[UNIT_HASH_BYTES];
         bool was_active;      /* it was seen active since it last began to start */
-        bool was_interrupted; /* since then, its start was cancelled, as by a stop */
+        bool was_interrupted; /* its latest start was cancelled, for example by a stop */
         bool has_timed_out;   /* a oneshot service that has failed by its own TimeoutStartSec= */
-        bool has_old_times; /* a timer that counts from an earlier start until host_unit_start() or
-                               host_unit_restart() starts it */
+        /* A timer that stopped with the drop-in of systemd/timer.c, so a start by systemd would count
+         * from the previous activation. Cleared by host_unit_start() or host_unit_restart(). */
+        bool has_old_times;
         bool is_outdated; /* host_prepare() has generated a service that differs from the loaded one */
         HostCheck check : 2;
         bool is_hopeless : 1; /* its check is failing, and several restarts have not helped */
-        /* host_unit_reload() was interrupted, and there was no load since: what runs may have read
-         * other attached files than the unit's file names. */
+        /* host_unit_reload() was interrupted, and no load has followed. The running service may have
+         * read other attached files than those that its unit file names. */
         bool is_reload_open : 1;
-        bool needs_resolver : 1;        /* it is given the names; see host_resolver_fault() */
-        bool is_gone : 1;               /* it has vanished, and is freed once that was reported */
-        bool awaits_facts : 1;          /* it may have changed unnoticed; see host_check_facts() */
-        bool was_reported_inactive : 1; /* before that */
+        bool needs_resolver : 1; /* it uses fleet's DNS names; see host_resolver_fault() */
+        bool is_gone : 1;        /* the unit has vanished, and is freed once that is reported */
+        bool awaits_facts : 1;   /* it may have changed unnoticed; see host_check_facts() */
+        bool was_reported_inactive : 1; /* it was last reported as inactive before `awaits_facts` */
         bool was_stopped : 1;           /* a job has stopped it since it last ran, or is doing so */
         bool has_job : 1;          /* it is down or stopping, and has a job that may start it */
         bool awaits_relations : 1; /* `relations` is about to be read again */
-        uint32_t n_auto_restarts;  /* seen so far, by Restart= or for its check */
-        uint32_t since_s;          /* see facts.h */
-        HostFacts *facts;          /* likewise; NULL if it has no others */
+        uint32_t n_auto_restarts;  /* restarts seen so far, by Restart= or for its health check */
+        uint32_t since_s;          /* time of its last change of state; see facts.h */
+        HostFacts *facts;          /* its other facts (facts.h); NULL if there are none */
         HostRelations *relations;  /* NULL if it has none */
 };
 
-/* One of its lists of related units, or NULL. Takes NULL. */
+/* The names of the units that have this relation to `unit`, or NULL. Takes NULL. */
 static inline const char *host_unit_related(const HostUnit *unit, HostRelation relation) {
         return unit && unit->relations ? unit->relations->names[relation] : NULL;
 }
@@ -143,10 +144,10 @@ bool host_is_ready(const Host *host);
 /* Ask the service manager for a sign of life, unless it is not ready or a ping is unanswered. */
 void host_ping(Host *host);
 
-/* How long that ping has been unanswered; 0 if none is. */
+/* How long the pending host_ping() has been unanswered; 0 if there is none. */
 uint64_t host_silence_us(const Host *host);
 
-/* The sum of HostUnit.n_auto_restarts, including that of units which are gone. */
+/* The sum of HostUnit.n_auto_restarts over all units, including those that are gone. */
 uint64_t host_count_auto_restarts(const Host *host);
 
 /* Returns the unit of this name, or NULL. Borrowed until the next change is reported. */
@@ -160,27 +161,27 @@ const char *host_check_reason(const Host *host, const char *name);
  * When this changes, the units that need it are reported. Borrowed until then. */
 const char *host_resolver_fault(const Host *host);
 
-/* How the unit's latest probe has failed, which the caller frees; NULL if it has not. */
+/* Why the unit's latest health probe failed, or NULL if it did not. The caller frees the text. */
 char *host_check_last_failure(const Host *host, const char *name);
 
 /* Probe the unit now. Its check is not HOST_CHECK_PASSING until this probe or a later one has
  * passed. */
 void host_renew_check(Host *host, const char *name);
 
-/* Where a port of this machine is open. Of several sockets, the one that is latest here counts. */
+/* Where a port of this machine is open. With several sockets, the highest value applies. */
 typedef enum HostListening {
         HOST_LISTENING_UNKNOWN,
         HOST_LISTENING_NOWHERE,
         HOST_LISTENING_OTHER_FAMILY, /* only for IPv6 if IPv4 was asked for, or the reverse */
-        HOST_LISTENING_LOOPBACK,     /* and at no other address of the family */
+        HOST_LISTENING_LOOPBACK,     /* only on a loopback address */
         HOST_LISTENING_OUTSIDE,
 } HostListening;
 
-/* Ask the kernel that, for clients of this family: AF_INET or AF_INET6. */
+/* Ask the kernel where a port is open for clients of this family: AF_INET or AF_INET6. */
 HostListening host_find_listener(const Host *host, int family, uint16_t port, bool is_udp);
 
-/* The address that a running container or pod has for itself, if it has Port= or HealthCheck=. Returns
- * 0; or a negative errno, -ENOENT if it has none, and leaves the text empty. */
+/* Get the own IP address of a running container or pod that has Port= or HealthCheck=. Returns 0, or a
+ * negative errno (-ENOENT if it has none) with `ret_address` empty. */
 int host_unit_address(const Host *host, const char *name, char ret_address[INET6_ADDRSTRLEN]);
 
 /* Read the unit's file on this machine. The caller frees it. Returns 0, -ENOENT if there is none,
@@ -207,18 +208,18 @@ int host_prepare(Host *host, HostRequest *request, const char *sources, size_t n
 int host_load(Host *host, HostRequest *request, const char *name, const char *text, size_t n_bytes,
               HostDone done);
 
-/* Give a service that is up the attached files that `text` names, have it reload them (`systemctl
- * reload`), and then load `text` as host_load() does. If the reload fails or the service ends, it keeps
- * its unit file, gets its former attached files back, and this ends with HOST_E_JOB. Ends with -EAGAIN
- * if the service is not up. Returns as host_load(). */
+/* Install the attached files that `text` names for a running service, reload the service (`systemctl
+ * reload`), then load `text` as host_load() does. If the reload fails or the service ends, the old unit
+ * file stays, the old attached files are restored, and the request ends with HOST_E_JOB. Ends with
+ * -EAGAIN if the service is not up. Returns as host_load(). */
 int host_unit_reload(Host *host, HostRequest *request, const char *name, const char *text,
                      size_t n_bytes, HostDone done);
 
-/* Start a unit. Ends when the job has ended, with 0 if it is done, else with HOST_E_JOB. If a job
- * can be done before the unit's program runs, it ends a moment later, and with HOST_E_JOB if the
- * program does not get that far. The failed state of a unit is reset first. If a load was
- * interrupted, the service manager may have to reload, so that it does not start the old content;
- * ends like a load if it refuses. Returns as host_load(). */
+/* Start a unit, after resetting its failed state. Ends when the job has ended: with 0 on success, else
+ * with HOST_E_JOB. If the job can succeed before the program runs (as with Type=simple), the request
+ * ends a moment later, and with HOST_E_JOB if the program did not start. After an interrupted load, the
+ * service manager may have to reload first, so that it does not start the old content; if it refuses,
+ * the request fails as a load does. Returns as host_load(). */
 int host_unit_start(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Restart a unit: stop it completely, then start it. A unit that does not run is started. Ends as
@@ -231,15 +232,15 @@ int host_unit_restart(Host *host, HostRequest *request, const char *name, HostDo
  * that need it stop with it, and their starts wait for its own. Returns as host_load(). */
 int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone done);
 
-/* Hold a unit: from now on its start waits, whoever requests it, until host_unit_start(),
- * host_unit_restart() or host_release(). The unit need not be loaded yet. A hold outlasts this daemon.
- * It may fail unnoticed, or end with the stop of a unit that is related to no other. */
+/* Hold a unit: any start of it waits, whoever requests it, until host_unit_start(), host_unit_restart()
+ * or host_release(). The unit need not be loaded yet. A hold outlasts this daemon. Placing it can fail
+ * silently, and it may end early when a unit that is related to no other is stopped. */
 void host_hold(Host *host, const char *name);
 
-/* Is it held? Known while the host is ready. */
+/* Is the unit held by host_hold()? The answer is valid only while the host is ready. */
 bool host_is_held(const Host *host, const char *name);
 
-/* What happens to a start that waits for a hold. */
+/* What host_release() does with a start that the hold has delayed. */
 typedef enum HostRelease {
         HOST_RELEASE_START,
         HOST_RELEASE_CANCEL,
@@ -248,12 +249,12 @@ typedef enum HostRelease {
 /* End the unit's hold, if it has one. */
 void host_release(Host *host, const char *name, HostRelease how);
 
-/* If `skips`, have the service manager skip every start of this oneshot service, as if a condition
- * had failed; otherwise stop skipping. Loading the unit or restarting the daemon also stops it.
+/* If `skips`, have the service manager skip every start of this oneshot service, as if a condition had
+ * failed; otherwise end the skipping. It also ends when the unit is loaded or the daemon restarts.
  * Errors are not reported. */
 void host_skip_starts(Host *host, const char *name, bool skips);
 
-/* An earlier run of the daemon has reported HostUnit.was_stopped. */
+/* Restore HostUnit.was_stopped, as an earlier daemon reported it, unless the unit runs again. */
 void host_adopt_stop(Host *host, const char *name);
 
 /* Unload a stopped unit: disable it, reset its failed state, remove its link and its file. Ends
@@ -261,12 +262,12 @@ void host_adopt_stop(Host *host, const char *name);
  * host_load(). */
 int host_unload(Host *host, HostRequest *request, const char *name, HostDone done);
 
-/* Let Exclusive units run until then (env_now_us()). Afterwards the host stops those that run and
- * starts none, even if this daemon is dead or stuck. Each call must give a later time. Returns 0,
- * or a negative errno, in which case the previous time remains in force. */
+/* Let Exclusive units run until `until_us` (env_now_us()). After that time the host stops them and
+ * starts none, even if this daemon is dead or stuck. Each call must give a later time. Returns 0, or a
+ * negative errno, in which case the previous time remains in force. */
 int host_guard_until(Host *host, uint64_t until_us);
 
-/* The time set last, by this run of the daemon or an earlier one since boot; 0 = none. */
+/* The time of the last host_guard_until() since boot, even of an earlier daemon; 0 = none. */
 uint64_t host_guarded_until_us(const Host *host);
 
 /* Returns the name, as systemd has it, of the loaded unit that has this Alias=. The caller frees it.
@@ -277,8 +278,8 @@ char *host_resolve_alias(const Host *host, const char *name);
  * unknown. It outlives the unit's file and the boot. */
 uint64_t host_stamp_us(const Host *host, const char *name);
 
-/* Set it. The service manager reads it only when the timer starts, which then fires at once if it
- * was due since. Returns 0 or a negative errno. */
+/* Set a timer's stamp. The service manager reads it only when the timer starts, and fires the timer at
+ * once if it was due after that time. Returns 0 or a negative errno. */
 int host_set_stamp(Host *host, const char *name, uint64_t wall_us);
 
 /* Stop waiting for a request: its callback runs from the loop with -ECANCELED. The service manager
@@ -290,21 +291,20 @@ void host_cancel(HostRequest *request);
 typedef enum HostEnd {
         HOST_END_UNKNOWN,  /* no job runs for our service, we are not a service, or no answer */
         HOST_END_STOP,     /* our service is being stopped */
-        HOST_END_SHUTDOWN, /* ...and the whole machine with it */
+        HOST_END_SHUTDOWN, /* our service is being stopped because the machine shuts down */
         HOST_END_RESTART,  /* our service is being restarted */
 } HostEnd;
 
-/* Ask why this process is being terminated, after it received the signal. Not while an earlier call
- * waits for its answer. `on_end` runs once, from the loop, within a few seconds, unless the host is
- * closed before. */
+/* Ask why this process is being terminated, after it received the signal. Only one such question may be
+ * pending. `on_end` runs once, from the loop, within a few seconds, unless the host is closed first. */
 void host_ask_end(Host *host, void (*on_end)(HostEnd end, void *userdata), void *userdata);
 
 /* Why this service manager cannot reboot the machine, as a static text; NULL if it can. */
 const char *host_why_no_reboot(const Host *host);
 
-/* Have the service manager shut the machine down in order and boot it again. Asking twice does no
- * harm. If it refuses, `refused` runs from the loop, with a borrowed text; not after a later call, or
- * once the connection is lost or closed. Returns 0, -EOPNOTSUPP (see above), -ENOTCONN or -ENOMEM. */
+/* Request an orderly reboot; asking twice does no harm. If the service manager refuses, `refused` runs
+ * from the loop with a borrowed text, unless a later call was made or the connection has ended. Returns
+ * 0, -EOPNOTSUPP (see host_why_no_reboot()), -ENOTCONN or -ENOMEM. */
 int host_reboot(Host *host, void (*refused)(const char *why, void *userdata), void *userdata);
 
 /* Start closing: pending requests end with -ECANCELED, and the listener is not called any more; no
@@ -318,11 +318,11 @@ DEFINE_CLEANUP(Host, host_free)
 /* The secrets of a unit on the host. They must be there before its file is prepared or loaded. A load
  * removes the versions that the file does not pin, and an unload removes all. */
 
-/* Does the host have the value for this use by the unit? */
+/* Does the host already have the secret's value for this use by the unit? */
 bool host_has_secret(const Host *host, const char *name, const SecretUse *use);
 
-/* Give it the value. Changes only files, so it may be called in a child process. Returns 0, or with a
- * message: -EILSEQ if the value does not suit this use, or another negative errno. */
+/* Store a secret's value for the unit. Changes only files, so it may run in a child process. Returns 0,
+ * or with a message: -EILSEQ if the value does not suit this use, or another negative errno. */
 int host_put_secret(const Host *host, const char *name, const SecretUse *use, const void *value,
                     size_t n_bytes, Diag *diag);
 
@@ -341,8 +341,8 @@ typedef enum HostHealth {
         HOST_IO_ERROR,
 } HostHealth;
 
-/* Check the host's health, and ping its service manager, which may be silent for less than `limit_us`.
- * Call it several times within that limit. Returns whether the result has changed. */
+/* Check the host's health, and ping the service manager. Silence for `limit_us` means HOST_SILENT, so
+ * call this several times within that period. Returns whether the result has changed. */
 bool host_check_health(Host *host, uint64_t limit_us);
 
 /* The result of the last check. */
@@ -351,7 +351,7 @@ HostHealth host_health(const Host *host);
 /* Is a ping unanswered, even one that was sent in this turn? */
 bool host_ping_is_pending(const Host *host);
 
-/* Has a check found the host ready? If not, units may run that host_find() does not know. */
+/* Has host_check_health() ever found the host ready? If not, host_find() may miss running units. */
 bool host_was_ready(const Host *host);
 
 /* What is wrong, as static text for people; NULL for HOST_HEALTHY. */

@@ -25,7 +25,7 @@ static bool is_v6_only(const struct nlmsghdr *reply) {
         return false;
 }
 
-/* What one socket is to the clients of this family. */
+/* Classifies one listening socket from the view of a client of this address family. */
 static HostListening judge(const struct nlmsghdr *reply, int family) {
         const struct inet_diag_msg *socket = NLMSG_DATA(reply);
         struct in6_addr address;
@@ -42,7 +42,7 @@ static HostListening judge(const struct nlmsghdr *reply, int family) {
         return is_v4 == (family == AF_INET) ? HOST_LISTENING_OUTSIDE : HOST_LISTENING_OTHER_FAMILY;
 }
 
-/* `found` is what earlier replies have said. */
+/* Returns the best result among the sockets in the reply and `found`, the result so far. */
 static HostListening read_replies(int fd, int family, uint16_t port, HostListening found) {
         _Alignas(struct nlmsghdr) char bytes[REPLY_BYTES];
         ssize_t n;
@@ -52,7 +52,7 @@ static HostListening read_replies(int fd, int family, uint16_t port, HostListeni
                      reply = NLMSG_NEXT(reply, n)) {
                         const struct inet_diag_msg *socket = NLMSG_DATA(reply);
 
-                        /* A kernel without the module for the protocol ends with an error. */
+                        /* The dump ends with an error if the kernel lacks the protocol's module. */
                         if (reply->nlmsg_type != SOCK_DIAG_BY_FAMILY)
                                 return reply->nlmsg_type == NLMSG_DONE &&
                                                        *(int *)NLMSG_DATA(reply) == 0

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A unit's amount is memory.current of its control group, which `systemctl status` shows. Without
- * the memory controller it is the resident memory of its processes. Groups and processes come and go
- * meanwhile, so whatever cannot be read counts as nothing. */
+/* A unit's memory use is memory.current of its control group, as `systemctl status` shows it. Without
+ * the memory controller, it is the resident memory of its processes. Groups and processes come and go
+ * during the walk, so whatever cannot be read counts as 0. */
 
 #include "lib/host/memory-use.h"
 
@@ -21,7 +21,7 @@ enum {
         BYTES_PER_MIB = 1024 * 1024,
         TEXT_MAX_BYTES = 256 * 1024,
         WALK_DEPTH_MAX = 16,
-        WALK_STEPS_MAX = 20000, /* groups and processes: the loop waits meanwhile */
+        WALK_STEPS_MAX = 20000, /* groups and processes to visit; the walk blocks the loop */
 };
 
 enum { STAT_IDLE = 3, STAT_IOWAIT = 4, STAT_FIELDS = 7 };
@@ -30,8 +30,8 @@ typedef struct Walk {
         const char *root;
         Usage *(*place)(const char *name, void *userdata);
         void *userdata;
-        char path[PATH_MAX]; /* of the current group */
-        uint64_t n_bytes;    /* of the current unit so far */
+        char path[PATH_MAX]; /* directory of the control group being visited */
+        uint64_t n_bytes;    /* memory found so far for the current unit */
         unsigned depth;
         unsigned n_steps;
 } Walk;
@@ -83,12 +83,12 @@ void memory_use_of_machine(const char *root, Usage *usage) {
 
         usage->used_mib = all_kib > left_kib ? to_mib((all_kib - left_kib) * BYTES_PER_KIB) : 0;
         usage->total_mib = to_mib(all_kib * BYTES_PER_KIB);
-        /* Seconds, with two decimals. */
+        /* /proc/uptime has seconds, with two decimals. */
         usage->uptime_ms = number_after(uptime, "") * MS_PER_S + number_after(uptime, ".") * 10;
         measure_cpus(root, usage);
 }
 
-/* Makes each group right below the current one current, and visits it. */
+/* Calls `visit` for each direct child of the control group in `path`, with `path` set to the child. */
 static void walk_below(Walk *walk, void (*visit)(Walk *walk)) {
         _cleanup_(directory_closep) DIR *folder = walk->depth < WALK_DEPTH_MAX ? opendir(walk->path)
                                                                                : NULL;

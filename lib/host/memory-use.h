@@ -6,8 +6,8 @@
 
 #include "lib/model/usage.h"
 
-/* Fill in what is measured of the machine. It uses all memory but what the kernel deems available for
- * new programs. */
+/* Measure the whole machine. Used memory is MemTotal minus MemAvailable, the kernel's estimate of what
+ * new programs can get. */
 void memory_use_of_machine(const char *root, Usage *usage);
 
 /* Measure the system's units that have a control group (v2). For each unit, `place` returns the

@@ -48,7 +48,7 @@ static void bus_glue_process(BusGlue *glue) {
         }
 }
 
-/* Returns until when messages gather, or 0 if they do not. */
+/* Returns the end of the pause in reading (BusGlue.gather_us), or 0 if there is no such pause now. */
 static uint64_t bus_glue_gathers_until_us(const BusGlue *glue) {
         const uint64_t until_us = glue->read_us + glue->gather_us;
 
@@ -84,7 +84,8 @@ static int bus_glue_rearm_timer(BusGlue *glue) {
 
         if (r < 0)
                 return r;
-        /* A deadline of 0 means that messages are queued. Calls have timeouts of many seconds. */
+        /* A deadline of 0 means that messages are queued. Any other is the timeout of a call, which is
+         * many seconds, so it can wait until the pause in reading ends. */
         if (deadline_us > 0 && bus_glue_gathers_until_us(glue) > 0) {
                 timer_set_at(glue->loop, &glue->timer, bus_glue_gathers_until_us(glue));
                 return 0;

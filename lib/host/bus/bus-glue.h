@@ -14,11 +14,11 @@ typedef struct BusGlue BusGlue;
 struct BusGlue {
         Loop *loop;      /* borrowed; NULL while detached */
         sd_bus *bus;     /* borrowed while attached */
-        LoopHook hook;   /* reads again what the connection waits for */
+        LoopHook hook;   /* before each wait, updates `io` and `timer` from sd-bus */
         LoopIo io;       /* its descriptor */
         LoopTimer timer; /* its next timeout */
-        /* The owner may set this at any time: once all messages have been read, further ones gather for
-         * this long. 0 = each wakes the loop. */
+        /* Once all messages are read, stop reading for this long, so that further ones arrive as a
+         * batch. 0 = each message wakes the loop. The owner may set this at any time. */
         uint64_t gather_us;
         uint64_t read_us; /* loop_now_us() when the last message was read; 0 if there may be more */
         /* The connection has ended; `error` is a negative errno that says how. The glue is already

@@ -15,7 +15,7 @@ static int enter_properties(sd_bus_message *message) {
         return r < 0 ? r : sd_bus_message_enter_container(message, 'a', "{sv}");
 }
 
-/* Reads one property and counts it, or skips it. */
+/* Reads the next property if it is wanted, and counts it in `n_found`; otherwise skips it. */
 static int read_property(sd_bus_message *reply, const SystemdProperty *wanted, size_t n_wanted,
                          size_t *n_found) {
         const char *name;
