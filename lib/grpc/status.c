@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
@@ -55,8 +56,7 @@ char *grpc_message_decode(const uint8_t *text, size_t n_bytes) {
         size_t n = 0;
         char *decoded;
 
-        decoded = malloc((n_bytes < GRPC_STATUS_MESSAGE_MAX ? n_bytes : GRPC_STATUS_MESSAGE_MAX) +
-                         1);
+        decoded = malloc(MIN(n_bytes, GRPC_STATUS_MESSAGE_MAX) + 1);
         if (!decoded)
                 return NULL;
 
