@@ -112,20 +112,23 @@ static bool can_ask(const HostSystemd *host, const char *name) {
                (!op || (op->verb != HOST_VERB_LOAD && op->verb != HOST_VERB_UNLOAD));
 }
 
+static void stop_awaiting(HostSystemd *host, const char *name) {
+        HostEntry *entry = host_entry_find(&host->base, name);
+
+        if (entry)
+                entry->unit.awaits_relations = false;
+}
+
 /* Picks the next unit to read, unless the current one can go on. Returns false if none is left. */
 static bool choose_unit(HostSystemd *host) {
         SystemdReading *reading = host->reading;
 
         while (!reading->name || !can_ask(host, reading->name)) {
-                HostEntry *entry;
-
                 forget_unit(reading);
                 if (reading->waiting.n_items == 0)
                         return false;
                 reading->name = reading->waiting.items[--reading->waiting.n_items];
-                entry = host_entry_find(&host->base, reading->name);
-                if (entry)
-                        entry->unit.awaits_relations = false;
+                stop_awaiting(host, reading->name);
         }
         return true;
 }
@@ -148,12 +151,8 @@ void systemd_relations_clear(HostSystemd *host) {
 
         if (!reading)
                 return;
-        for (size_t i = 0; i < reading->waiting.n_items; i++) {
-                HostEntry *entry = host_entry_find(&host->base, reading->waiting.items[i]);
-
-                if (entry)
-                        entry->unit.awaits_relations = false;
-        }
+        for (size_t i = 0; i < reading->waiting.n_items; i++)
+                stop_awaiting(host, reading->waiting.items[i]);
         systemd_call_drop(&reading->call);
         forget_unit(reading);
         strlist_done(&reading->waiting);
