@@ -15,9 +15,9 @@
  * After "stop", the manager's SystemState says whether the whole machine goes down. If this process is
  * not a service, or someone sent the signal by hand, there is no job. */
 
-enum { END_TIMEOUT_US = US_PER_S }; /* for each call */
+enum { END_TIMEOUT_US = US_PER_S }; /* timeout of each call in that chain */
 
-/* The path "/" stands for no object. */
+/* Asks for the next property of the chain. The path "/" means no object: the cause is unknown. */
 static void end_ask(HostSystemd *host, const char *path, const char *interface,
                     const char *property, SystemdOnAnswer on_answer) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
@@ -79,8 +79,8 @@ static void on_ping(HostSystemd *host, sd_bus_message *reply) {
         host->base.pinged_us = 0;
 }
 
-/* Detects a systemd that hangs, which keeps its connection open. The call has no timeout, so it
- * ends only with an answer or with the connection. */
+/* Detects a systemd that hangs with its connection still open. The call has no timeout, so it ends only
+ * when systemd answers or the connection closes. */
 void systemd_ping(Host *base) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         HostSystemd *host = systemd_of(base);
@@ -99,8 +99,8 @@ static void on_reboot(HostSystemd *host, sd_bus_message *reply) {
                                           host->base.reboot_userdata);
 }
 
-/* A reboot is the start of reboot.target, which stops all units in order; the manager's method Reboot
- * would kill them. The job is irreversible, or a client of fleet.socket could cancel it. */
+/* Reboots by starting reboot.target, which stops all units in order; the manager's method Reboot would
+ * kill them. The job is irreversible, since a client of fleet.socket could otherwise cancel it. */
 int systemd_reboot(Host *base) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         HostSystemd *host = systemd_of(base);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/*   prepare:  stop an earlier helper ─> write the sources ─> run the helper ─> read its outcome
- *   load:     read the prepared service ─> as any other (load.c)
- *   unload:   as any other ─> stop an earlier helper ─> run the helper
+/* Operations on units from Quadlet files. The helper is fleet-quadlet, which makes their services.
+ *
+ *   prepare:  stop an earlier helper ─> write the sources ─> run the helper ─> read its outcome
+ *   load:     read the prepared service ─> load it like any other unit (load.c)
+ *   unload:   unload it like any other unit ─> stop an earlier helper ─> run the helper
  */
 
 #include <assert.h>
@@ -23,7 +25,7 @@ static HostOrigin *op_origin(SystemdOp *op) {
         return op->base.origin ? host_origin_find(op->base.request->host, op->base.origin) : NULL;
 }
 
-/* Adopting */
+/* Adopting the Quadlet units that an earlier run of fleetd has left */
 
 static int adopt(HostSystemd *host, const char *name) {
         HostOrigin *origin = host_origin_get(&host->base, name);
@@ -105,7 +107,8 @@ void systemd_prepare_begin(SystemdOp *op) {
 
 /* Unloading */
 
-/* The unit is gone even if this failed. If its folder remains, the next daemon tries again. */
+/* The unload succeeds even if the helper has failed. If the unit's folder remains, fleetd tries again
+ * at its next start. */
 static void remove_end(SystemdOp *op, const char *result) {
         if (!streq(result, "done"))
                 log_unit(LOG_WARNING, op->base.origin,
@@ -119,7 +122,7 @@ static void remove_run(SystemdOp *op, const char *stop_result) {
         const HostSystemd *host = systemd_of_op(op);
 
         (void)stop_result;
-        /* A unit that was only prepared has attached files, too. */
+        /* A unit that was prepared but never loaded has attached files, too: remove them. */
         if (!host_entry_find(&host->base, host_op_name(&op->base)))
                 (void)attached_files_set(host->files_directory, host_op_name(&op->base), NULL);
         systemd_helper_run(op, remove_end);
@@ -134,7 +137,7 @@ void systemd_unload_end(SystemdOp *op) {
                 host_op_end(&op->base, 0, NULL);
 }
 
-/* Admitting */
+/* Admitting: the checks before an operation may touch a service */
 
 static int load_take_service(SystemdOp *op, HostOrigin *origin) {
         _cleanup_(freep) char *service = NULL, *source = NULL;
@@ -155,7 +158,7 @@ static int load_take_service(SystemdOp *op, HostOrigin *origin) {
         return 0;
 }
 
-/* The service belongs to another unit: one that was destroyed, and is still stopping. */
+/* Ends an operation whose service belongs to `other`, a destroyed unit that is still stopping. */
 static void end_for_other_owner(SystemdOp *op, const char *other) {
         if (op->base.verb == HOST_VERB_UNLOAD)
                 systemd_unload_end(op);

@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Giving a running service new attached files (ReloadOn=). Here a reload is that of the service, as by
- * `systemctl reload`, and not that of systemd.
+/* Giving a running service new attached files (ReloadOn=). "Reload" here means `systemctl reload` of
+ * the service, not a daemon-reload of systemd.
  *
  *   mark ─> the new files ─> the job ─> is it still up, and ─┬─> as any other load (load.c) ─> unmark
  *                                       does its check pass? └─> the former files ─> (the job again)
  *                                                                ─> unmark ─> failed
  *
- * The unit's file, and with it its hash, changes only when the service has taken the new files. Until
- * then the former contents stay in its folder, without names. The second job is for a service that has
- * taken some of the new files before a command failed or timed out.
+ * The unit's file, and with it its hash, changes only once the service has accepted the new files.
+ * Until then the old contents stay in the unit's folder, without their file names. The second reload
+ * job is for a service that read some of the new files before a command failed or timed out.
  *
- * The mark, <link_directory>/<name>.d/fleet-reloading, outlasts an operation that is cancelled and a
- * daemon that dies. The host shows it as HostUnit.is_reload_open.
- */
+ * The mark is the file <link_directory>/<name>.d/fleet-reloading. It survives a cancelled operation and
+ * a crash of fleetd. The host shows it as HostUnit.is_reload_open. */
 
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
@@ -22,7 +21,7 @@
 #include "lib/host/systemd/steps.h"
 #include "lib/unit/active-state.h"
 
-/* `ExecReload=kill -HUP` succeeds even if the signal ends the service, which shows a moment later. */
+/* Delay before the result is read: `ExecReload=kill -HUP` succeeds even if it kills the service. */
 enum { SURVIVAL_US = 50 * US_PER_MS };
 
 static const char mark_name[] = "fleet-reloading";
@@ -65,7 +64,7 @@ static void on_second_job(SystemdOp *op, const char *result) {
                                : "its former files are back, but their reload failed, too");
 }
 
-/* Takes over `why`. */
+/* Restores the old files, and fails the operation. Takes ownership of `why`. */
 static void fail(SystemdOp *op, char *why) {
         const SystemdUnit *unit = systemd_op_unit(op);
 
@@ -79,7 +78,7 @@ static void fail(SystemdOp *op, char *why) {
                 systemd_job_ask(op, on_second_job);
                 return;
         }
-        /* If it is starting again, it may have read the new files already. */
+        /* Keep the mark if the service is already starting again: it may have read the new files. */
         if (unit &&
             (systemd_unit_is_down(&unit->base.unit) || host_unit_is_restarting(&unit->base.unit)))
                 systemd_reload_unit_close(op);
@@ -107,7 +106,7 @@ static void load(SystemdOp *op) {
         systemd_load_begin(op);
 }
 
-/* Returns whether it has ended the operation, because the service has not kept running. */
+/* Fails the operation if the service has not kept running, and returns whether it did so. */
 static bool fail_if_down(SystemdOp *op) {
         const uint32_t n_check_restarts = systemd_checks_count_restarts(systemd_of_op(op),
                                                                         host_op_name(&op->base));
@@ -144,7 +143,7 @@ static void on_check(LoopTimer *timer) {
                 timer_set_in(host->base.loop, timer, CHECK_POLL_US);
 }
 
-/* systemd has sent the changes of the unit's state before this answer. */
+/* systemd signals changes of the unit's state before it sends this reply, so the state is current. */
 static void on_result(SystemdOp *op, sd_bus_message *reply) {
         const char *job_result = op->failure.job_result, *result = "unknown";
 
@@ -174,7 +173,7 @@ static void on_job(SystemdOp *op, const char *result) {
         HostSystemd *host = systemd_of_op(op);
 
         systemd_job_credit_return(host, op);
-        /* systemd has refused the job, and this is its message. */
+        /* systemd has refused the job, and `result` is its error message. */
         if (op->is_job_asked) {
                 fail(op, text_format("systemd says \"%s\"", result));
                 return;

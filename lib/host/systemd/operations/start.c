@@ -5,16 +5,16 @@
  *   (after.c) ─> (stop a timer) ─> (what is loaded? probe.c) ─> job.c ─┬─> (proof.c) ─> done
  *                                                                      └─> why.c ─> failed
  *
- * The starts of one turn are a batch, and each ends the hold of its unit (barrier.c). If the stop of a
- * held unit has left a job, the start waits for that one: a second transaction would run the oneshot
- * services that the unit requires once more.
+ * The starts of one loop turn form a batch. Each ends the hold that kept its unit from starting
+ * (barrier.c). If stopping a held unit has left a job in systemd, the start waits for that job: a
+ * second transaction would run the oneshot services that the unit requires once more.
  *
- * For a unit that is active early (checks.c), the wait for its check takes the place of proof.c.
+ * If systemd shows a unit as active before its health check has passed (checks.c), the start waits for
+ * the check instead of using proof.c.
  *
- * If a load was given up between writing the file and the reload, or the reload was refused,
- * systemd may have other content loaded than the file. Then a start has systemd reload first, so
- * that it never runs the old content under the new hash. timer.c says why timers need the same.
- */
+ * If a load was given up between writing the file and the daemon-reload, or that was refused, systemd
+ * may have other content loaded than the file. A start then has systemd reload first, so that it never
+ * runs the old content under the new hash. timer.c says why timers need the same. */
 
 #include "lib/host/systemd/steps.h"
 #include "lib/unit/active-state.h"
@@ -95,13 +95,14 @@ static void on_reloaded(SystemdOp *op, SystemdStageId id, const sd_bus_error *er
                 start_job(op);
 }
 
-/* With the stop pending, the timer does not fire. Ignore an error: it is not running. */
+/* The timer cannot fire while its stop is pending. An error is ignored: it means that the timer is not
+ * running. */
 static void on_timer_stopping(SystemdOp *op, sd_bus_message *reply) {
         (void)reply;
         systemd_renew(op, start_job, on_reloaded);
 }
 
-/* Makes sure that the timer fires as its file says. */
+/* Starts a timer unit so that it fires at the times in its current file. */
 static void start_timer(SystemdOp *op, HostUnit *unit) {
         bool was_kept = systemd_timer_release(systemd_of_op(op), unit->name) || unit->has_old_times;
 
@@ -140,7 +141,8 @@ static void on_ordered(SystemdOp *op, SystemdStageId id, const sd_bus_error *err
         start(op);
 }
 
-/* If the drop-in cannot be written or loaded, the unit starts without waiting for those checks. */
+/* A drop-in (after.c) orders the unit after the health checks of the units in its After=. If it cannot
+ * be written or loaded, the unit starts without waiting for them. */
 static void on_order(SystemdOp *op, sd_bus_message *reply) {
         if (systemd_after_complete(systemd_of_op(op), host_op_name(&op->base), reply) > 0)
                 systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, on_ordered);

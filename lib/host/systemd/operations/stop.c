@@ -7,13 +7,12 @@
  * so its failed state is reset. Every report then agrees, also after a restart of the daemon.
  *
  * The unit stays failed if the stop itself went wrong: it timed out, ExecStop= or ExecStopPost= failed,
- * or the program dumped core; and whenever systemd's answer is unclear. The request succeeds in
- * any case, since the unit is down.
+ * or the program dumped core; and whenever systemd's answer is unclear. The request succeeds in any
+ * case, since the unit is down.
  *
- * A unit that is held (barrier.c) gets a restart job instead, and the request ends when the unit is
- * down. A start cannot cancel that job, and systemd extends it to the units that need this one. If
- * systemd refuses the job, or it ends before the unit is down, a plain stop follows.
- */
+ * A unit that is held back from starting (barrier.c) gets a restart job instead, and the request ends
+ * when the unit is down. A start cannot cancel that job, and systemd extends it to the units that need
+ * this one. If systemd refuses the job, or it ends before the unit is down, a plain stop follows. */
 
 #include "lib/host/systemd/steps.h"
 
@@ -24,7 +23,7 @@ static bool commands_succeeded(sd_bus_message *reply, const char *property) {
         return (r > 0 ? systemd_read_failed_command(reply, &failed) : r) == 0;
 }
 
-/* Is the way in which the program ended the only thing that systemd objects to? */
+/* Did the unit fail only by its program's exit code or signal, while the stop itself went well? */
 static bool stop_was_orderly(sd_bus_message *reply) {
         const char *result = "";
         uint64_t limit_us = 0, exited_us = 0, ended_us = 0;
@@ -49,7 +48,7 @@ static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {
         Host *host = op->base.request->host;
         HostEntry *entry = host_entry_find(host, host_op_name(&op->base));
 
-        /* The signal follows the reply, and the answer to the request must not say "failed". */
+        /* systemd signals the new state only after this reply, too late for the request's result. */
         if (entry && streq(entry->unit.active, "failed") &&
             !sd_bus_message_is_method_error(reply, NULL))
                 host_entry_set_states(host, entry, NULL,
@@ -68,7 +67,7 @@ static void on_properties(SystemdOp *op, sd_bus_message *reply) {
 static void on_job(SystemdOp *op, const char *result) {
         const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
 
-        /* A unit with a time limit may not show its failure yet (outcome.c). */
+        /* Not only "failed": a unit with a time limit may show its failure late (outcome.c). */
         if (!systemd_job_succeeded(result))
                 systemd_explain(op, result);
         else if (op->was_running && unit && !streq(unit->active, "inactive"))
