@@ -2,12 +2,11 @@
 
 /* The listening sockets, and when they accept.
  *
- * At the connection limit all listeners are off until a connection ends. A guard of ours also watches
- * each listening descriptor. When a client tries to connect at the limit, the guard ends the connection
- * whose client we have awaited longest; otherwise idle clients could lock everyone out. When
- * descriptors run out, accept(2) fails and the socket stays readable; so below the limit the guard
- * checks for a free descriptor whenever a client connects, and stops accepting for a while if there is
- * none.
+ * At the connection limit all listeners are off until a connection ends. Each listening descriptor also
+ * has a second watch, the guard. When a client tries to connect at the limit, the guard closes the
+ * connection on which we have waited longest for the client; otherwise idle clients could lock everyone
+ * out. When descriptors run out, accept(2) fails and the socket stays readable. So below the limit the
+ * guard checks for a free descriptor whenever a client connects, and pauses accepting if there is none.
  */
 
 #include <event2/listener.h>
@@ -21,14 +20,13 @@
 enum {
         /* How long to wait for descriptors before accepting again. */
         HTTP_RETRY_US = 500 * US_PER_MS,
-        /* The least time that every client gets for its turn, however many others want to connect. */
+        /* Minimum time that a client gets to send or read before a new client may replace it. */
         HTTP_TURN_US = 500 * US_PER_MS,
 };
 
-/* A listening socket. */
 typedef struct HttpListener {
         HttpServer *server;              /* borrowed */
-        struct evconnlistener *listener; /* evhttp's, which closes the descriptor */
+        struct evconnlistener *listener; /* owned by evhttp, which closes the descriptor */
         LoopIo guard;
         ListNode node;
 } HttpListener;
@@ -68,8 +66,8 @@ static bool server_is_full(const HttpServer *server) {
 
 void http_server_check_accepting(HttpServer *server) {
         bool is_paused = timer_is_set(&server->retry) || server->limits.max_connections == 0;
-        /* A handshake takes milliseconds: with one client per turn, a burst of clients cannot stall the
-         * loop. */
+        /* A TLS handshake takes milliseconds. Accept only one client per loop turn, so that a burst of
+         * clients cannot stall the loop. */
         bool has_handshake = server->tls.refused && !list_is_empty(&server->arrivals);
         bool accept = !is_paused && !has_handshake && !server_is_full(server);
         bool can_make_room = !list_is_empty(&server->waiting) && !timer_is_set(&server->room);
@@ -92,8 +90,8 @@ static void on_room(LoopTimer *timer) {
         http_server_check_accepting(container_of(timer, HttpServer, room));
 }
 
-/* The client that we have awaited longest, or NULL. Unidentified clients come first, so that they
- * cannot displace authenticated ones. */
+/* The connection on which we have waited longest for the client, or NULL. Unidentified clients come
+ * first, so that they cannot displace authenticated ones. */
 static HttpConnection *server_longest_awaited(const HttpServer *server) {
         ListNode *oldest = list_first(&server->waiting);
 
@@ -103,8 +101,8 @@ static HttpConnection *server_longest_awaited(const HttpServer *server) {
         return container_of_optional(oldest, HttpConnection, waiting);
 }
 
-/* A client wants to connect, and there is no room: the one that we have awaited longest must go,
- * once it has had its time. */
+/* A client wants to connect at the limit: closes the connection on which we have waited longest for the
+ * client, once that wait has lasted HTTP_TURN_US. */
 static void server_make_room(HttpServer *server) {
         HttpConnection *connection = server_longest_awaited(server);
         uint64_t end_us;
@@ -118,7 +116,7 @@ static void server_make_room(HttpServer *server) {
                 http_server_check_accepting(server);
                 return;
         }
-        http_relay_free(connection->relay); /* lingering, it would keep the place */
+        http_relay_free(connection->relay); /* else it lingers and keeps the slot */
         http_connection_cut(connection, 503, "too many connections: try again");
 }
 
@@ -137,7 +135,7 @@ static void on_connecting(LoopIo *guard) {
 }
 
 static void on_accept_error(struct evconnlistener *listener, void *userdata) {
-        /* The guard handles it; without a callback libevent would print a line each time. */
+        /* on_connecting() handles the error. Without this callback libevent would log it each time. */
         (void)listener;
         (void)userdata;
 }
@@ -151,8 +149,8 @@ static int check_socket(int fd) {
         if (http_socket_option(fd, SO_ACCEPTCONN) != 1 ||
             http_socket_option(fd, SO_TYPE) != SOCK_STREAM)
                 return -EINVAL;
-        /* For other families evhttp cannot print the peer's address (getnameinfo(3)), and ends the
-         * process when a client connects. */
+        /* For other families evhttp cannot print the peer's address (getnameinfo(3)), and would exit
+         * the process when a client connects. */
         return family == AF_UNIX || family == AF_INET || family == AF_INET6 ? 0 : -EAFNOSUPPORT;
 }
 

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Requests that the handler has, and their replies.
+/* Exchanges: the requests that were passed to the handler, and their replies.
  *
- * An exchange lives from the moment evhttp has read the whole request until the handler has
- * replied, or the client has disconnected. evhttp does not read meanwhile, and would not notice the
- * disconnect before the reply; so http_connection_watch() reads on, into a buffer of bounded size,
- * without evhttp seeing it. A whole reply, once made, belongs to evhttp: it is written without
- * reading, so that a client that has closed its sending side still gets all of it.
+ * An exchange lives from the moment evhttp has read the whole request until the handler has replied, or
+ * the client has disconnected. evhttp does not read meanwhile, and would not notice the disconnect
+ * before the reply; so http_connection_watch() keeps reading, into a buffer of bounded size, without
+ * evhttp seeing it. A whole reply, once made, belongs to evhttp: it is written without reading, so that
+ * a client that has closed its sending side still gets all of it.
  *
- * The request and the connection may end in either order. If the client disconnects while the
- * handler has the request, evhttp detaches the request from the connection, and it is ours to free.
- */
+ * The request and the connection may end in either order. If the client disconnects while the handler
+ * has the request, evhttp detaches the request from the connection, and we must free it. */
 
 #include <assert.h>
 #include <event2/buffer.h>
@@ -21,7 +20,7 @@
 
 #include "lib/http/private.h"
 
-enum { HTTP_PIECES_MAX_BYTES = 1024 * 1024 /* what may wait for a client that does not read */ };
+enum { HTTP_PIECES_MAX_BYTES = 1024 * 1024 /* most unsent bytes of a chunked reply */ };
 
 /* The target without scheme and authority (RFC 9112 section 3.2.2). */
 static const char *target_path(const char *uri) {
@@ -35,7 +34,6 @@ static void exchange_free(HttpExchange *exchange) {
         free(exchange);
 }
 
-/* Returns NULL if out of memory. */
 static HttpExchange *exchange_new(HttpConnection *connection, struct evhttp_request *request) {
         const char *target = target_path(evhttp_request_get_uri(request));
         struct evbuffer *input = evhttp_request_get_input_buffer(request);
@@ -88,10 +86,10 @@ void http_exchange_dispatch(HttpConnection *connection, struct evhttp_request *r
         struct timeval idle = { .tv_sec = server->limits.idle_timeout_s };
 
         http_connection_serve(connection);
-        /* If the target has a scheme and an authority, evhttp takes itself for a proxy: it would
-         * close the connection after the reply, without saying so. */
+        /* If the target has a scheme and an authority, evhttp acts as a proxy: it would close the
+         * connection after the reply, without saying so. */
         request->flags &= ~EVHTTP_PROXY_REQUEST;
-        /* CONNECT would make it a tunnel, whose reply has no end. */
+        /* evhttp would treat CONNECT as a tunnel, whose reply never ends. TRACE is HTTP_OTHER, too. */
         if (request->type == EVHTTP_REQ_CONNECT)
                 request->type = EVHTTP_REQ_TRACE;
         evhttp_request_set_on_complete_cb(request, on_complete, connection);
@@ -110,7 +108,7 @@ void http_exchange_dispatch(HttpConnection *connection, struct evhttp_request *r
 
         server->handler(connection->exchange, server->userdata);
 
-        /* If the handler has replied, there is nothing to watch. */
+        /* Watch for a disconnect, unless the handler has already replied or begun to. */
         if (connection->exchange && !connection->exchange->has_begun)
                 http_connection_watch(connection);
 }
@@ -211,8 +209,7 @@ void http_exchange_hide_server(HttpExchange *exchange) {
 }
 
 static void add_reply_headers(HttpExchange *exchange, const char *content_type) {
-        /* Without memory a header is left out; the reply itself still tells the client what
-         * happened. */
+        /* If memory runs out, a header is left out; status and body still say what happened. */
         if (!exchange->hides_server)
                 (void)http_exchange_add_header(exchange, "Server",
                                                exchange->connection->server->name);

@@ -28,15 +28,14 @@ struct HttpLookup {
         uid_t uid;
         Child *child; /* owned */
         LoopTimer deadline;
-        /* The names of the user and its groups, each with its NUL; then an empty one, which shows that
-         * none is missing. */
+        /* The names of the user and its groups, each ending in NUL. An empty name marks the end. */
         char answer[];
 };
 
 /* In the child */
 
-/* Writes the name, or the number if the database has no such entry. Fails if errno says that the
- * database could not be asked (getpwuid(3)). */
+/* Writes `name`, or `id` if the database has no such entry. Returns false if writing fails, or if errno
+ * says that the database could not be queried (getpwuid(3)). */
 static bool write_name(int fd, const char *name, unsigned id) {
         if (name && *name)
                 return dprintf(fd, "%s%c", name, '\0') > 0;
@@ -85,7 +84,7 @@ static bool peer_take_names(HttpPeer *peer, const char *answer, size_t n_bytes) 
         return peer->name;
 }
 
-/* Resumes the waiting connections of a user, with the names if the answer is complete. */
+/* Resumes the connections that wait for `uid`. They get the names only if `answer` is complete. */
 static void release_user(HttpServer *server, uid_t uid, const char *answer, size_t n_bytes) {
         FOREACH_IN_LIST_SAFE (HttpConnection, connection, &server->unnamed, unnamed) {
                 HttpPeer *peer = &connection->peer;
@@ -124,7 +123,7 @@ static void lookup_on_deadline(LoopTimer *timer) {
         lookup_on_answer(0, container_of(timer, HttpLookup, deadline));
 }
 
-/* Returns NULL if there is no memory or process for it. */
+/* Starts the child that looks up `uid`. Returns NULL if memory or processes run out. */
 static HttpLookup *lookup_new(HttpServer *server, uid_t uid) {
         HttpLookup *lookup = malloc(sizeof(*lookup) + LOOKUP_ANSWER_MAX_BYTES);
         ChildWork work = { .run = lookup_run, .fn = lookup_on_answer, .userdata = lookup };

@@ -5,14 +5,13 @@
  *   client <--TCP--> outer (a TLS stream) <--relay--> inner <--socket pair--> evhttp
  *
  * evhttp (2.1) serves only descriptors that it has accepted itself. Its own TLS would link OpenSSL into
- * every daemon, and through a filter it closes a connection before the reply has left. So before evhttp
- * reads anything, one end of a socket pair takes the place of its descriptor. All limits of the server
- * then apply unchanged, and evhttp sees no byte of a client that has not authenticated.
+ * every daemon, and with a bufferevent filter it closes a connection before the reply is sent. So
+ * before evhttp reads anything, one end of a socket pair replaces its descriptor. All limits of the
+ * server then apply unchanged, and evhttp sees no byte of a client that has not authenticated.
  *
- * Each side is paused until the other has passed on what it read. So little is buffered here, and the
- * end of the inner side is seen only when the whole reply is out. Until then the relay outlives its
- * connection: it "lingers", and still counts as one.
- */
+ * Each side is paused until the other has sent what was read. So little is buffered here, and the close
+ * of the inner side is seen only when the whole reply is sent. Until then the relay outlives its
+ * connection: it "lingers", and still counts toward the connection limit. */
 
 #include <fcntl.h>
 #include <netinet/tcp.h>
@@ -23,7 +22,7 @@
 
 enum {
         HANDSHAKE_US = 10 * US_PER_S,
-        PAIR_BUFFER_BYTES = 16 * 1024, /* of replies; the kernel doubles it */
+        PAIR_BUFFER_BYTES = 16 * 1024, /* send buffer for replies; the kernel doubles it */
 };
 
 HttpTlsRelay *http_relay_free(HttpTlsRelay *relay) {
@@ -96,7 +95,7 @@ static void relay_pass(HttpTlsRelay *relay, Stream *from, Stream *to) {
 
         stream_consume(from, n_bytes);
         stream_pause(from, true);
-        /* evhttp may have closed after a reply that is still to be passed on. */
+        /* If evhttp has closed its end, keep the relay: a reply may still have to be passed on. */
         if (r < 0 && !(r == -ENOTCONN && to == relay->inner))
                 http_relay_free(relay);
 }

@@ -2,20 +2,19 @@
 
 /* The server over evhttp: connections and their number.
  *
- * evhttp (2.1) accepts by itself, and reports no connection before its first request. But it asks
- * us for a bufferevent for each, and that is where connections are counted. In the next turn,
- * before anything is read, the bufferevent's callback argument is evhttp's connection, whose end we
- * can watch from then on: the connection is "adopted".
+ * evhttp (2.1) accepts by itself, and reports no connection before its first request. But it asks us
+ * for a bufferevent for each, and that is where connections are counted. In the next loop turn, before
+ * anything is read, the bufferevent's callback argument is evhttp's connection, whose end we can watch
+ * from then on: the connection is "adopted".
  *
- * A connection is either being served, or it is the client's turn: to send a request, or to take a
- * reply. In the client's turn it is in a list, oldest first, with a deadline that no byte extends,
- * so that a client that sends one now and then cannot keep its connection forever.
+ * A connection is either being served, or it is the client's turn: to send a request, or to read a
+ * reply. In the client's turn it is in a list, oldest first, with a deadline that traffic does not
+ * extend, so that a client cannot keep its connection forever by sending a byte now and then.
  *
- * What evhttp itself refuses (bodies over the limit, malformed requests) it answers with an HTML
- * page. While that page waits to be sent, we replace it with an error body of our own. A body over
- * the limit is first read to its announced end, without being kept, since closing earlier could
- * destroy the answer on its way.
- */
+ * evhttp answers the requests that it refuses (bodies over the limit, malformed ones) with an HTML
+ * page. While that page waits to be sent, we replace it with an error body of our own. A body over the
+ * limit is first read to its announced end, without being kept, since closing earlier could destroy the
+ * answer on its way. */
 
 #include "lib/http/server.h"
 
@@ -32,7 +31,7 @@
 #include "lib/http/private.h"
 
 enum {
-        /* Descriptors that are registered with libevent at the start: as many as a busy daemon has. */
+        /* How many descriptors prime_descriptors() registers: about as many as a busy daemon has. */
         HTTP_KNOWN_DESCRIPTORS = 64,
 };
 
@@ -101,7 +100,7 @@ static void on_connection_end(struct evhttp_connection *evcon, void *userdata) {
         connection_free(connection);
 }
 
-/* Starts the client's turn, which lasts `timeout_s` at most; 0 = it has no deadline of its own. */
+/* Starts to wait for the client, for at most `timeout_s`; with 0, only the idle timeout applies. */
 static void connection_await(HttpConnection *connection, unsigned timeout_s) {
         HttpServer *server = connection->server;
 
@@ -119,8 +118,8 @@ static void connection_receive(HttpConnection *connection) {
         connection_await(connection, connection->server->limits.request_timeout_s);
 }
 
-/* Counts the memory of the connection's request. That never exceeds the limits of a request, since
- * anything above them is dropped as it arrives. */
+/* Records that the arriving request takes `n_bytes` of memory. The number is capped at the limits of a
+ * request, since evhttp drops anything above them as it arrives. */
 static void connection_count_input(HttpConnection *connection, size_t n_bytes) {
         HttpServer *server = connection->server;
         size_t max_bytes = server->limits.max_header_bytes + server->limits.max_body_bytes;
@@ -222,11 +221,11 @@ static void on_refusal(LoopDeferred *deferred) {
         int status = 0;
         size_t i = 0;
 
-        /* libevent keeps the start of the buffer frozen, also against reading. */
+        /* libevent freezes the start of the buffer, which also prevents reading it. */
         (void)evbuffer_unfreeze(out, 1);
         (void)evbuffer_copyout(out, head, sizeof(head) - 1);
         (void)evbuffer_freeze(out, 1);
-        /* "100 Continue" passes; so does a page that has been sent in part. */
+        /* Leave "100 Continue" alone, and an error page that has already been sent in part. */
         if (sscanf(head, "HTTP/%*d.%*d %d", &status) != 1 || status < 400)
                 return;
 
@@ -241,8 +240,8 @@ static void on_refusal(LoopDeferred *deferred) {
                                         refusals[i].message, text));
 }
 
-/* Has the client closed both directions? TCP shows that only when writing fails, so there the end
- * of its sending counts. */
+/* After EOF: has the client closed both directions, or only its sending side? TCP shows the difference
+ * only when a write fails, so there EOF always means that the client is gone. */
 static bool peer_is_gone(int fd) {
         struct pollfd p = { .fd = fd };
 
@@ -295,8 +294,8 @@ static void connection_adopt(HttpConnection *connection) {
         bufferevent_getcb(bev, NULL, NULL, NULL, &evcon);
         if (!evcon || !evbuffer_add_cb(bufferevent_get_output(bev), on_output, connection) ||
             !evbuffer_add_cb(bufferevent_get_input(bev), on_input, connection)) {
-                /* evhttp has already given it up, or memory is out. We could not see its end, so it
-                 * ends here. */
+                /* evhttp has dropped the connection, or memory ran out. We could not learn when the
+                 * connection ends, so end it now. */
                 if (evcon)
                         evhttp_connection_free(evcon);
                 connection_free(connection);
@@ -319,8 +318,8 @@ static void on_adopt(LoopDeferred *deferred) {
                 connection_adopt(container_of(node, HttpConnection, node));
 }
 
-/* evhttp has accepted a connection. If this returns NULL, evhttp makes a bufferevent by itself, and
- * fails likewise. */
+/* evhttp has accepted a connection. If this returns NULL for lack of memory, evhttp tries to make a
+ * bufferevent itself, which fails as well. */
 static struct bufferevent *on_accepted(struct event_base *base, void *userdata) {
         HttpServer *server = userdata;
         HttpConnection *connection = calloc(1, sizeof(*connection));
@@ -411,7 +410,7 @@ int http_server_new(HttpServer **ret_server, Loop *loop, const char *server_name
         evhttp_set_timeout(server->http, (int)limits->idle_timeout_s);
         evhttp_set_flags(server->http, EVHTTP_SERVER_LINGERING_CLOSE);
         evhttp_set_default_content_type(server->http, NULL);
-        /* All bits, including the one that evhttp gives to methods that it does not know. */
+        /* Allow every method, including the bit that evhttp uses for unknown ones. */
         evhttp_set_allowed_methods(server->http, UINT16_MAX);
         evhttp_set_bevcb(server->http, on_accepted, server);
         evhttp_set_gencb(server->http, on_request, server);

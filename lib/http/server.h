@@ -23,21 +23,21 @@ typedef struct HttpExchange HttpExchange;
 
 /* Limits; every one must be set. */
 typedef struct HttpLimits {
-        size_t max_header_bytes; /* request line and headers; more is 400 and a closed connection */
-        size_t max_body_bytes;   /* more is 413 */
-        /* A further connection replaces the one whose client we have awaited longest, to send its
-         * request or to take its reply, if that is more than half a second; until then it waits in
-         * the kernel's queue. */
+        size_t max_header_bytes; /* limit on request line and headers; above it: 400, and close */
+        size_t max_body_bytes;   /* a larger body is answered with 413 */
+        /* At this limit, a new connection replaces the one on which we have waited longest for the
+         * client to send a request or read a reply, once that wait exceeds half a second. Until then
+         * the new one stays in the kernel's queue. */
         unsigned max_connections;
-        /* Bytes of replies, to all clients, that have not been taken. Above this, further requests
-         * are answered 503. One reply may be larger. */
+        /* Limit on the unsent bytes of replies to all clients. Above it, further requests are answered
+         * with 503. A single reply may be larger. */
         size_t max_output_bytes;
         /* Bytes of arriving requests, from all clients. Above this, the connection that has been
          * sending its request for longest is closed. */
         size_t max_input_bytes;
         unsigned idle_timeout_s;    /* a connection without any traffic for this long is closed */
         unsigned request_timeout_s; /* from a request's first byte to its last; longer is 408 */
-        unsigned reply_timeout_s;   /* for taking a whole reply; then the connection is closed */
+        unsigned reply_timeout_s;   /* to read a whole reply; then the connection is closed */
 } HttpLimits;
 
 /* Methods of RFC 9110 and RFC 5789 that callers tell apart; any other is HTTP_OTHER. */
@@ -53,7 +53,7 @@ typedef enum HttpMethod {
         _HTTP_METHOD_MAX,
 } HttpMethod;
 
-/* Gets every request, from the loop. The exchange is the handler's until it has replied. */
+/* Called from the loop for every request. The exchange stays valid until the handler has replied. */
 typedef void (*HttpHandler)(HttpExchange *exchange, void *userdata);
 
 /* Make a server. `server_name` is sent as the Server: header unless a reply leaves it out. Returns
@@ -61,12 +61,12 @@ typedef void (*HttpHandler)(HttpExchange *exchange, void *userdata);
 int http_server_new(HttpServer **ret_server, Loop *loop, const char *server_name,
                     const HttpLimits *limits, HttpHandler handler, void *userdata);
 
-enum { HTTP_TLS_DESCRIPTORS = 3 /* that a connection takes */ };
+enum { HTTP_TLS_DESCRIPTORS = 3 /* descriptors that one TLS connection uses */ };
 
 /* TLS, for clients with a certificate only. */
 typedef struct HttpTls {
-        StreamTlsServer files; /* with a client_ca_path; the server sets the protocol */
-        /* A client has failed to authenticate, and gets no answer. `userdata` is the handler's. */
+        StreamTlsServer files; /* needs a client_ca_path; the server sets `protocol` */
+        /* Called when a client fails to authenticate; it gets no reply. `userdata` is the handler's. */
         void (*refused)(const HttpPeer *peer, const char *why, void *userdata);
 } HttpTls;
 
@@ -83,25 +83,25 @@ int http_server_listen(HttpServer *server, int fd);
 HttpServer *http_server_free(HttpServer *server);
 DEFINE_CLEANUP(HttpServer, http_server_free)
 
-/* Close the connections of the clients that `is_unwelcome` picks. Their exchanges end as if they had
- * disconnected. Not from a handler. */
+/* Close the connections of the clients for which `is_unwelcome` returns true. Their exchanges end as if
+ * they had disconnected. Do not call this from a handler. */
 void http_server_expel(HttpServer *server,
                        bool (*is_unwelcome)(const HttpPeer *peer, void *userdata), void *userdata);
 
 /* How many connections are open. For /metrics. */
 unsigned http_server_connections(const HttpServer *server);
 
-/* The request. All borrowed from the exchange. */
+/* The request's method. What the following functions return is borrowed from the exchange. */
 HttpMethod http_exchange_method(const HttpExchange *exchange);
-/* Who has sent it. */
+/* The client that sent the request. */
 const HttpPeer *http_exchange_peer(const HttpExchange *exchange);
 /* The path, before '?', still percent-encoded. */
 const char *http_exchange_path(const HttpExchange *exchange);
-/* What is after '?', or NULL. */
+/* The query: the text after '?', or NULL. */
 const char *http_exchange_query(const HttpExchange *exchange);
 /* The first header of that name, or NULL. */
 const char *http_exchange_header(const HttpExchange *exchange, const char *name);
-/* How many headers of that name. */
+/* How many headers with that name the request has. */
 unsigned http_exchange_count_header(const HttpExchange *exchange, const char *name);
 /* The body: contiguous, may be empty, never NULL. */
 const char *http_exchange_body(const HttpExchange *exchange, size_t *ret_n_bytes);
@@ -112,13 +112,13 @@ void http_exchange_drop_body(HttpExchange *exchange);
  * there are fewer, it is malformed, or memory is short. The caller frees it. */
 char *http_exchange_parameter(const HttpExchange *exchange, const char *name, unsigned index);
 
-/* The handler's own number for the exchange; 0 at first. */
+/* Set and get a number that the handler keeps with the exchange; it is 0 at first. */
 void http_exchange_set_tag(HttpExchange *exchange, unsigned tag);
 unsigned http_exchange_tag(const HttpExchange *exchange);
 
-/* Like http_exchange_parameter(), for a query: the text after '?', or NULL. */
+/* Like http_exchange_parameter(), but reads `query`, which is the text after '?' or NULL. */
 char *http_query_parameter(const char *query, const char *name, unsigned index);
-/* Is there such a parameter, with this value unless that is NULL? Needs no memory. */
+/* Does the `index`-th parameter `name` exist, and equal `value` (NULL = any)? Does not allocate. */
 bool http_query_has(const char *query, const char *name, unsigned index, const char *value);
 /* Is the query, which may be NULL, free of malformed escapes and encoded NULs? */
 bool http_query_is_valid(const char *query);
@@ -131,11 +131,10 @@ char *http_path_decode(const char *segment, size_t n_bytes);
  * `body` NULL for an empty one. HEAD gets no body. */
 void http_reply(HttpExchange *exchange, int status, const char *content_type, const Buf *body);
 
-/* Add a header to the reply, before it is sent; copies. Returns 0 or -ENOMEM. */
+/* Add a header to the reply, before it is sent. Copies the strings. Returns 0 or -ENOMEM. */
 int http_exchange_add_header(HttpExchange *exchange, const char *name, const char *value);
 
-/* Leave out the Server: header (section 4.1 of tests/compatibility.md: answers while there is no
- * store). */
+/* Omit the Server: header, as replies do while there is no store (tests/compatibility.md, 4.1). */
 void http_exchange_hide_server(HttpExchange *exchange);
 
 /* Begin a reply in pieces (chunked). Call http_reply_piece() any number of times, then
@@ -147,14 +146,14 @@ void http_reply_begin(HttpExchange *exchange, int status, const char *content_ty
 int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes);
 void http_reply_end(HttpExchange *exchange);
 
-/* Have `taken` queued whenever all that was sent of a reply in pieces has left the server's buffer.
- * A sender that waits for it keeps to the client's pace. Borrowed while the exchange lives. */
+/* Queue `taken` each time the output buffer of a chunked reply becomes empty, so that the sender can
+ * keep to the client's pace. `taken` is borrowed while the exchange lives. */
 void http_reply_when_taken(HttpExchange *exchange, LoopDeferred *taken);
 
 /* Set the callback that runs once, from the loop, if the client disconnects before the end of the
- * reply; the exchange is gone then, and must not be touched. Every handler that does not reply at
- * once sets it. Over a unix socket, a client that has only closed its sending side (shutdown(2))
- * before the reply begins still gets it; over TCP the two cannot be told apart. */
+ * reply; the exchange is gone then, and must not be touched. Every handler that does not reply at once
+ * sets it. Over a unix socket, a client that has only closed its sending side (shutdown(2)) before the
+ * reply begins still gets the reply; over TCP that looks like a disconnect. */
 void http_exchange_set_closed(HttpExchange *exchange,
                               void (*closed)(HttpExchange *exchange, void *userdata),
                               void *userdata);

@@ -2,15 +2,14 @@
 
 /* Percent-encoding (RFC 3986 section 2.1), and query parameters as forms encode them: '&' separates
  * them, and '+' is a blank. Works on any bytes; an encoded NUL is malformed, since the results are
- * strings. Only a copy of a value needs memory, so a lack of it cannot hide a parameter.
- */
+ * strings. Finding a parameter allocates nothing, so lack of memory cannot make one seem absent. */
 
 #include <assert.h>
 #include <ctype.h>
 
 #include "lib/http/server.h"
 
-/* The byte at `*at`, which is moved past it; 0 if it is malformed. */
+/* Decodes one byte at `*at`, and advances `*at`. Returns 0 for a malformed escape. */
 static char decode_byte(const char **at, const char *end, bool plus_is_blank) {
         const char c = *(*at)++;
 
@@ -56,7 +55,7 @@ static bool decodes_to(const char *text, const char *stops, const char *expected
         return !*expected;
 }
 
-/* Where the value begins, still encoded; or NULL. */
+/* Finds the `index`-th parameter `name`. Returns the start of its encoded value, or NULL. */
 static const char *find_value(const char *query, const char *name, unsigned index) {
         for (const char *at = query; at && *(at += strspn(at, "&")); at += strcspn(at, "&"))
                 if (decodes_to(at, "=&", name) && index-- == 0) {
