@@ -14,15 +14,15 @@
 
 struct Child {
         ChildWork work;
-        LoopIo io; /* its descriptor is the pipe, owned; the child closes the other end as it ends */
+        LoopIo io;     /* watches and owns the pipe, whose other end closes when the child ends */
         pid_t pid;     /* 0 = ended and reaped */
-        int status;    /* of waitpid(2) */
-        size_t n_read; /* of the answer */
+        int status;    /* as set by waitpid(2) */
+        size_t n_read; /* bytes of the answer read so far */
         ListNode node; /* in `killed` */
 };
 
-/* Freed by their owners, but still running. The list keeps them reachable for leak checkers should
- * the loop end first. */
+/* Children that were freed by their owners, but not reaped yet. The list keeps them reachable for leak
+ * checkers if the loop ends first. */
 static List killed;
 
 static int child_fork(Child *child, int fd) {
@@ -34,8 +34,8 @@ static int child_fork(Child *child, int fd) {
         if (child->pid != 0)
                 return child->pid < 0 ? child->pid : 0;
 
-        /* Open descriptors would keep the parent's connections and locks alive. Its signal handlers
-         * would write to descriptors that have since become others. */
+        /* In the child. Inherited descriptors would keep the parent's connections and locks alive, and
+         * inherited signal handlers would write to descriptor numbers that are reused here. */
         for (int i = 1; i < NSIG; i++)
                 (void)signal(i, SIG_DFL);
         (void)sigemptyset(&mask);
@@ -52,7 +52,7 @@ static void child_close(Child *child) {
 }
 
 static void child_on_end(Child *child) {
-        /* The pipe is closed, so the process is about to end, if it has not. */
+        /* The pipe is closed, so the process is exiting and this wait is brief. */
         while (waitpid(child->pid, &child->status, 0) < 0 && errno == EINTR)
                 ;
         child->pid = 0;

@@ -13,12 +13,12 @@ enum { CIPHER_TIMEOUT_S = 60 /* a disk that hangs must not hold up the queue for
 
 struct CipherCall {
         Cipher *cipher; /* borrowed */
-        ListNode node;  /* Cipher.calls; the first one is being done */
+        ListNode node;  /* in Cipher.calls, whose first call is the running one */
         LoopDeferred begin;
-        CipherJob job; /* points into `bytes` */
+        CipherJob job; /* its strings and input point into `bytes` */
         CipherDone done;
         Child *child;         /* owned, or NULL */
-        CipherResult *result; /* owned, once it has begun */
+        CipherResult *result; /* owned; NULL until the job begins */
         size_t n_bytes;
         char bytes[]; /* name, key and input */
 };

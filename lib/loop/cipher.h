@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Encrypts and decrypts secrets, each in a child process, one after the other. Only the child loads
- * OpenSSL (lib/tls/cipher.c) and reads the keyring, and what it decrypts does not come back. */
+/* Encrypts and decrypts secrets, one at a time, each in a child process. Only the child loads OpenSSL
+ * (lib/tls/cipher.c) and reads the keyring; decrypted values never return to the parent. */
 
 #include <stdint.h>
 
@@ -23,11 +23,11 @@ enum {
                                      CIPHER_BLOCK_BYTES + CIPHER_TAG_BYTES),
 };
 
-/* What is to be done. */
+/* The kind of a job. */
 typedef enum CipherVerb {
-        CIPHER_ENCRYPT,   /* `input` is the value; the first key is used */
+        CIPHER_ENCRYPT,   /* `input` is the plain value; uses the keyring's first key */
         CIPHER_REENCRYPT, /* `input` is ciphertext, to be encrypted with the first key instead */
-        CIPHER_DECRYPT,   /* `input` is ciphertext; `use` gets the value */
+        CIPHER_DECRYPT,   /* `input` is ciphertext; CipherJob.use gets the value */
 } CipherVerb;
 
 /* One job. The ciphertext is bound to the name and the version. */
@@ -35,21 +35,21 @@ typedef struct CipherJob {
         CipherVerb verb;
         const char *name;
         uint64_t version;
-        const char *key; /* ID of the key of a ciphertext; NULL for CIPHER_ENCRYPT */
+        const char *key; /* ID of the key that encrypted `input`; NULL for CIPHER_ENCRYPT */
         const void *input;
         size_t n_input_bytes;
-        /* Runs in the child, and must not touch the loop. Returns 0, or a negative errno with a
-         * message. May be NULL. */
+        /* Gets the decrypted value, in the child; must not touch the loop. Returns 0, or a negative
+         * errno with a message. May be NULL. */
         int (*use)(const void *value, size_t n_bytes, void *userdata, Diag *diag);
         void *userdata;
 } CipherJob;
 
-/* Its outcome. */
+/* The outcome of a job. */
 typedef struct CipherResult {
         /* 0; -ENOKEY if the machine lacks the key; -EKEYREJECTED if the key is wrong or the ciphertext
          * is damaged; -EFBIG; an error of `use`; or another negative errno. */
         int status;
-        Diag why;                   /* of an error: a sentence for people */
+        Diag why;                   /* on error: a message for people */
         char key[KEYRING_ID_BYTES]; /* ID of the key that has encrypted `data` */
         char data[]; /* on success: the ciphertext, as a string; empty for CIPHER_DECRYPT */
 } CipherResult;
@@ -62,19 +62,19 @@ typedef struct CipherEngine {
         int (*run)(const CipherJob *job, const char *keyring, CipherResult *result);
 } CipherEngine;
 
-/* The name of that object. */
+/* The symbol under which the module exports its CipherEngine. */
 #define CIPHER_ENGINE_SYMBOL "fleet_cipher_engine"
 
-/* Load the module at `module`, or with NULL the installed one, and have it do a job in this process,
- * which blocks. The other arguments are as for CipherEngine.run. */
+/* Load the module at `module` (NULL = the installed one), and run a job in this process. Blocks. The
+ * other arguments are as for CipherEngine.run. */
 void cipher_run(const CipherJob *job, const char *module, const char *keyring,
                 CipherResult *result);
 
-/* A queue of jobs. Embed it, set the first members, and zero the rest; idle, it holds nothing. */
+/* A queue of jobs. Embed it, set all members but `calls`, and zero that. Idle, it owns no memory. */
 typedef struct Cipher {
         Loop *loop;
         const char *directory;      /* borrowed: the state directory, as for keyring_path() */
-        const char *module;         /* borrowed: its path; NULL = the installed one */
+        const char *module;         /* borrowed: path of the module; NULL = the installed one */
         const CipherEngine *engine; /* for simulations: does the jobs without a child; or NULL */
         List calls;
 } Cipher;
@@ -84,9 +84,9 @@ typedef struct CipherCall CipherCall;
 /* Runs once, from the loop, with a borrowed result. The call is freed afterwards. */
 typedef void (*CipherDone)(const CipherResult *result, void *userdata);
 
-/* Queue a job, which is copied with its strings and input; the copy is overwritten at the end. `done`
- * gets the job's userdata. Returns 0 or -ENOMEM. */
+/* Queue a copy of a job, with its strings and input; the copy is wiped when the call ends. `done` gets
+ * the job's userdata. Returns 0 or -ENOMEM. */
 int cipher_call(Cipher *cipher, const CipherJob *job, CipherDone done, CipherCall **ret_call);
 
-/* Free a call whose callback has not begun; it never will. Takes NULL; returns NULL. */
+/* Cancel and free a call before its callback, which then never runs. Takes NULL; returns NULL. */
 CipherCall *cipher_cancel(CipherCall *call);

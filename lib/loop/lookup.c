@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* getaddrinfo(3) blocks for as long as the name servers keep it waiting, and the daemon has no
- * threads. So a child process calls it, writes one LookupResult, and ends; a lookup leaves
- * nothing behind.
- */
+/* getaddrinfo(3) blocks while it waits for name servers, and the daemon has no threads. So a child
+ * process calls it, writes one LookupResult, and exits; nothing stays in the daemon's memory. */
 
 #include "lib/loop/lookup.h"
 
@@ -42,7 +40,7 @@ static bool has_name_server(void) {
                (begins_with(text, "nameserver") || strstr(text, "\nnameserver"));
 }
 
-/* `code` is an error of getaddrinfo(3). */
+/* Turns an error code of getaddrinfo(3) into the result. */
 static void fail_by_code(Lookup *lookup, int code) {
         if (code == EAI_NONAME)
                 fail(lookup, -ENXIO, "does not exist");

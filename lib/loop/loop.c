@@ -28,11 +28,11 @@ struct Loop {
         List hooks;              /* LoopHook.node */
         List last_hooks;         /* LoopHook.node; they run after `hooks` */
         LoopTimer *timers;       /* root of the heap: the earliest timer */
-        uint64_t n_timers_set;   /* ever; the next timer's sequence */
+        uint64_t n_timers_set;   /* counts every setting of a timer; the next `sequence` */
         uint64_t now_us;
         bool is_now_stale; /* now_us was read before the last wait */
         int exit_code;
-        bool is_hook_new; /* a last hook was added and has not run */
+        bool is_hook_new; /* a hook was added to `last_hooks` and has not run yet */
         bool is_woken;    /* loop_wake() was called since the last turn began */
         bool is_exiting;
 };
@@ -46,8 +46,8 @@ static void on_wake(evutil_socket_t fd, short what, void *userdata) {
         (void)userdata;
 }
 
-/* By default libevent writes to stderr, one line per attempt if something keeps failing. The caller
- * of a failed operation reports the failure. */
+/* By default libevent writes to stderr, once per attempt if something keeps failing. Its warnings
+ * become debug messages here, since the caller of a failed operation reports the failure. */
 static void on_libevent_log(int severity, const char *text) {
         log_line(severity == EVENT_LOG_ERR ? LOG_ERR : LOG_DEBUG, "libevent: %s", text);
 }
@@ -141,7 +141,7 @@ static void loop_run_deferred(Loop *loop) {
         List batch = { 0 };
         ListNode *node;
 
-        /* On a list of their own, so that an earlier call can still cancel a later one. */
+        /* Use a separate list, from which an earlier call can still cancel a later one. */
         list_splice(&batch, &loop->deferred);
         while ((node = list_pop(&batch))) {
                 LoopDeferred *deferred = container_of(node, LoopDeferred, node);
@@ -182,8 +182,8 @@ static void hooks_run(List *hooks) {
         }
 }
 
-/* Sending output may make others queue more, so the last hooks run again until none is added, or
- * LOOP_LAST_PASSES_MAX is reached. */
+/* Runs the hooks. Sending output can make other streams queue output, so `last_hooks` run again until
+ * none is added, at most LOOP_LAST_PASSES_MAX times. */
 static void loop_prepare(Loop *loop) {
         hooks_run(&loop->hooks);
         for (unsigned i = 0; i < LOOP_LAST_PASSES_MAX; i++) {
@@ -254,7 +254,7 @@ void timer_set_at(Loop *loop, LoopTimer *timer, uint64_t deadline_us) {
 
         timer_clear(timer);
         timer->loop = loop;
-        /* One that is set to the past again and again must not come before all others each time. */
+        /* Clamp to now: a timer that is repeatedly set to the past would starve the others. */
         timer->deadline_us = deadline_us > loop->now_us ? deadline_us : loop->now_us;
         timer->sequence = loop->n_timers_set++;
         timer->child = timer->next = NULL;

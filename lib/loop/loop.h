@@ -32,9 +32,9 @@ typedef struct LoopTimer LoopTimer;
 typedef struct LoopHook LoopHook;
 typedef struct LoopIo LoopIo;
 
-/* Make a loop on a clock. With env_system() it waits in real time; an environment whose clock only
- * moves when told to is driven with loop_turn() by its owner. `env` must outlive the loop. The
- * process ignores SIGPIPE from here on. Returns 0 or -ENOMEM. */
+/* Make a loop on the clock of `env`, which must outlive it. With env_system() it waits in real time;
+ * with a virtual clock, the owner drives it with loop_turn(). The process ignores SIGPIPE from here on.
+ * Returns 0 or -ENOMEM. */
 int loop_new(Loop **ret_loop, Env *env);
 
 /* Free a loop that is not running; timers, hooks and descriptors must have been stopped. Takes
@@ -60,15 +60,15 @@ Env *loop_env(const Loop *loop);
  * wait, so that all decisions of one callback see one time. */
 uint64_t loop_now_us(Loop *loop);
 
-/* Make another turn follow at once: the next wait does not block. For work that a hook does once a
- * turn and has not finished. Any number of calls during one turn cost one more turn. */
+/* Make the next wait non-blocking, so that another turn follows at once: for a hook that has work left.
+ * Any number of calls during one turn cause only one more turn. */
 void loop_wake(Loop *loop);
 
 /* When the loop next has something to do by itself: the earliest timer, 0 when something is
  * deferred or after loop_wake(), UINT64_MAX for nothing. For drivers of a virtual clock. */
 uint64_t loop_next_due_us(const Loop *loop);
 
-/* For adapters of libraries that live on libevent (evhttp, evdns, bufferevents) only. */
+/* The libevent base. Only for adapters of libraries built on it (evhttp, evdns, bufferevents). */
 struct event_base *loop_event_base(Loop *loop);
 
 /* A call in the next turn; embed it, set `fn`, and zero the rest. */
@@ -84,16 +84,15 @@ void loop_defer(Loop *loop, LoopDeferred *deferred);
 void loop_defer_cancel(LoopDeferred *deferred);
 
 /* A timer; embed it, set `fn`, and zero the rest. It fires once per setting. Timers due at the same
- * time fire in the order in which they were set. Setting one takes no memory but its own: what has
- * to happen later can always be arranged. */
+ * time fire in the order in which they were set. Setting one allocates nothing, so it cannot fail. */
 struct LoopTimer {
         void (*fn)(LoopTimer *timer);
         Loop *loop;           /* borrowed; NULL while it is not set */
         uint64_t deadline_us; /* on env_now_us()'s clock */
-        uint64_t sequence;    /* breaks ties */
-        LoopTimer *child;     /* the heap: the first of those that fire after it... */
-        LoopTimer *next;      /* ...the next with the same parent... */
-        LoopTimer **link;     /* ...and the pointer that points here */
+        uint64_t sequence;    /* orders timers with the same deadline */
+        LoopTimer *child;     /* pairing heap: its first child; children fire after it */
+        LoopTimer *next;      /* pairing heap: its next sibling */
+        LoopTimer **link;     /* pairing heap: the pointer that points to this timer */
 };
 
 /* Fire at `deadline_us` of env_now_us()'s clock (at once when it is past); replaces an earlier
@@ -103,15 +102,15 @@ void timer_set_at(Loop *loop, LoopTimer *timer, uint64_t deadline_us);
 /* Fire `delay_us` from loop_now_us(); replaces an earlier setting. */
 void timer_set_in(Loop *loop, LoopTimer *timer, uint64_t delay_us);
 
-/* Unset it; does nothing when it is not set. */
+/* Stop the timer; does nothing when it is not set. */
 void timer_clear(LoopTimer *timer);
 
-/* Is it set? */
+/* Is the timer set, and has not fired yet? */
 bool timer_is_set(const LoopTimer *timer);
 
-/* A call right before every wait; embed it, set `prepare`, zero the rest. This is where adapters of
- * foreign libraries re-read what these wait for, and where batched work is flushed. It must not start a
- * request on every call: that would spin. */
+/* A call right before every wait; embed it, set `prepare`, zero the rest. Adapters use it to ask a
+ * library which events it waits for, and batched work is flushed here. It must not start a request on
+ * every call: the loop would spin. */
 struct LoopHook {
         void (*prepare)(LoopHook *hook);
         ListNode node; /* linked while it is registered */
@@ -120,8 +119,7 @@ struct LoopHook {
 /* Register a hook. */
 void loop_hook_add(Loop *loop, LoopHook *hook);
 
-/* Register a hook that runs after all those of loop_hook_add(): for adapters that hand out what the
- * others queued. */
+/* Register a hook that runs after all those of loop_hook_add(), to send the output that they queued. */
 void loop_hook_add_last(Loop *loop, LoopHook *hook);
 
 /* Unregister a hook; does nothing when it is not registered. */
@@ -141,8 +139,8 @@ struct LoopIo {
         uint16_t ready;  /* LOOP_* that `fn` is called for */
 };
 
-/* Watch `fd` for LOOP_* events; changes the watch when it is on already. No events =
- * loop_io_stop(). Returns 0 or a negative errno, on which nothing is watched. */
+/* Watch `fd` for LOOP_* events, replacing an earlier watch. With no events, this is loop_io_stop().
+ * Returns 0, or a negative errno; then nothing is watched. */
 int loop_io_watch(Loop *loop, LoopIo *io, int fd, unsigned events);
 
 /* Stop watching; does nothing when it is not watching. */

@@ -8,7 +8,7 @@
 
 typedef struct Periodic Periodic;
 
-enum { PERIODIC_FAILED = 126 }; /* the code of a run that could not start, or was out of time */
+enum { PERIODIC_FAILED = 126 }; /* exit code of a run that could not start, or timed out */
 
 /* How a run has ended. The texts are borrowed, and cut to the size of a Diag. */
 typedef struct PeriodicResult {
@@ -17,11 +17,11 @@ typedef struct PeriodicResult {
         const char *errors; /* its standard error; never empty if the program failed to run */
 } PeriodicResult;
 
-/* What to run. */
+/* What to run, and what to do with the result. */
 typedef struct PeriodicKind {
-        /* Appends the command line. Returns 0 or a negative errno. */
+        /* Appends the program and its arguments to `words`. Returns 0 or a negative errno. */
         int (*words)(Periodic *periodic, StrList *words);
-        /* Called when a run has ended. It schedules the next run, if any. It may call
+        /* Called when a run has ended; calls periodic_run_in() if it wants another. It may call
          * periodic_stop(), and free the owner of `periodic`. */
         void (*on_end)(Periodic *periodic, const PeriodicResult *result);
         unsigned limit_s; /* a run is killed after this time */
@@ -32,13 +32,12 @@ struct Periodic {
         Loop *loop;               /* borrowed */
         const PeriodicKind *kind; /* static */
         struct PeriodicRun *run;  /* owned; NULL between runs */
-        LoopTimer timer;          /* the next run, or the limit of this one */
+        LoopTimer timer;          /* starts the next run, or ends the current one at `limit_s` */
         uint64_t next_us;         /* when the next run is due; 0 = none was asked for */
 };
 
-/* Have a run begin in `delay_us`, unless one is due earlier. It waits for the end of one that is under
- * way. */
+/* Schedule a run in `delay_us`, unless one is due earlier. It begins only after the current run. */
 void periodic_run_in(Periodic *periodic, uint64_t delay_us);
 
-/* Kill the run, without a call of `on_end`, and forget the next one. */
+/* Kill the current run without calling `on_end`, and cancel the next one. */
 void periodic_stop(Periodic *periodic);

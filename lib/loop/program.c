@@ -20,12 +20,12 @@ enum {
 typedef struct Pipe {
         Program *program; /* borrowed */
         LoopIo io;
-        int fd; /* owned; -1 after its end */
+        int fd; /* owned; -1 after end of file */
 } Pipe;
 
 struct Program {
         Loop *loop;           /* borrowed */
-        const StrList *words; /* borrowed, for the child only */
+        const StrList *words; /* borrowed; only the child reads it, after the fork */
         ProgramListener listener;
         Child *child; /* owned; NULL once it has ended */
         int code;
@@ -41,9 +41,9 @@ static void execute(int fd, void *userdata) {
                                        .sched_nice = PROGRAM_NICE };
 
         (void)fd;
-        /* Unlike nice(2), this call passes the filter of fleet.service. */
+        /* Unlike nice(2), this call is allowed by the system call filter of fleet.service. */
         (void)syscall(SYS_sched_setattr, 0, &priority, 0);
-        /* systemd's tools would report their exit as if they were the service. */
+        /* Otherwise systemd's tools would notify systemd of their exit, as if they were the service. */
         (void)unsetenv("NOTIFY_SOCKET");
         if (argv) {
                 memcpy(argv, words->items, words->n_items * sizeof(char *));

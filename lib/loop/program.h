@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Another program, whose output is read piece by piece, on demand: while nobody asks, its pipes fill
- * and it waits. It is a child (child.h), and has a lower priority than this process. */
+/* Runs another program, and reads its output piece by piece, on demand: if nobody reads, its pipes fill
+ * and it blocks. It is a child (child.h), with a lower priority than this process. */
 
 #include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
@@ -19,7 +19,7 @@ typedef enum ProgramOutput {
 
 enum {
         PROGRAM_PIECE_MAX_BYTES = 7 * 1024, /* leaves room for framing in a buffer of 8 KiB */
-        PROGRAM_DESCRIPTORS = _PROGRAM_OUTPUT_MAX + 1, /* used by a running program */
+        PROGRAM_DESCRIPTORS = _PROGRAM_OUTPUT_MAX + 1, /* descriptors that we keep open for it */
 };
 
 /* Callbacks, from the loop. Either may free the program. */
@@ -37,7 +37,7 @@ typedef struct ProgramListener {
 int program_new(Program **ret_program, Loop *loop, const StrList *words,
                 const ProgramListener *listener);
 
-/* Ask for the next piece, unless one is already requested. Returns 0 or a negative errno. */
+/* Ask for the next piece of output, unless one is already requested. Returns 0 or a negative errno. */
 int program_read(Program *program);
 
 /* Free a program; if it is running it is killed. Takes NULL; returns NULL. */

@@ -1,21 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Streams over sockets: the plain implementation of the stream seam.
+/* Streams over sockets, without TLS.
  *
- * A stream is a non-blocking descriptor with two evbuffers. It goes from CONNECTING to OPEN to
- * ENDED. Events are reported from the loop only, by the callback of a descriptor or timer or by a
- * deferred call, never inside the function that caused them. If a connection breaks while input is
- * left, STREAM_READABLE comes before STREAM_CLOSED.
+ * A stream is a non-blocking descriptor with two evbuffers. It goes from CONNECTING to OPEN to ENDED.
+ * Events are reported from the loop only, by the callback of a descriptor or timer or by a deferred
+ * call, never inside the function that caused them. If a connection breaks while input is left,
+ * STREAM_READABLE comes before STREAM_CLOSED.
  *
  * Some addresses of a TCP port may be dead. They are tried in order, the next one as soon as one has
  * failed or stayed silent for a moment, and the first that answers is taken (RFC 8305).
  *
- * What is written during a turn is sent together at its end, without first asking the kernel
- * whether there is room: the stream watches for room only if the kernel does not take all of it.
+ * What is written during a turn is sent together at its end, without first asking the kernel whether
+ * there is room: the stream watches for room only if the kernel does not take all of it.
  *
- * The owner may free the stream from any of its callbacks, so nothing here touches the object after
- * a callback unless stream_report() allows it.
- */
+ * The owner may free the stream from any of its callbacks, so nothing here touches the object after a
+ * callback unless stream_report() has returned true. */
 
 #include "lib/loop/stream.h"
 
@@ -29,16 +28,15 @@
 #include "lib/loop/stream-backend.h"
 
 enum {
-        STREAM_READ_MIN_BYTES = 512, /* fits into a gap of the heap, even with libevent's header */
+        STREAM_READ_MIN_BYTES = 512, /* small, so that the buffer fits into gaps in the heap */
         STREAM_READ_MAX_BYTES = 256 * 1024, /* per turn: a busy peer must not starve the others */
-        SILENCE_MAX_US = 250 * US_PER_MS,   /* then the next address is tried, too (RFC 8305) */
+        SILENCE_MAX_US = 250 * US_PER_MS,   /* wait before also trying the next address */
 };
 
 typedef struct Dial Dial;
 
-/* A socket's stream. */
 typedef struct SocketStream {
-        Stream head; /* first */
+        Stream head; /* must be the first member */
         LoopIo io;
         Dial *dial;        /* owned; NULL unless connecting */
         int fd;            /* owned, or -1 */
@@ -49,7 +47,7 @@ typedef struct SocketStream {
 
 /* The socket for one address. */
 typedef struct DialAttempt {
-        Dial *dial; /* borrowed; the dial that it is part of */
+        Dial *dial; /* borrowed */
         LoopIo io;
         int fd; /* owned, or -1 */
 } DialAttempt;
@@ -58,9 +56,9 @@ typedef struct DialAttempt {
 struct Dial {
         SocketStream *stream; /* borrowed */
         AddressList addresses;
-        uint64_t silence_us; /* how long an address is tried alone */
+        uint64_t silence_us; /* time to wait for an address before also trying the next */
         LoopTimer next;      /* tries the next address */
-        int error;           /* of the last address that failed */
+        int error;           /* negative errno of the last address that failed */
         size_t n_open;
         size_t n_tried;
         DialAttempt attempts[]; /* one per address; the first n_tried are in use */
@@ -281,7 +279,7 @@ static void attempt_on_io(LoopIo *io) {
         socket_on_connected(dial->stream);
 }
 
-/* Within half of `timeout_us`, every address has been tried. */
+/* Starts connecting. Attempts are spaced so that all begin within half of `timeout_us`. */
 static int socket_dial(SocketStream *stream, const AddressList *addresses, uint64_t timeout_us) {
         Dial *dial;
 

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Streams over TLS. To its owner this is a stream like any other; underneath is a socket's stream,
- * and between them a session of the TLS engine, which is a module of its own (tls-engine.h).
+/* Streams over TLS. To its owner this is a stream like any other; underneath is a socket's stream, and
+ * between them a session of the TLS engine, which is a module of its own (tls-engine.h).
  *
  *   CONNECTING --connected--> HANDSHAKE --peer authenticated--> OPEN --> ENDED
  *
- * Input is decrypted as it arrives, and reported once all of it is decrypted. Output is gathered
- * and encrypted at the end of the turn, so that many small writes make one TLS record. As with
- * sockets, events are reported from the loop only, and the owner may free the stream from any of
- * its callbacks.
- */
+ * Input is decrypted as it arrives, and reported once all of it is decrypted. Output is gathered and
+ * encrypted at the end of the turn, so that many small writes make one TLS record. As with sockets,
+ * events are reported from the loop only, and the owner may free the stream from any callback. */
 
 #include "lib/loop/stream-tls.h"
 
@@ -21,16 +19,16 @@
 
 enum {
         RECORD_BYTES = 16 * 1024,      /* limit of a TLS record (RFC 8446, section 5.1) */
-        ANSWERS_MAX_BYTES = 64 * 1024, /* replies of TLS itself that the peer leaves unread */
+        ANSWERS_MAX_BYTES = 64 * 1024, /* limit on TLS protocol replies that stay unsent */
 };
 
 typedef struct TlsStream {
-        Stream head;           /* first */
+        Stream head;           /* must be the first member */
         TlsSession *session;   /* owned; NULL if it could not be made */
-        size_t n_answer_bytes; /* replies of TLS itself since the socket last sent everything */
+        size_t n_answer_bytes; /* TLS protocol replies queued since the socket last drained */
         bool is_server;        /* we are the server */
         bool has_heard;        /* the peer has sent something */
-        bool has_read;         /* and some of it was application data */
+        bool has_read;         /* the peer has sent application data */
         Diag explanation;
 } TlsStream;
 
@@ -56,7 +54,7 @@ static int engine_load(const char *path, Diag *diag) {
         return r;
 }
 
-/* As TlsEngine.open. Every connection reads the files again, so each warning is logged only once. */
+/* Calls TlsEngine.open. Logs each warning only once, since every connection reads the files again. */
 static int session_open(TlsSession **ret_session, const TlsIdentity *identity, const TlsSink *sink,
                         Diag *diag) {
         static StrList logged;
@@ -109,8 +107,8 @@ static int tls_send(const void *bytes, size_t n_bytes, void *userdata) {
         TlsStream *tls = userdata;
         int r = stream_write(tls->head.socket, bytes, n_bytes);
 
-        /* The peer may have sent a final message before it closed: the session continues for that,
-         * and the socket reports the end. */
+        /* The peer has closed, but may have sent a final message first. Keep the session so that it can
+         * be read; the socket reports the end. */
         if (r == -ENOTCONN)
                 tls->head.is_write_broken = true;
         return tls->head.is_write_broken ? 0 : r;
@@ -142,7 +140,7 @@ static void tls_open(TlsStream *tls) {
                 stream_flush_later(&tls->head);
 }
 
-/* Reports the decrypted input, then the end if there was one. */
+/* Reports the decrypted input, and then ends the stream if `r` is an error or the peer's close. */
 static void tls_report_read(TlsStream *tls, int r) {
         if (evbuffer_get_length(tls->head.input) > 0 && !stream_report(&tls->head, STREAM_READABLE))
                 return;
@@ -150,7 +148,7 @@ static void tls_report_read(TlsStream *tls, int r) {
                 stream_end(&tls->head, r == -ENODATA ? 0 : r);
 }
 
-/* Limits the replies of TLS itself: a peer could trigger them without end and read none. */
+/* Limits the replies that TLS itself sends: a peer could trigger them without end and read none. */
 static int tls_count_answers(TlsStream *tls, size_t n_bytes) {
         tls->n_answer_bytes += n_bytes;
         return tls->n_answer_bytes > ANSWERS_MAX_BYTES
@@ -196,7 +194,6 @@ static const char *explain_early_end(const TlsStream *tls) {
                        : "it ended the connection when TLS was to begin; is it http:// in place of https://?";
 }
 
-/* The socket has closed. */
 static void tls_on_closed(TlsStream *tls) {
         int error = stream_error(tls->head.socket);
 
@@ -271,7 +268,7 @@ static const StreamVtable tls_vtable = {
 
 /* Constructors */
 
-/* Makes the session. If the module or a file is at fault, the stream ends in the next turn. */
+/* Makes the session. If the module or a PEM file is unusable, the stream ends in the next turn. */
 static int tls_prepare(TlsStream *tls, const char *module, const TlsIdentity *identity) {
         const TlsSink sink = { .send = tls_send, .userdata = tls };
         int r;
@@ -309,7 +306,7 @@ int stream_connect_tls(Stream **ret_stream, Loop *loop, const char *host,
                 r = stream_connect_tcp(&head->socket, loop, addresses, timeout_us, tls_on_socket,
                                        head);
         else if (r != -ENOMEM)
-                r = 0; /* reported from the loop */
+                r = 0; /* the error is reported from the loop */
         if (r < 0)
                 return r;
         timer_set_in(loop, &head->timer, timeout_us);

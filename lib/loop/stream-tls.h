@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A stream over TLS 1.2 or later. A client always requires a certificate for the very host name or
- * address that it asked for. A server requires client certificates if it is given the CAs that issue
- * them.
+/* A stream over TLS 1.2 or later. A client always requires a certificate for exactly the host name or
+ * address that it asked for. A server requires client certificates if it is given their CAs.
  *
- * The TLS library is in a module that is loaded with the first such stream.
- */
+ * The TLS library is in a module that is loaded with the first such stream. */
 
 #include "lib/base/diag.h"
 #include "lib/loop/stream.h"
@@ -23,13 +21,13 @@ typedef struct StreamTls {
 
 /* Options of a server. */
 typedef struct StreamTlsServer {
-        const char *module;         /* as above */
+        const char *module;         /* path of the module; NULL = the installed one */
         const char *cert_path;      /* PEM, our certificate and its chain up to the CA */
         const char *key_path;       /* PEM, its key */
         const char *client_ca_path; /* PEM, CAs trusted for clients, which must then present a
                                        certificate; NULL = clients need none */
         const char *protocol;       /* protocol to speak over TLS (ALPN) */
-        bool is_protocol_implied;   /* clients need not name it */
+        bool is_protocol_implied;   /* a client without ALPN is assumed to speak `protocol` */
 } StreamTlsServer;
 
 /* Connect as stream_connect_tcp() does, then do the handshake; `timeout_us` bounds both together.

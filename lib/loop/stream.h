@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The stream seam: a connected, ordered, bidirectional flow of bytes. Real ones are TCP
- * (stream_connect_tcp()), sockets that are already connected (stream_from_fd()),
- * and TLS over another stream (stream-tls.h). All are non-blocking.
+/* A stream is a connected, ordered, bidirectional flow of bytes: over TCP (stream_connect_tcp()), over
+ * a socket that is already connected (stream_from_fd()), or TLS over another stream (stream-tls.h). All
+ * are non-blocking.
  *
  * Events arrive from the loop only. After STREAM_CLOSED nothing more comes, and the owner frees the
- * stream; it may do so from the callback.
- */
+ * stream; it may do so from the callback. */
 
 #include <stdint.h>
 
@@ -20,8 +19,7 @@ typedef enum StreamEvent {
         STREAM_CONNECTED, /* once, before all others, unless connecting fails */
         STREAM_READABLE,  /* bytes arrived: call stream_input() */
         STREAM_WRITABLE,  /* everything queued has been handed to the kernel */
-        STREAM_CLOSED,    /* the end: not connected, closed by the peer or broken; see
-                             stream_error() */
+        STREAM_CLOSED,    /* connecting failed, or the stream was closed or broke: stream_error() */
 } StreamEvent;
 
 /* Reports an event to the owner. */
@@ -53,8 +51,8 @@ void stream_consume(Stream *stream, size_t n_bytes);
  * after STREAM_CONNECTED. */
 void stream_pause(Stream *stream, bool is_paused);
 
-/* Queue a copy of the bytes for sending. Returns 0, -ENOMEM, or -ENOTCONN if nothing can be sent
- * any more. The owner limits what it queues, by stream_queued_bytes(). */
+/* Queue a copy of the bytes for sending. Returns 0, -ENOMEM, or -ENOTCONN if nothing can be sent any
+ * more. The queue has no limit: the owner must check stream_queued_bytes(). */
 int stream_write(Stream *stream, const void *bytes, size_t n_bytes);
 
 /* How many queued bytes the kernel has not taken yet. */

@@ -18,7 +18,7 @@
 /* The symbol under which a module exports its TlsEngine. */
 #define TLS_ENGINE_SYMBOL "fleet_tls_engine"
 
-/* One connection's TLS. */
+/* The TLS state of one connection. */
 typedef struct TlsSession TlsSession;
 
 /* How a session proves who we are and checks who the peer is. Borrowed for the call. */
@@ -29,12 +29,12 @@ typedef struct TlsIdentity {
         const char *key_path;  /* PEM, its key; NULL = none */
         const char *name;      /* host name or address that the server's certificate must name; NULL
                                   = we are the server */
-        const char *protocol;  /* to agree on by ALPN */
-        bool is_protocol_implied; /* a peer without ALPN is taken to speak it */
+        const char *protocol;  /* application protocol to agree on by ALPN */
+        bool is_protocol_implied; /* a peer without ALPN is assumed to speak `protocol` */
 } TlsIdentity;
 
 enum {
-        TLS_NAME_MAX_BYTES = 120,   /* longest name of a holder */
+        TLS_NAME_MAX_BYTES = 120,   /* longest common name or organisation in a certificate */
         TLS_FINGERPRINT_BYTES = 65, /* a SHA-256 in hexadecimal, and NUL */
 };
 
@@ -43,7 +43,7 @@ enum {
 typedef struct TlsHolder {
         char *name;            /* owned: the common name */
         StrList organisations; /* owned */
-        uint64_t expires_s;    /* since 1970 */
+        uint64_t expires_s;    /* when the certificate expires, in seconds since 1970 */
 } TlsHolder;
 
 /* When the first and the last of a file's certificates expire, in seconds since 1970. */
@@ -51,23 +51,23 @@ typedef struct TlsExpiry {
         uint64_t first_s, last_s;
 } TlsExpiry;
 
-/* Takes the bytes to be sent: all of them, or returns a negative errno. */
+/* Where a session writes. `send` takes all of the bytes, or returns a negative errno. */
 typedef struct TlsSink {
         int (*send)(const void *bytes, size_t n_bytes, void *userdata);
         void *userdata;
 } TlsSink;
 
-/* Received bytes; the engine advances it past those that it has taken. */
+/* Received bytes; the engine advances `bytes` past those that it has consumed. */
 typedef struct TlsInput {
         const uint8_t *bytes;
         size_t n_bytes;
 } TlsInput;
 
-/* The operations. A client gets -EKEYREVOKED in place of -EPROTO if the server says that its
- * certificate is revoked. A message in `diag` is a phrase for people, and is set whenever -EPROTO
- * or a file's error is returned. After any error only close() may be called. */
+/* The functions of the engine. A client gets -EKEYREVOKED in place of -EPROTO if the server says that
+ * the client's certificate is revoked. `diag` gets a message for people with every -EPROTO and every
+ * error of a file. After any error only close() may be called. */
 typedef struct TlsEngine {
-        ModuleHead head; /* first: see module_load() */
+        ModuleHead head; /* must be the first member: see module_load() */
 
         /* Make a session; reads the files again each time. Returns 0, -ENOMEM, or a negative errno
          * with a message that names the file. */
@@ -89,15 +89,15 @@ typedef struct TlsEngine {
         /* Tell the peer that nothing follows, if the session can still send, and free it. */
         void (*close)(TlsSession *session);
 
-        /* Read the certificate that the peer has presented in the handshake. Returns 0, -ENOMEM, or
-         * -EPROTO unless it has exactly one common name, and names as TlsHolder describes. */
+        /* Read the certificate that the peer presented in the handshake. Returns 0, -ENOMEM, or -EPROTO
+         * if it lacks exactly one common name, or a name breaks the rules of TlsHolder. */
         int (*holder)(TlsSession *session, TlsHolder *ret_holder, Diag *diag);
 
-        /* Write the SHA-256 of the DER of the public key that the peer has presented; nothing but
-         * the NUL if it has presented none. Returns 0 or -ENOMEM. */
+        /* Write the SHA-256 of the peer's public key in DER, or an empty string if the peer presented
+         * no key. Returns 0 or -ENOMEM. */
         int (*fingerprint)(const TlsSession *session, char ret_text[static TLS_FINGERPRINT_BYTES]);
 
-        /* Read a file of certificates. Returns as open(). */
+        /* Read when the certificates in a file expire. Returns like open(). */
         int (*expiry)(const char *path, TlsExpiry *ret_expiry, Diag *diag);
 
         /* Before the handshake: has a CRL in the session's CA file expired? If so, `diag` gets a
