@@ -2,7 +2,7 @@
 
 #include "lib/model/cluster-ttl.h"
 
-enum { MACHINES_FACTOR = 5 /* from the limit of one step to that of the next */ };
+enum { MACHINES_FACTOR = 5 /* ratio between the machine limits of successive steps */ };
 
 static uint32_t step_of(size_t n_machines, size_t limit) {
         uint32_t ttl_s = CLUSTER_TTL_MIN_S;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The dump of a daemon's state. */
+/* Writes the dump of a daemon's state as JSON. */
 
 #include "lib/model/dump.h"
 

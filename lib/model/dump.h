@@ -22,12 +22,12 @@
 /* A unit of the agent. All strings are borrowed. */
 typedef struct DumpUnit {
         const char *name;
-        const char *target; /* desired state of its assignment, or NULL if it has none */
+        const char *target; /* desired state in its assignment, or NULL if it has none */
         StateRecord state;  /* valid if has_state */
         bool has_state;
-        bool is_published;  /* the store has a state of it: this one, unless is_to_publish is set */
-        bool is_to_publish; /* this state is to be written, or the stored one deleted */
-        bool is_subscribed; /* we follow the service manager's signals about it */
+        bool is_published;  /* the store has a state for the unit; outdated if is_to_publish */
+        bool is_to_publish; /* `state` is waiting to be written, or the stored one to be deleted */
+        bool is_subscribed; /* the agent follows systemd's signals about the unit */
 } DumpUnit;
 
 /* A member of "Fleetd": the text if there is one, else the number. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The tables here have no pointers, which would cost every daemon private memory. */
+/* The tables here avoid pointers, whose relocation would cost every daemon private memory. */
 
 #include "lib/model/facts.h"
 
@@ -49,7 +49,7 @@ const char *span_format(uint64_t span_ms, char text[static SPAN_TEXT_BYTES]) {
         };
         size_t i = 0;
 
-        /* Times that are known to the second must not read "1000 ms". */
+        /* Use seconds from 1 s on: a time that was measured in seconds must not read "1000 ms". */
         while (i < ELEMENTSOF(units) - 1 && span_ms / units[i].ms < (units[i].ms > 1000 ? 2U : 1U))
                 i++;
         (void)snprintf(text, SPAN_TEXT_BYTES, "%" PRIu64 " %s", span_ms / units[i].ms,
@@ -57,8 +57,8 @@ const char *span_format(uint64_t span_ms, char text[static SPAN_TEXT_BYTES]) {
         return text;
 }
 
-/* Does the end of the main process say more than the result? To systemd, SIGTERM and a few other
- * signals are a success, like the statuses of SuccessExitStatus=. */
+/* Does the exit status or signal of the main process explain more than `result`? This can be so even
+ * for a success: systemd counts SIGTERM, a few other signals and SuccessExitStatus= as one. */
 static bool is_explained_by_process(const UnitFacts *facts) {
         return (facts->exit_status > 0 || facts->signal > 0) &&
                (facts->result == UNIT_RESULT_EXIT_CODE || facts->result == UNIT_RESULT_SIGNAL ||
@@ -117,7 +117,7 @@ const char *unit_facts_describe(const UnitFacts *facts, char text[static UNIT_FA
         return text;
 }
 
-/* JSON: the facts are members of the object that has them. */
+/* JSON: the facts are written directly into the enclosing object, not as a nested one. */
 
 static const Field numbers[] = {
         { "ended", MEMBER(UnitFacts, ended_s) },

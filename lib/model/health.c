@@ -56,7 +56,7 @@ HealthVerdict health_judge(const StateRecord *state, Expectation expectation) {
                         state->fell ?: "it has ended, and systemd will start it again"
                 };
 
-        /* A copy that waits for its successor is still up. */
+        /* Checked before `waits`: an old copy that waits for its replacement is still up. */
         if (active_state_is_up(active) && state->fell)
                 return (HealthVerdict){ HEALTH_RECOVERED, state->fell };
         if (active_state_is_up(active))

@@ -8,37 +8,38 @@
 
 enum {
         HEALTH_OVERDUE_MS = 5000
-}; /* a copy has failed if it stays provisional this much longer than its healthy period */
+}; /* a copy has failed if it is still provisional this long after its healthy period */
 
-/* The reason given for such a failure. */
+/* The reason given when a copy exceeds HEALTH_OVERDUE_MS. */
 extern const char health_why_silent[];
 
-/* The `waits` of a state with `is_differing`. Early builds of 2.1.0 have only this text, which
- * therefore must not change. */
+/* The text in StateRecord.waits when `is_differing` is set. It must not change: early builds of 2.1.0
+ * recognize such a unit only by this text. */
 extern const char health_why_differs[];
 
-/* The `waits` of a unit that is not loaded because its assignment is unconfirmed. */
+/* The text in StateRecord.waits while a unit is not loaded due to ScheduleRecord.is_unconfirmed. */
 extern const char health_why_data_in_doubt[];
 
-/* Is this reason, which may be NULL, that text? For decoders; all other code asks `is_differing`. */
+/* Does `reason`, which may be NULL, equal health_why_differs? Only decoders call this; all other code
+ * reads `is_differing`. */
 bool health_reason_is_differs(const char *reason);
 
 /* What the copy is meant to do. */
 typedef enum Expectation {
-        EXPECT_NOTHING, /* it is only loaded, and may run or not */
+        EXPECT_NOTHING, /* it is only loaded, and may or may not run */
         EXPECT_FINISH,  /* a job, or the service of a timer: it ends when its work is done */
-        EXPECT_START,   /* it was started; a clean end or a restart by systemd is worth a note */
-        EXPECT_STABLE,  /* it is watched: it may end cleanly, but must not need a restart */
-        EXPECT_RUNNING, /* it is watched, and replaces a copy that ran: it must not end at all */
+        EXPECT_START,   /* it was started; a clean end or a restart is noted, but is no failure */
+        EXPECT_STABLE,  /* in its healthy period: it may end cleanly, but must not need a restart */
+        EXPECT_RUNNING, /* in its healthy period, replacing a running copy: it must not end */
 } Expectation;
 
-/* What it does. */
+/* What the copy actually does. "Watched" means EXPECT_STABLE or EXPECT_RUNNING. */
 typedef enum Health {
         HEALTH_IDLE,     /* it does not run, and need not */
         HEALTH_WAITING,  /* its machine waits for something before it acts */
         HEALTH_STARTING, /* includes a job that is running */
         HEALTH_STOPPING,
-        HEALTH_PROVISIONAL, /* it is up; its machine has yet to confirm that it stays so */
+        HEALTH_PROVISIONAL, /* it is up, but its healthy period has not ended yet */
         HEALTH_UP,
         HEALTH_RECOVERED,  /* it is up, but systemd had to restart it; never if it is watched */
         HEALTH_FINISHED,   /* its work is done, or a condition skipped it */
@@ -53,8 +54,8 @@ typedef struct HealthVerdict {
         const char *why; /* static, or borrowed from the state; never NULL for HEALTH_FAILED */
 } HealthVerdict;
 
-/* Classify a state. Only `active`, `sub`, `waits`, `why`, `fell` and `is_provisional` count, and each
- * string may be NULL. The caller checks that the state answers the request in question. */
+/* Classify a state by its `active`, `sub`, `waits`, `why`, `fell`, `is_provisional` and `is_stopped`;
+ * each string may be NULL. The caller checks that the state has the right generation. */
 HealthVerdict health_judge(const StateRecord *state, Expectation expectation);
 
 /* Does the copy run and do its work at this moment? */

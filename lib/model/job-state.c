@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The names of the three states, as the API, the records and fleetctl write them. One table serves
- * both directions; the names are fixed by section 1 of tests/compatibility.md, and are
- * case-sensitive. */
+/* The names of the states in the API, the records and fleetctl. They are case-sensitive, and fixed by
+ * section 1 of tests/compatibility.md. */
 
 #include "lib/model/job-state.h"
 

@@ -50,7 +50,7 @@ enum {
         LEVEL_CURRENT = LEVEL_2_3,
 };
 
-/* What older daemons lack. The table in level.c has the level of each. */
+/* The features that older daemons lack. The table in level.c has the level of each. */
 typedef enum Feature {
         FEATURE_NONE,
         FEATURE_EVENTS,
@@ -81,14 +81,15 @@ FeatureLevel feature_level(Feature feature);
 /* The feature as messages call it: "Quadlet files". Static; not for FEATURE_NONE. */
 const char *feature_name(Feature feature);
 
-/* The first release that has it, as messages call it: "2.1.0". Static; not for FEATURE_NONE. */
+/* The first release with the feature, for messages: "2.1.0". Static; not for FEATURE_NONE. */
 const char *feature_release(Feature feature);
 
-/* What a machine needs to run a unit of this name, or to lead a cluster that has it. Takes any
+/* The feature that a machine needs to run a unit of this name, or to lead a cluster with one. Takes any
  * string. */
 Feature feature_of_name(const char *name);
 
-/* What a machine needs to load this content. Its level is above that of any name. */
+/* The newest feature that a machine needs to load this content. Unless it is FEATURE_NONE, its level is
+ * above that of any feature_of_name(). */
 Feature feature_of_content(const UnitFile *file);
 
 /* For a client whose server lacks the feature: set the message, and return -EOPNOTSUPP. */

@@ -8,7 +8,7 @@
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
 
-/* Commands take such a word for an ID, so it could stand for another machine. */
+/* Commands read 8 or 32 hex digits as a machine ID, so such a host name is ambiguous. */
 static bool looks_like_id(const char *hostname) {
         size_t n = strspn(hostname, "0123456789abcdef");
 
@@ -25,7 +25,7 @@ MachineName machine_name(const char *id, const char *hostname, bool is_shared) {
                 return name;
         }
 
-        /* The kernel takes any bytes for a host name. */
+        /* The kernel allows any bytes in a host name, so mask the unprintable ones. */
         n = strnlen(hostname, MACHINE_HOSTNAME_MAX);
         is_exact = hostname[n] == '\0';
         for (size_t i = 0; i < n; i++) {

@@ -39,8 +39,8 @@ bool metadata_equal(const Metadata *a, const Metadata *b);
 /* Copy. Returns 0 or -ENOMEM. */
 int metadata_copy(const Metadata *metadata, Metadata *ret_copy);
 
-/* The first key of MachineMetadata that a machine with this metadata does not satisfy, or NULL. Of
- * the values with "=" for one key, one suffices; every other comparison must hold (rule 5.2 of
+/* The first key in MachineMetadata= that this metadata does not satisfy, or NULL. Of several "="
+ * comparisons for one key, one must hold; every other comparison must hold (rule 5.2 of
  * tests/compatibility.md). Borrowed from the requirements. */
 const char *metadata_unmet_key(const Metadata *metadata, const Requirements *requirements);
 

@@ -65,17 +65,17 @@ const char *quorum_member_trouble(const QuorumMember *member) {
 
 /* ---- the rule */
 
-/* The members other than the one that goes. */
+/* The members other than the one to be restarted or removed. */
 typedef struct Others {
         size_t n_voters;
         size_t n_sure;               /* voters that can be relied on now */
         size_t n_lost;               /* voters that are down, and not expected back */
-        const QuorumMember *awaited; /* one of those that are neither */
+        const QuorumMember *awaited; /* a voter that is neither sure nor lost, or NULL */
         const QuorumMember *lost;
 } Others;
 
-/* A learner that runs may be promoted at any moment. That never costs the majority, unless it is about
- * to go down: then it must be counted as a voter already. */
+/* Must this member be counted as a voter? A learner that runs may be promoted at any moment. Its
+ * promotion endangers the majority only if it is about to go down, so it is counted only then. */
 static bool may_vote(const QuorumMember *member, bool goes_down) {
         return !member->is_learner || (goes_down && member->health != QUORUM_DOWN);
 }
@@ -86,7 +86,7 @@ static Others count_others(const Quorum *quorum, const QuorumMember *going, Quor
         FOREACH_IN_ARRAY (const QuorumMember, member, quorum->members, quorum->n_members) {
                 QuorumAbsence absence = member->absence;
 
-                /* The removal itself is such maintenance, and waits for its turn. */
+                /* A removal waits for the maintenance lock, so it cannot overlap with maintenance. */
                 if (action == QUORUM_REMOVE && absence == QUORUM_MAINTAINED)
                         absence = QUORUM_STAYS;
                 if (member == going || !may_vote(member, absence != QUORUM_STAYS))

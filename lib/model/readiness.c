@@ -40,7 +40,7 @@ void wait_for_format(WaitForStage stage, const char *awaited, Readiness readines
                        middle, stage == WAIT_FOR_EXPIRED ? "was not ready" : endings[readiness]);
 }
 
-/* Returns what follows `middle`, or NULL if it is no text of this stage. */
+/* Returns the part of `reason` after `middle`, or NULL if it is not a text of this stage. */
 static const char *find_ending(const char *reason, WaitForStage stage) {
         if (!reason || !begins_with(reason, beginnings[stage]))
                 return NULL;
@@ -67,7 +67,7 @@ bool wait_for_is_blocked(const char *reason) {
         return false;
 }
 
-/* The machine has not carried out the last request. */
+/* Judges a copy whose machine has not carried out the last request yet. */
 static Readiness judge_pending(const StateRecord *state, bool is_job) {
         if (wait_for_is_blocked(state->waits))
                 return READINESS_BLOCKED;
@@ -75,7 +75,7 @@ static Readiness judge_pending(const StateRecord *state, bool is_job) {
                 return READINESS_DELAYED;
         if (state->waits && !wait_for_is_at(state->waits, WAIT_FOR_EXPIRED))
                 return READINESS_WAITING;
-        /* Between its load and its start, the unit may yet turn out to wait. */
+        /* A unit that is loaded but not started may still turn out to wait. */
         if (streq(state->active, "inactive"))
                 return READINESS_WAITING;
         return is_job ? READINESS_UNFINISHED : READINESS_STARTING;
@@ -90,8 +90,9 @@ Readiness readiness_of_copy(const UnitRecord *unit, bool is_job, bool is_global,
 
         if (state->is_stale)
                 return READINESS_ABSENT;
-        /* A copy that has not answered is about to be stopped, unless it waits. What a oneshot service
-         * has left behind is the work of its former version. */
+        /* A copy that is up but has not carried out the last request is about to be stopped, so it is
+         * ready only while that request waits. An exited oneshot service is not ready even then: its
+         * work is that of the old version. */
         if (health_is_up(health) &&
             (is_current || (state->waits && !streq(state->sub, "exited") &&
                             !wait_for_is_at(state->waits, WAIT_FOR_EXPIRED))))

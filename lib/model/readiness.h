@@ -1,41 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Whether a unit that WaitFor= names is ready, and the texts that say so in the `waits` of the unit
- * that waits. Clients get these as `why`, and recognise them by the functions here. Pure. */
+/* Decides whether a unit that WaitFor= names is ready, and makes the texts for StateRecord.waits of the
+ * waiting unit. Clients get these texts as `why`, and recognize them with this header. Pure. */
 
 #include "lib/model/record/record.h"
 
 enum {
-        WAIT_FOR_LIMIT_S = 120, /* of a wait that is not for the first start of a version */
+        WAIT_FOR_LIMIT_S = 120, /* a wait's time limit; the first start of a version has none */
         WAIT_FOR_TEXT_BYTES = 400,
 };
 
-/* How far a unit has come. Of several copies or instances, the highest counts. */
+/* How close a unit is to being ready. Of several copies or instances, the highest value applies. */
 typedef enum Readiness {
         READINESS_UNKNOWN, /* its records have not been read yet */
 
-        /* Until somebody acts, it will not be ready. */
+        /* These will not become ready until someone intervenes: */
         READINESS_MISSING,
-        READINESS_NO_INSTANCE, /* a template */
+        READINESS_NO_INSTANCE, /* a template without a started instance */
         READINESS_STOPPED,
         READINESS_FAILED,
-        READINESS_BLOCKED, /* it waits, without limit, for one of the above */
+        READINESS_BLOCKED, /* it waits, without a time limit, for a unit in such a state */
 
-        /* It may become ready by itself. */
+        /* These may become ready by themselves: */
         READINESS_ENDED,
         READINESS_ABSENT, /* no machine reports it */
         READINESS_UNHEALTHY,
         READINESS_UNCONFIRMED, /* its state may be from before a power cut */
         READINESS_WAITING,
-        READINESS_DELAYED, /* it waits, with a limit */
+        READINESS_DELAYED, /* it waits for another unit, with a time limit */
         READINESS_STARTING,
-        READINESS_UNFINISHED, /* a job */
+        READINESS_UNFINISHED, /* a job that has not finished */
         READINESS_READY,
 } Readiness;
 
-/* Judge the state that a machine reports of a unit. A job of which the store has a record of runs is
- * ready by that record alone, never by its state. */
+/* Judge the state that a machine reports for a unit. A job with a record under job/ becomes ready by
+ * that record alone, never by its state. */
 Readiness readiness_of_copy(const UnitRecord *unit, bool is_job, bool is_global,
                             const char *machine, const StateRecord *state);
 
@@ -43,18 +43,18 @@ Readiness readiness_of_copy(const UnitRecord *unit, bool is_job, bool is_global,
 typedef enum WaitForStage {
         WAIT_FOR_UNLIMITED,
         WAIT_FOR_LIMITED,
-        WAIT_FOR_EXPIRED, /* it has started anyway */
+        WAIT_FOR_EXPIRED, /* the time limit has passed, and it has started anyway */
 } WaitForStage;
 
-/* Write the `waits` of a unit that waits for `awaited`. */
+/* Write the text for StateRecord.waits of a unit that waits for `awaited`. */
 void wait_for_format(WaitForStage stage, const char *awaited, Readiness readiness,
                      char ret_text[WAIT_FOR_TEXT_BYTES]);
 
-/* These take a reason, or NULL. Is it one of those texts? */
+/* Is `reason` a text of wait_for_format()? Here and below, it may be NULL. */
 bool wait_for_is_reason(const char *reason);
 
-/* Is it that of this stage? */
+/* Is `reason` a text of wait_for_format() for this stage? */
 bool wait_for_is_at(const char *reason, WaitForStage stage);
 
-/* Does it say that the unit will wait until somebody acts? */
+/* Does `reason` say that the unit will wait until someone intervenes? */
 bool wait_for_is_blocked(const char *reason);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A stay begins with the unit's placement or, for a global unit, with its first state. It ends when the
- * machine no longer reports the unit. A placement elsewhere ends it, too, unless reports follow: the
- * old copy runs until the new one does. */
+ * machine no longer reports the unit. A placement elsewhere ends it too, unless this machine reports
+ * further states: the old copy runs until the new one does. */
 
 #include "lib/model/stays.h"
 
@@ -14,25 +14,25 @@ typedef enum NoteKind {
         NOTE_GAP,
         NOTE_PLACED,
         NOTE_REPORTED,
-        NOTE_STOPPING, /* reported, and it must have been here before */
+        NOTE_STOPPING, /* reported as stopping, so it was here before */
         NOTE_REMOVED,
-        NOTE_MOVED,     /* from here */
+        NOTE_MOVED,     /* moved away from this machine */
         NOTE_ELSEWHERE, /* placed on another machine, or on none */
         NOTE_DESTROYED,
 } NoteKind;
 
 typedef struct StayNote {
         uint64_t at_ms, revision;
-        uint64_t from_ms, to_ms; /* the time during which it shows the unit to be there */
+        uint64_t from_ms, to_ms; /* the time for which the event shows the unit here */
         NoteKind kind;
-        bool is_loaded;  /* it reports what only a loaded unit has */
-        bool has_reason; /* it says why the unit has failed or waits */
+        bool is_loaded;  /* the state shows that the unit was loaded */
+        bool has_reason; /* the state says why the unit has failed or waits */
 } StayNote;
 
 typedef enum Presence {
         PRESENCE_NONE,
         PRESENCE_HERE,
-        PRESENCE_LEAVING, /* its last stay has ended, unless the machine still reports it */
+        PRESENCE_LEAVING, /* placed elsewhere or destroyed; a further report extends the stay */
 } Presence;
 
 void stays_done(Stays *stays) {
@@ -71,7 +71,7 @@ static uint64_t minus(uint64_t a, uint64_t b) {
         return a > b ? a - b : 0;
 }
 
-/* A state is reported after what it describes: much later, if the machine was cut off. */
+/* The earliest time that an event mentions. A machine that was cut off reports its state late. */
 static uint64_t begin_of(const Event *event) {
         const UnitFacts *facts = &event->facts;
         const uint64_t times[] = { (uint64_t)facts->since_s * 1000,
@@ -114,9 +114,9 @@ static int compare_notes(const void *left, const void *right) {
         return (a->revision > b->revision) - (a->revision < b->revision);
 }
 
-/* Was the unit on this machine before the history begins? `first` is the machine's first note. If
- * it is a state, and the unit is placed only later, the answer is yes: that placement shows that
- * the unit is not global, so an earlier placement must be missing. */
+/* Was the unit on this machine before the history begins? `first` is the machine's first note. If that
+ * is a state, and the unit is placed only later, the answer is yes: the placement shows that the unit
+ * is not global, so an earlier placement must be missing. */
 static bool was_here_before(const Stays *stays, const StayNote *first) {
         if (first->kind != NOTE_REPORTED)
                 return first->kind != NOTE_PLACED;
@@ -156,7 +156,7 @@ static bool is_departure(NoteKind kind) {
         return kind == NOTE_MOVED || kind == NOTE_ELSEWHERE || kind == NOTE_DESTROYED;
 }
 
-/* `*is_in_doubt`: the unit may have been refused earlier in this stay. */
+/* Updates `loaded_ms`. `*is_in_doubt`: the machine may have refused the unit earlier in this stay. */
 static void note_loading(Stay *stay, const StayNote *note, bool *is_in_doubt) {
         if (note->is_loaded && stay->loaded_ms == UINT64_MAX)
                 stay->loaded_ms = *is_in_doubt ? minus(note->from_ms, STAY_MARGIN_MS)

@@ -7,23 +7,23 @@
 #include "lib/model/entity/history.h"
 
 enum {
-        /* Added at both ends: events have the time of the leader, entries that of the machine. */
+        /* Added at both ends: events use the leader's clock, journal entries the machine's. */
         STAY_MARGIN_MS = 2000,
 };
 
-/* The kinds of events that count, for HistoryQuery.kinds. */
+/* The kinds of events that stays are derived from, for HistoryQuery.kinds. */
 #define STAY_KINDS                                                                               \
         (HISTORY_KIND(EVENT_PLACED) | HISTORY_KIND(EVENT_UNPLACED) | HISTORY_KIND(EVENT_STATE) | \
          HISTORY_KIND(EVENT_REMOVED) | HISTORY_KIND(EVENT_DESTROYED))
 
-/* One stay. Times are since the epoch, inclusive, and have the margin. */
+/* One stay. Times are since the epoch, are inclusive, and include STAY_MARGIN_MS. */
 typedef struct Stay {
         uint64_t from_ms;
-        uint64_t to_ms; /* of an open stay: its last event */
-        /* From when the history shows that fleet had loaded the unit; UINT64_MAX if it does not. Before
-         * that, the name may have belonged to a unit of the machine's own. */
+        uint64_t to_ms; /* if `is_open`: the time of its last event */
+        /* Since when the history shows the unit as loaded by fleet; UINT64_MAX if it never does.
+         * Earlier entries under this name may be from a local unit of the machine. */
         uint64_t loaded_ms;
-        bool is_open; /* the history does not say that it has ended */
+        bool is_open; /* the history has no end for this stay */
 } Stay;
 
 /* The stays of one unit on one machine. Zeroed, it is empty. */
@@ -40,6 +40,6 @@ void stays_done(Stays *stays);
 /* Note an event of the unit, or a gap, in any order. `machine` is an ID. Returns 0 or -ENOMEM. */
 int stays_note(Stays *stays, const Event *event, const char *machine);
 
-/* Make the items from what was noted, once. A unit that was there before the history began counts as
- * being there from `first_ms`. Returns 0 or -ENOMEM. */
+/* Compute `items` from the noted events; call it once. A unit that was on the machine before the
+ * history began is taken to be there from `first_ms`. Returns 0 or -ENOMEM. */
 int stays_find(Stays *stays, uint64_t first_ms);

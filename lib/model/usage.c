@@ -27,7 +27,7 @@ int usages_add(Usages *usages, Usage usage) {
         return schema_add_copy(&usage_schema, &usage, &usages->items, &usages->n_items);
 }
 
-/* A key without a machine equals all entries of its unit. */
+/* Orders by unit, then by machine. A key without a machine equals all entries of its unit. */
 static int compare(const void *key, const void *entry) {
         const Usage *a = key, *b = entry;
         int order = strcmp(a->unit ? a->unit : "", b->unit ? b->unit : "");

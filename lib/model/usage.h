@@ -8,7 +8,7 @@
 
 #include "lib/model/json/schema.h"
 
-/* Of a whole machine, or of a unit on it. A list owns the strings of its entries. */
+/* The usage of a whole machine, or of a unit on it. A list owns the strings of its entries. */
 typedef struct Usage {
         const char *machine;   /* its ID */
         const char *unit;      /* NULL = the whole machine */
@@ -16,13 +16,13 @@ typedef struct Usage {
         uint64_t used_mib;     /* rounded up; 0 = none, or unknown */
         uint64_t cpu_ms;       /* CPU time since it started; 0 = unknown */
 
-        /* Only of a whole machine; 0 = unknown. */
+        /* Only for a whole machine; 0 = unknown. */
         uint64_t total_mib;
         uint64_t n_cpus;
-        uint64_t uptime_ms; /* when it measured */
+        uint64_t uptime_ms; /* the machine's uptime at the measurement */
 } Usage;
 
-/* A zeroed one is empty. */
+/* A list of usages; a zeroed one is empty. */
 typedef struct Usages {
         Usage *items; /* owned array */
         size_t n_items;

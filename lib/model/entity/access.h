@@ -25,8 +25,8 @@ typedef struct TokenEntry {
         const char *id;
         TokenRecord token; /* without the hash */
         /* Only in the answer to PUT, from a machine that `fleetd init` or `fleetd join` has set up: */
-        const char *pin;     /* of the machines' authority */
-        StrList authorities; /* HOST:PORT */
+        const char *pin;     /* pins the authority that signs for machines */
+        StrList authorities; /* where that authority listens, each as HOST:PORT */
 } TokenEntry;
 DECLARE_ENTITY(TokenEntry, token_entry)
 
@@ -48,7 +48,7 @@ DECLARE_ENTITY(KeyEntry, key_entry)
 typedef struct KeyList {
         KeyEntry *items; /* owned array */
         size_t n_items;
-        uint64_t n_invitations; /* open ones that the request has revoked or changed */
+        uint64_t n_invitations; /* open invitations that the request revoked or changed */
 } KeyList;
 DECLARE_ENTITY(KeyList, key_list)
 
@@ -62,9 +62,9 @@ typedef struct KeyRequest {
         HolderKind kind;      /* never HOLDER_UNKNOWN */
         const char *name;     /* the machine's ID; for a renewal also the person's name */
         const char *hostname; /* of a machine; optional */
-        const char *token;    /* for a redemption: the token's ID... */
-        const char *hash;     /* ...and the hash of its secret */
-        uint64_t lifetime_s;  /* of the certificate; 0 = not known */
+        const char *token;    /* for a redemption: the token's ID */
+        const char *hash;     /* for a redemption: the hash of the token's secret */
+        uint64_t lifetime_s;  /* how long the certificate will be valid; 0 = not known */
         bool is_for_store;    /* the machine asks to become a member of the store */
 } KeyRequest;
 DECLARE_ENTITY(KeyRequest, key_request)
@@ -85,7 +85,7 @@ DECLARE_ENTITY(RoleRequest, role_request)
 
 /* The body of POST discard. */
 typedef struct DiscardRequest {
-        StrList keep; /* join tokens that stay, each as "ID:HASH" */
+        StrList keep; /* join tokens to keep, each as "ID:HASH" */
 } DiscardRequest;
 DECLARE_ENTITY(DiscardRequest, discard_request)
 
@@ -93,7 +93,7 @@ DECLARE_ENTITY(DiscardRequest, discard_request)
 typedef struct Whoami {
         const char *user; /* as in the audit log: "cert:anna", "user:root" */
         Role role;
-        const char *fingerprint; /* of the certificate's key, if there is one... */
-        uint64_t expires_s;      /* ...and the end of its validity */
+        const char *fingerprint; /* of the key in the client's certificate, or NULL */
+        uint64_t expires_s;      /* when that certificate expires */
 } Whoami;
 DECLARE_ENTITY(Whoami, whoami)

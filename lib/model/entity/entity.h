@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The entities of the HTTP API (section 4.3 of tests/compatibility.md) and of our additions to it
- * (docs/api.md), for server and client. lib/model/json/schema.h describes their encoders and
- * decoders. */
+/* The entities of the HTTP API (section 4.3 of tests/compatibility.md), for server and client. "Our
+ * addition" marks what fleet 1.0 did not have (docs/api.md). lib/model/json/schema.h describes the
+ * encoders and decoders. */
 
 #include <stdint.h>
 
@@ -19,12 +19,12 @@
 #include "lib/model/record/secret.h"
 #include "lib/unit/unit-file.h"
 
-/* Unit. Strings are owned; a zeroed one is empty. */
+/* The API's entity Unit. Strings are owned; a zeroed one is empty. */
 typedef struct Unit {
-        const char *name;          /* or NULL: a request body may leave it to the URL */
-        UnitFile *options;         /* or NULL if no options were given */
-        const char *desired_state; /* or NULL; after decoding it may be an unknown word, so that the
-                                      API can report it */
+        const char *name;  /* or NULL: a request body may leave it to the URL */
+        UnitFile *options; /* or NULL if no options were given */
+        /* Or NULL; the decoder accepts any word, and the API checks it. */
+        const char *desired_state;
         const char *current_state; /* or NULL */
         const char *machine_id;    /* or NULL; with `restart`, the only machine to restart it on */
         bool restart;              /* our addition ("restart"), in requests: restart the unit */
@@ -32,43 +32,42 @@ typedef struct Unit {
 
         /* Our additions, for requests that change content; `set` is in replies, too (docs/api.md).
          * Each may be NULL. */
-        const char *set;      /* the set that the unit belongs to; empty in a request: to none */
+        const char *set;      /* the set that the unit belongs to; in a request, empty = no set */
         const char *replaces; /* hash of the content that is replaced, or "none" */
         const char *by;       /* who submits the content */
 
-        /* Our additions ("former", "upto"), while a global unit gets new content machine by machine
-         * (docs/api.md): machines whose ID is at most `upto` have `options`, the others the content
-         * with the hash `former`. Or NULL. */
+        /* Our additions ("former", "upto"), set only while a global unit is updated machine by machine
+         * (docs/api.md): machines whose ID is at most `upto` have `options`; the others have the
+         * content with the hash `former`. */
         const char *former;
         const char *upto;
-        /* "replacesUpto", in requests: the stored `upto`, or NULL for any. */
+        /* "replacesUpto", in requests: the `upto` that must be stored now, or NULL for any. */
         const char *replaces_upto;
 
         /* Our additions for updates (docs/api.md). */
         /* "healthyMs": the healthy period; in replies, only until the update has ended. */
         uint32_t healthy_ms;
         bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
-        bool follows_job; /* "followsJob", in requests: its start repeats no job that has just run */
-        bool starts_first; /* "startFirst", in requests: replace its copy by moving it, if it can */
-        bool starts_once;  /* "startOnce", in requests: start it, although it stays loaded */
-        bool has_failed;   /* "failed", in replies: the last update to this content has failed */
-        bool must_run;     /* "mustRun", in waits: it has failed if it ends */
-        uint64_t generation; /* in replies, on request: of the last request; 0 = not known */
-        /* "replacesGeneration", in requests: the same, or 0 for any. */
+        bool follows_job;   /* "followsJob", in requests: the start skips jobs that have just run */
+        bool starts_first;  /* "startFirst", in requests: if possible, start the new copy first */
+        bool starts_once;   /* "startOnce", in requests: start it, although it stays loaded */
+        bool has_failed;    /* "failed", in replies: the last update to this content has failed */
+        bool must_run;      /* "mustRun", in waits: it has failed if it ends */
+        uint64_t generation; /* in replies, if asked for: that of the last request; 0 = not known */
+        /* "replacesGeneration", in requests: the generation that must be stored, or 0 for any. */
         uint64_t replaces_generation;
         /* "seenGeneration", in the requests of a stored update: the unit's generation when the update
-         * began, or 1 if it did not exist. 0 = a later change by others does not matter. */
+         * began, or 1 if it did not exist. 0 = do not check for changes by others. */
         uint64_t seen_generation;
-        uint32_t update;  /* in replies, with `generation`: as in UnitRecord */
-        bool has_run;     /* "hasRun", in requests: likewise */
-        const char *home; /* in requests that create the unit: likewise; or NULL */
+        uint32_t update;  /* in replies, with `generation`: the update that made that request */
+        bool has_run;     /* "hasRun", in requests: record the job as run, without starting it */
+        const char *home; /* in requests that create it: the machine with its local data, or NULL */
 } Unit;
 DECLARE_ENTITY(Unit, unit)
 
-/* Machine. Strings are owned. */
+/* The API's entity Machine. Strings are owned. */
 typedef struct Machine {
-        /* Our addition ("missingSince"): when it went missing, in seconds since the epoch; 0 =
-         * present. */
+        /* Our addition ("missingSince"): seconds since the epoch; 0 = it is not missing. */
         uint64_t missing_since_s;
 
         const char *id;         /* machine ID */
@@ -78,24 +77,24 @@ typedef struct Machine {
         const char *unhealthy;  /* our addition ("unhealthy"): why it cannot start units, or NULL */
         Metadata metadata;      /* configured metadata merged with that set over the API */
         Metadata facts;         /* our addition ("facts"): automatically detected metadata */
-        FeatureLevel level;     /* our addition ("level"), with the facts: that of its fleetd... */
-        bool has_level;         /* ...which servers before 2.1.0 do not report */
+        FeatureLevel level;     /* our addition ("level"), sent with the facts: its feature level */
+        bool has_level;         /* `level` was reported; servers before 2.1.0 omit it */
         /* Our addition ("drained"): its units move away, and it gets no new ones. */
         bool is_drained;
-        bool is_leaving; /* our addition ("leaving"): it is leaving the cluster and handing over
-                              its units */
+        /* Our addition ("leaving"): it hands over its units to leave the cluster. */
+        bool is_leaving;
 } Machine;
 DECLARE_ENTITY(Machine, machine)
 
-/* Its host name, borrowed from its facts; or NULL. */
+/* The machine's host name, borrowed from its facts; or NULL. */
 const char *machine_hostname(const Machine *machine);
 
-/* How a unit depends on the other units of its machine, according to systemd there. Each list has names
- * that are separated by spaces, and may be incomplete or NULL. */
+/* How a unit depends on the other units of its machine, according to systemd there. Each member is a
+ * list of names separated by spaces, and may be incomplete or NULL. */
 typedef struct UnitRelations {
-        const char *needs;  /* their stop or restart takes it along */
-        const char *after;  /* it starts after them */
-        const char *before; /* they start after it */
+        const char *needs;  /* units whose stop or restart also stops or restarts this one */
+        const char *after;  /* units that start before this one */
+        const char *before; /* units that start after this one */
 } UnitRelations;
 
 /* Does any of the lists have a name? */
@@ -103,7 +102,7 @@ static inline bool unit_relations_any(const UnitRelations *relations) {
         return relations->needs || relations->after || relations->before;
 }
 
-/* UnitState. Strings are owned; each may be NULL. */
+/* The API's entity UnitState. Strings are owned; each may be NULL. */
 typedef struct UnitState {
         const char *name;
         const char *machine_id;
@@ -112,14 +111,14 @@ typedef struct UnitState {
         const char *active;  /* systemdActiveState */
         const char *sub;     /* systemdSubState */
         const char *why;     /* our addition ("why"): why the last request failed there, or NULL */
-        const char *fell;    /* our addition ("fell"): as in StateRecord */
-        const char *current; /* our addition ("currentState"), on request: as in a Unit */
+        const char *fell;    /* our addition ("fell"): how it stopped unexpectedly, or NULL */
+        const char *current; /* our addition ("currentState"), if asked for: as in Unit */
         bool is_differing;   /* our addition ("differs"): as in StateRecord */
         bool is_stale;       /* our addition ("stale"): as in StateRecord */
         bool is_stopped;     /* our addition ("stopped"): as in StateRecord */
         HeldSecrets secrets; /* our additions ("secrets", "secretsAt"): as in StateRecord */
         UnitRelations relations; /* our additions ("needs", "after", "before") */
-        UnitFacts facts;         /* our additions, on request */
+        UnitFacts facts;         /* our additions, if asked for */
 } UnitState;
 DECLARE_ENTITY(UnitState, unit_state)
 
@@ -131,7 +130,7 @@ typedef struct Page {
         size_t n_machines;
         UnitState *states; /* owned array, or NULL */
         size_t n_states;
-        bool is_terse; /* in JSON, a state has only what differs from the one before (docs/api.md) */
+        bool is_terse; /* in JSON, each state omits the strings that equal the previous state's */
         const char *next_page_token; /* NULL on the last page */
 } Page;
 DECLARE_ENTITY(Page, page)
@@ -140,18 +139,15 @@ DECLARE_ENTITY(Page, page)
  * hold. The decoder accepts one more, so that the API can see the excess and refuse the request. */
 enum { REQUEST_UNITS_MAX = 4096 };
 
-/* The body of POST units: a Page of which only the units are read. */
+/* The body of POST units, {"units":[Unit,...]}: a Page of which only the units are read. */
 extern const Schema batch_schema;
 
-/* The token of a page without decoding it, which the caller frees. NULL unless the JSON begins with the
- * token as page_encode() writes it for units and states, or if out of memory. */
+/* Extract nextPageToken without decoding the page; the caller frees it. Returns NULL if out of memory,
+ * or unless the JSON begins with the token, as page_encode() writes it for units and states. */
 char *page_peek_token(const char *json);
 
 /* Append the entries of a page as one array, "[]" if there are none. Returns like an encoder. */
 int page_encode_array(const Page *page, Buf *out);
-
-/* The body of POST /fleet/v1/units, {"units":[Unit,...]}, is also a Page with units: decode it with
- * page_decode(). */
 
 /* Append the error body {"error":{"code":C,"message":"M"}}, code first (section 4.1 of
  * tests/compatibility.md). `code` must not be negative. */
@@ -185,8 +181,9 @@ typedef struct WaitRequest {
         uint64_t healthy_ms; /* for "launched": how long a unit must then keep running */
         /* Report where global units are scheduled, instead of waiting for them. */
         bool wants_machines;
-        Unit *units; /* name is set; machine_id is a hint for "gone": the machine that had the unit;
-                        healthy_ms, if set, replaces the request's; must_run */
+        /* Each has a name, and may have machine_id (for "gone": the machine that had the unit),
+         * healthy_ms (overrides the request's) and must_run. */
+        Unit *units;
         size_t n_units;
 } WaitRequest;
 DECLARE_ENTITY(WaitRequest, wait_request)
@@ -199,7 +196,7 @@ typedef struct WaitResult {
         const char *state;   /* current state in fleet, or NULL */
         const char *machine_id;   /* or NULL */
         const char *primary_ip;   /* of that machine, or NULL */
-        const char *machine_name; /* for people, unless the unit has reached the state; or NULL */
+        const char *machine_name; /* the machine's name for messages; NULL if reached, or unknown */
         bool is_silent;  /* "silent": it has failed because its machine has stopped answering */
         const char *why; /* reason for anything but "reached", or NULL */
 } WaitResult;
@@ -209,7 +206,7 @@ DECLARE_ENTITY(WaitResult, wait_result)
 typedef struct Finding {
         const char *check;   /* name of the check that found it */
         const char *subject; /* unit, machine or record concerned, or NULL */
-        const char *name;    /* for people, if the subject is a machine; or NULL */
+        const char *name;    /* the machine's name for messages, if `subject` is one; or NULL */
         const char *what;    /* the fact that was found */
         const char *remedy;  /* what to do, or NULL */
         bool is_note;        /* worth knowing, but not a problem */
@@ -219,8 +216,7 @@ typedef struct Finding {
 typedef struct CheckResult {
         const char *name;
         const char *summary; /* what was checked, as text for people */
-        uint64_t n_problems; /* number of problems, notes excluded; may exceed the number of
-                                findings listed */
+        uint64_t n_problems; /* notes excluded; may exceed the number of findings listed */
 } CheckResult;
 
 /* The result of a doctor run. */
@@ -230,27 +226,27 @@ typedef struct DoctorOutcome {
         size_t n_checks;
         Finding *findings; /* owned array, in the same order */
         size_t n_findings;
-        const char *progress; /* if set, the run is still doing this, and there is no result yet */
+        const char *progress; /* if set, what the run is still doing; there is no result yet */
 } DoctorOutcome;
 DECLARE_ENTITY(DoctorOutcome, doctor_outcome)
 
 /* Append a copy of the finding. Returns 0 or -ENOMEM. */
 int doctor_outcome_add(DoctorOutcome *outcome, const Finding *finding);
 
-/* The answer to GET removals/MACHINE (docs/api.md): what the cluster would lose with a machine. */
+/* Limits of the answer to GET removals/MACHINE (docs/api.md). */
 
-enum { REMOVAL_UNITS_MAX = 16 /* that are named */ };
+enum { REMOVAL_UNITS_MAX = 16 /* most units named in Removal.data */ };
 
-/* All is owned. */
+/* The answer to GET removals/MACHINE: what the cluster would lose with the machine. Owns `data`. */
 typedef struct Removal {
         bool is_member;
-        bool is_server;           /* it is the machine that answers */
-        bool has_store;           /* as in its record, while it is a member */
-        bool has_authority;       /* likewise */
-        bool is_store_built_in;   /* some member has the store */
-        bool is_store_replicated; /* it is the etcd that fleet runs */
-        StrList data;             /* the first units whose local data is there... */
-        uint64_t n_data;          /* ...and the number of all */
-        uint64_t n_awaited;       /* other machines that have yet to follow a restore */
+        bool is_server;           /* it is the machine that answers this request */
+        bool has_store;           /* it is in the cluster, and has the built-in store */
+        bool has_authority;       /* it is in the cluster, and has the keys of the authorities */
+        bool is_store_built_in;   /* some machine of the cluster has the built-in store */
+        bool is_store_replicated; /* the store is the etcd that fleet runs */
+        StrList data;             /* the first few units whose local data is on the machine */
+        uint64_t n_data;          /* how many units have local data there */
+        uint64_t n_awaited;       /* other machines that have not rejoined since a restore */
 } Removal;
 DECLARE_ENTITY(Removal, removal)

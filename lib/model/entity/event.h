@@ -13,39 +13,39 @@ enum { EVENTS_HEARTBEAT_S = 5 /* the longest gap between lines on a healthy stre
 /* What a client asks for. */
 typedef struct EventsQuery {
         int64_t after; /* begin after this revision; 0 = see `back` */
-        int64_t back;  /* begin at most this many revisions ago */
+        int64_t back;  /* begin at most this many revisions before the present */
         bool lists;    /* first list the records as of that revision */
-        bool follows;  /* do not end at the present */
+        bool follows;  /* keep streaming after the present is reached */
 } EventsQuery;
 
-/* Parse the digits of an `after` or a `back`, from 1 up. Returns 0 or -EINVAL. */
+/* Parse the parameter `after` or `back`: a positive decimal number. Returns 0 or -EINVAL. */
 int events_number_parse(const char *text, int64_t *ret_number);
 
 /* What has happened. */
 typedef enum EventKind {
         EVENT_UNKNOWN,   /* from a newer version */
         EVENT_MARK,      /* everything up to this revision has been sent */
-        EVENT_PRESENT,   /* the same, and the stream has caught up */
+        EVENT_PRESENT,   /* like EVENT_MARK, and the stream has caught up with the store */
         EVENT_REQUESTED, /* a user wants the unit in the state `desired` */
         EVENT_DESTROYED,
         EVENT_PLACED,
-        EVENT_UNPLACED, /* on no machine; with `why` if it should be on one */
-        EVENT_STATE,    /* of the unit on the machine */
+        EVENT_UNPLACED, /* the unit has no machine; `why` is set if it should have one */
+        EVENT_STATE,    /* the unit's state on the machine has changed */
         EVENT_FINISHED, /* the unit is a job, and has succeeded */
         EVENT_REMOVED,  /* the machine no longer reports the unit */
-        EVENT_MEMBER, /* the machine has joined, or its record has changed; `why` it is unhealthy */
+        EVENT_MEMBER,   /* the machine has joined, or its record has changed; `why` if unhealthy */
         EVENT_LEAVING,
         EVENT_GONE,
         EVENT_EVICTED,
         EVENT_DRAINED, /* a drain of the machine was requested */
         EVENT_UNDRAINED,
         EVENT_REBOOTING, /* the machine was told to reboot now */
-        EVENT_LEADER,    /* the machine leads; without one, nobody does */
-        EVENT_RETAINED,  /* `n_machines` missing machines keep their units */
+        EVENT_LEADER,    /* `machine` is the leader; if that is NULL, there is none */
+        EVENT_RETAINED,  /* eviction pause: `n_machines` missing machines keep their units */
         /* Only in the history: */
         EVENT_VERDICT, /* the update to `hash` has ended: it is healthy, or `has_failed` */
         EVENT_BACKUP,  /* an automatic backup has failed on the machine, for the reason in `why` */
-        EVENT_GAP,     /* events up to `last_ms` may be missing; without it, they still are */
+        EVENT_GAP,     /* events may be missing up to `last_ms`, or up to now if it is unset */
         _EVENT_KIND_MAX,
 } EventKind;
 
@@ -58,13 +58,13 @@ typedef struct Event {
         EventKind kind;
         uint64_t revision;
         uint64_t at_ms;      /* when the daemon saw it, since the epoch; 0 = before the request */
-        uint64_t generation; /* of the request that it makes or answers */
+        uint64_t generation; /* of the user's request that the event makes or answers */
         uint64_t keeps;      /* as in UnitRecord */
         uint64_t n_machines;
         bool is_listed; /* not a change, but part of the initial listing */
         bool is_restart;
-        bool is_ordered;    /* the unit is placed for a drain or a rebalance */
-        bool is_store_full; /* MARK, PRESENT: now, not at `revision` */
+        bool is_ordered;    /* PLACED: a drain, a rebalance or an update moves the unit */
+        bool is_store_full; /* MARK, PRESENT: the store is full now (not at `revision`) */
         bool is_differing;  /* STATE: as in StateRecord */
         const char *unit;
         const char *machine;
@@ -73,7 +73,7 @@ typedef struct Event {
         const char *desired;
         const char *hash;
         const char *by;     /* who made the request */
-        const char *active; /* as in StateRecord, like those below */
+        const char *active; /* this and the next five members are as in StateRecord */
         const char *sub;
         const char *why;
         const char *waits;
@@ -81,14 +81,14 @@ typedef struct Event {
         UnitFacts facts;
         /* REQUESTED: "created", "updated" (new content) or "reverted" (the content before). */
         const char *change;
-        const char *reason; /* PLACED: why the leader chose the machine, if this is the decision */
+        const char *reason; /* PLACED: why the leader chose the machine, if it has just done so */
         const char *from;   /* PLACED: ID of the machine that it moves from */
-        bool has_failed;    /* VERDICT */
+        bool has_failed;    /* VERDICT: the update has failed */
         /* Only in the history: */
         bool is_estimated; /* no leader saw it happen, so `at_ms` is a guess */
-        uint32_t count;    /* STATE: failures since `at_ms`, if several; it describes the last */
-        uint64_t last_ms;  /* the last of these failures, or the end of a gap... */
-        uint64_t last_revision; /* ...and its revision */
+        uint32_t count;    /* STATE: failures since `at_ms`, if several; the event shows the last */
+        uint64_t last_ms;  /* time of the last of these failures, or the end of a gap */
+        uint64_t last_revision; /* the store's revision at `last_ms` */
         const char *from_hostname;
 } Event;
 DECLARE_ENTITY(Event, event)

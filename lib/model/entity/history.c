@@ -9,7 +9,7 @@
 #include "lib/model/json/fields.h"
 #include "lib/unit/unit-name.h"
 
-enum { ID_MIN_DIGITS = 8 /* as in lists; fewer may well be a host name, such as "db1" */ };
+enum { ID_MIN_DIGITS = 8 /* shortest ID prefix; fewer digits may be a host name, such as "db1" */ };
 
 _Static_assert(_EVENT_KIND_MAX <= 32, "HistoryQuery.kinds has a bit for each kind");
 

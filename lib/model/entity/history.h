@@ -9,14 +9,14 @@
 /* Limits of one request. */
 enum {
         HISTORY_PAGE_EVENTS_MAX = 1000,
-        HISTORY_QUERY_VALUES_MAX = 64, /* of each list */
+        HISTORY_QUERY_VALUES_MAX = 64, /* most values in each list of a query */
 };
 
 /* The bit of a kind in HistoryQuery.kinds. */
 #define HISTORY_KIND(kind) (UINT32_C(1) << (kind))
 
 /* Which events to read. An event must match every member that is set, and one value of each list.
- * A gap matches by its time alone. Borrows everything; zeroed, it selects all. */
+ * EVENT_GAP matches by its time alone. Borrows everything; zeroed, it selects all. */
 typedef struct HistoryQuery {
         uint64_t since_ms, until_ms; /* since the epoch, inclusive; the event must overlap them */
         const StrList *units;        /* whole names, or globs for unit_glob_matches() */
@@ -24,14 +24,14 @@ typedef struct HistoryQuery {
          * matches both of its machines. */
         const StrList *machines;
         const StrList *authors; /* "anna" also matches "anna@laptop" and "cert:anna" */
-        uint32_t kinds;         /* HISTORY_KIND() of each */
-        size_t limit;           /* only this many: those that end last */
+        uint32_t kinds;         /* the HISTORY_KIND() bits of the wanted kinds */
+        size_t limit;           /* return only this many events: those that end last */
 } HistoryQuery;
 
-/* When an event ends: the last of its repeats, or the end of a gap; UINT64_MAX if that has none yet. */
+/* When an event ends: at its last repetition, or at the end of a gap; UINT64_MAX for an open gap. */
 uint64_t history_event_end_ms(const Event *event);
 
-/* Does the event match? `limit` plays no part. */
+/* Does the event match the query? `limit` is ignored. */
 bool history_query_matches(const HistoryQuery *query, const Event *event);
 
 /* Events of the history. Owns everything. */
@@ -39,9 +39,9 @@ typedef struct HistoryPage {
         Event *events;
         size_t n_events;
         const char *next_token; /* NULL unless earlier events may match, too */
-        uint64_t first_ms;      /* it is complete from here, but for gaps; 0 = it is empty */
-        uint64_t recorded;      /* it has all changes up to this revision of the store, or 0 */
-        uint64_t revision;      /* of the store, when it was read */
+        uint64_t first_ms;      /* the history is complete from here, apart from gaps; 0 = empty */
+        uint64_t recorded;      /* the history has all changes up to this revision, or 0 */
+        uint64_t revision;      /* the store's revision when the page was read */
         const char *warning;    /* why nothing is being recorded, for people; or NULL */
 } HistoryPage;
 DECLARE_ENTITY(HistoryPage, history_page)

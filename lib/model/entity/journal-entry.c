@@ -22,7 +22,7 @@ void journal_entry_done(JournalEntry *entry) {
         *entry = (JournalEntry){ 0 };
 }
 
-/* A NUL would hide the rest, so it becomes a blank. */
+/* Turns a JSON array of bytes into a string. A NUL would cut it short, so it becomes a blank. */
 static char *text_of_bytes(const json_t *array) {
         char *text = calloc(json_array_size(array) + 1, 1);
 
@@ -65,8 +65,8 @@ static int read_fields(const json_t *root, JournalEntry *entry) {
         return r;
 }
 
-/* The fields that a unit cannot set come first, so that no unit can impersonate another. A slice gets
- * what none of its units claims. */
+/* Finds which of `units` an entry belongs to. Fields that a unit cannot set are tried first, so that no
+ * unit can impersonate another. A slice matches only if no other of `units` does. */
 static const char *find_unit(const json_t *root, const StrList *units) {
         static const char *const fields[] = { "_SYSTEMD_UNIT",
                                               "_SYSTEMD_USER_UNIT",
@@ -89,13 +89,14 @@ static const char *find_unit(const json_t *root, const StrList *units) {
         return NULL;
 }
 
-/* SyslogIdentifier= names all commands of a unit alike, so the process counts, too. The journal may
- * remember that from before its exec, when systemd has put the end of its name in parentheses. */
+/* SyslogIdentifier= gives all commands of a unit one name, so the process name is checked too. The
+ * journal may have that name from before exec, when systemd sets it to the end of the program's name in
+ * parentheses. */
 static bool is_of_supervisor(const json_t *root, const JournalEntry *entry) {
         const char *process = json_string_value(json_object_get(root, "_COMM"));
         const char *transport = json_string_value(json_object_get(root, "_TRANSPORT"));
 
-        /* The service's stdout is podman's, whose errors may quote an environment file. */
+        /* A Quadlet service's stdout is podman's own, whose errors may quote an environment file. */
         if (entry->unit && quadlet_kind(entry->unit) != QUADLET_NONE &&
             (streq_optional(transport, "stdout") || STREQ_ANY(entry->program, "podman", "conmon")))
                 return true;

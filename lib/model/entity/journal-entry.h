@@ -12,11 +12,11 @@
 /* The fields that the decoder needs, for --output-fields. */
 extern const char journal_entry_fields[];
 
-/* Strings are owned, except `unit`. All but `cursor` may be NULL, and may hold any byte. */
+/* One entry. Strings are owned, except `unit`. All but `cursor` may be NULL, and may hold any byte. */
 typedef struct JournalEntry {
         uint64_t wall_us; /* when the journal received it */
         const char *cursor;
-        const char *unit; /* that wrote it, or that it is about */
+        const char *unit; /* the unit that wrote the entry, or that the entry is about */
         const char *hostname;
         const char *program;
         const char *pid;
@@ -27,7 +27,7 @@ typedef struct JournalEntry {
 /* Free the members and zero them. */
 void journal_entry_done(JournalEntry *entry);
 
-/* Read an entry from the journal of `units`, from which it borrows its unit. Returns 0, -ENOMEM, or
- * -EBADMSG with a message. */
+/* Read an entry from the journal of `units`. JournalEntry.unit is borrowed from that list. Returns 0,
+ * -ENOMEM, or -EBADMSG with a message. */
 int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
                          JournalEntry *ret_entry, Diag *diag);

@@ -64,8 +64,9 @@ static int status_words(const LogsRequest *logs, StrList *words) {
         return r;
 }
 
-/* podman logs each check with the labels of the container, of which one names the service. The
- * journal can be read where podman cannot run: in fleetd's sandbox, and by users other than root. */
+/* Reads the last health check from the journal, where podman logs each with the container's labels; one
+ * label names the service. podman itself cannot be asked from fleetd's sandbox, or by users other than
+ * root. */
 static int health_words(const LogsRequest *logs, StrList *words) {
         char pattern[2 * sizeof(QuadletName)];
         QuadletName room;

@@ -40,7 +40,7 @@ static const char **text_slot(const UnitState *state, const Field *field) {
         return (const char **)((char *)state + field->offset);
 }
 
-/* Empty if there is no state, or it lacks the member. */
+/* The string in a field of `state`; empty if that or `state` is NULL. */
 static const char *text_of(const UnitState *state, const Field *field) {
         return state && *text_slot(state, field) ? *text_slot(state, field) : "";
 }
@@ -49,7 +49,7 @@ static const UnitState *state_before(const Page *page, size_t i) {
         return page->is_terse && i > 0 ? &page->states[i - 1] : NULL;
 }
 
-/* Leaves out the strings that are as in `before` (may be NULL). */
+/* Writes a state without the strings that equal those in `before` (may be NULL). */
 static void state_write(const UnitState *state, const UnitState *before, JsonOut *out) {
         const FieldLink *links = unit_state_schema.links;
 
@@ -63,7 +63,7 @@ static void state_write(const UnitState *state, const UnitState *before, JsonOut
         json_out_close(out, '}');
 }
 
-/* Takes the strings that `object` leaves out from `before` (may be NULL). */
+/* Copies the strings that `object` omits from `before` (may be NULL). */
 static int state_complete(const json_t *object, const UnitState *before, UnitState *state) {
         for (const Field *field = state_fields; field < state_fields + ELEMENTSOF(state_fields);
              field++)
@@ -121,7 +121,7 @@ const Schema page_schema = { SCHEMA(Page, page_fields),
                                    { "states", .ops = &states_ops },
                                    { "units", .element = &unit_schema }) };
 
-/* Terse states repeat strings without naming them, so a body with states could take any memory. */
+/* A request must not have states: terse ones copy earlier strings, and could take unbounded memory. */
 static const Field batch_fields[] = {
         { "units", MEMBER_ARRAY(Page, units, n_units), .max = REQUEST_UNITS_MAX + 1 },
 };

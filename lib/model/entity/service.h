@@ -7,26 +7,26 @@
 #include "lib/model/health.h"
 #include "lib/unit/unit-name.h"
 
-enum { SERVICE_VERSIONS_MAX = 8 }; /* that are counted for one service */
+enum { SERVICE_VERSIONS_MAX = 8 }; /* most versions counted for one service */
 
 /* The name of a service. */
 typedef struct ServiceName {
         char text[UNIT_NAME_MAX_BYTES + 1];
 } ServiceName;
 
-/* That of an instance's template, or else the unit's own. A name that is too long is cut. */
+/* The service of a unit: an instance's template, else the unit itself. A name too long is cut. */
 ServiceName service_name(const char *unit);
 
 /* Numbers of copies. */
 typedef struct ServiceCount {
-        uint64_t n_running; /* systemd has them up */
-        uint64_t n_healthy; /* those of them without a fault */
+        uint64_t n_running; /* copies that systemd has up */
+        uint64_t n_healthy; /* copies that are up and have not failed */
 } ServiceCount;
 
 /* Count one copy. `active` is its ActiveState, or NULL. */
 void service_count(ServiceCount *count, const char *active, Health health);
 
-/* A content that copies have. */
+/* One version of a service's content, and how many copies have it. */
 typedef struct ServiceVersion {
         char hash[UNIT_HASH_BYTES];
         uint64_t n_copies;
@@ -41,7 +41,7 @@ typedef struct ServiceEntry {
         ServiceVersion *versions; /* owned array, the most frequent first */
         size_t n_versions;
         const char *update; /* the state of its update, unless that is complete; or NULL */
-        uint64_t release;   /* that this update brings; 0 if it is not that of a set */
+        uint64_t release;   /* the release that this update applies; 0 if it is not a set's */
 } ServiceEntry;
 DECLARE_ENTITY(ServiceEntry, service_entry)
 

@@ -12,9 +12,9 @@
 typedef struct UnitVersion {
         char hash[UNIT_HASH_BYTES];
         const char *by;    /* who submitted it, or NULL */
-        uint64_t at_s;     /* when, in seconds since the epoch; 0 = not known */
+        uint64_t at_s;     /* when it was submitted, in seconds since the epoch; 0 = not known */
         bool has_failed;   /* an update to it has failed */
-        UnitFile *options; /* or NULL: the store does not have it any more */
+        UnitFile *options; /* the content, or NULL if the store no longer has it */
 } UnitVersion;
 
 /* The versions of one unit, newest first. */
@@ -22,7 +22,7 @@ typedef struct UnitVersions {
         const char *name;
         const char *set;       /* or NULL */
         const char *asked_by;  /* who made the last request, or NULL */
-        const char *asked_for; /* the desired state since then; NULL if `asked_by` is */
+        const char *asked_for; /* the desired state that `asked_by` requested, or NULL */
         UnitVersion *versions; /* owned array */
         size_t n_versions;
 } UnitVersions;

@@ -14,18 +14,18 @@
 
 enum {
         TREE_VALUES_MAX = 4096, /* values in memory at a time: about 1.2 MB */
-        /* What an element takes of the budget. No real request has shorter ones on average: they are
+        /* What an array element costs of `budget_bytes`. No real request averages shorter elements than
          * {"name":"A","section":"B"} and "a.path", each with its comma. */
         OBJECT_MIN_BYTES = 24,
         ELEMENT_MIN_BYTES = 8,
 };
 
-/* What stands for an array in the tree: an array of these. */
+/* In the tree, a stub replaces each array: its offset in the text, its length, and one element. */
 enum { STUB_OFFSET, STUB_COUNT, STUB_ITEM };
 
 static struct {
         const char *text, *at, *end;
-        size_t n_values;      /* that have been parsed */
+        size_t n_values;      /* values parsed so far */
         size_t n_tree_values; /* of these, the ones that are still in memory */
         int64_t budget_bytes;
         int error; /* -ENOMEM or -E2BIG; otherwise a failure means bad syntax */
@@ -55,7 +55,7 @@ static bool take_byte(char byte) {
         return is_next;
 }
 
-/* jansson's lexer is slow, so it does not get strings of printable ASCII. */
+/* Parses a scalar. Strings of printable ASCII bypass jansson's lexer, which is slow. */
 static json_t *take_scalar(void) {
         const char *first = body.at, *at = first + 1;
         json_error_t error;
@@ -141,7 +141,7 @@ int json_in_parse_body(const char *json, size_t n_bytes, json_type type, json_t 
                 return diag_set(diag, -EBADMSG, "invalid JSON at byte %td, or not an %s",
                                 body.at - json, type == JSON_OBJECT ? "object" : "array");
 
-        body.budget_bytes = INT64_MAX; /* all elements have been counted */
+        body.budget_bytes = INT64_MAX; /* lift the limit: all elements have been counted */
         *ret_root = TAKE(root);
         return 0;
 }

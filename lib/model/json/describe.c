@@ -8,7 +8,7 @@
 #define NUMBER "{\"type\":\"integer\",\"format\":\"int64\",\"minimum\":0}"
 #define TEXTS  "{\"type\":\"array\",\"items\":" TEXT "}"
 
-/* By FieldType. */
+/* The JSON schema of each FieldType. */
 static const char *const types[] = {
         [FIELD_BOOL] = "{\"type\":\"boolean\"}",
         [FIELD_NUMBER] = NUMBER,
@@ -43,7 +43,7 @@ static const struct {
                     "{\"$ref\":\"#/components/schemas/UnitState\"}}}" },
 };
 
-/* Returns an object with the members that the field stands for. */
+/* Returns an object that describes the JSON members which the field writes. */
 static json_t *describe_field(const Field *field, const FieldLink *link, const NamedSchema *named,
                               Diag *diag) {
         if (field->type == FIELD_ARRAY)

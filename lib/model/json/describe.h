@@ -19,5 +19,5 @@ typedef struct NamedSchema {
  * but no row in describe.c. */
 json_t *schema_describe(const Schema *schema, const NamedSchema *named, Diag *diag);
 
-/* The same, but return a reference if `schema` itself is in `named`. */
+/* Like schema_describe(), but returns a reference if `schema` itself is in `named`. */
 json_t *schema_refer(const Schema *schema, const NamedSchema *named, Diag *diag);

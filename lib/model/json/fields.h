@@ -14,10 +14,11 @@
  * types and the few values that code relies on. Checking a value against other records is up to the
  * code that reads it.
  *
- * The rows have no pointers, since a table with pointers is private memory of every daemon. So a field
- * that refers to words, a schema or code also has a link in the schema, in the order of the rows:
+ * The rows have no pointers, whose relocation would cost every daemon private memory. So a field that
+ * refers to words, a schema or code also has a link in the schema, in the order of the rows:
  *
- *   { SCHEMA(Token, token_fields), LINKS({ "role", .words = &role_words }) } */
+ *   { SCHEMA(Token, token_fields), LINKS({ "role", .words = &role_words }) }
+ */
 
 #include <stdint.h>
 
@@ -39,7 +40,7 @@ typedef enum FieldType {
         FIELD_STRINGS,  /* StrList */
         FIELD_METADATA,
         FIELD_WORD,  /* an enum; see FieldWords */
-        FIELD_ARRAY, /* of structs; if `max` is set, elements beyond it are not read */
+        FIELD_ARRAY, /* an array of structs; if `max` is set, further elements are not read */
 } FieldType;
 
 /* Flags of a field. Without any, a member that is zero or empty is not written. */
@@ -48,7 +49,7 @@ enum {
         FIELD_ALWAYS = 1 << 1,   /* number, strings, word, array: written even if 0 or empty */
         FIELD_NOT_NULL = 1 << 2, /* text: read as empty if it is absent */
         FIELD_NULLABLE = 1 << 3, /* text: an empty one is read and written; only NULL is absent */
-        FIELD_OWN_JSON = 1 << 4, /* read and written by FieldOps; all else follows from its type */
+        FIELD_OWN_JSON = 1 << 4, /* read and written by FieldOps; otherwise like its type */
 };
 
 /* The word for a value of an enum. */
@@ -57,16 +58,16 @@ typedef char FieldWord[12];
 /* The words that a FIELD_WORD may have. An absent field is read as 0, or is an error with
  * FIELD_ALWAYS. If `fault` is NULL, neither an absent field nor an unknown word is an error. */
 typedef struct FieldWords {
-        const FieldWord *words; /* by value */
+        const FieldWord *words; /* indexed by the enum's value */
         unsigned n_words;
         const char *fault; /* follows the key in the message about an unknown word */
         unsigned other;    /* without a `fault`: the value of an unknown word */
 } FieldWords;
 
-/* The code of a custom field. `value` points to its member, or to the whole struct if the row names
- * none. `done` and `copy` are needed if the field owns memory; `copy` finds a shallow copy in
- * `ret_copy`. Without `equals`, the field is not compared: leave it out only if another row covers the
- * same data, or for entities, which are never compared. */
+/* The functions of a custom field. `value` points to its member, or to the whole struct if the row
+ * names none. `done` and `copy` are needed if the field owns memory; `copy` is called with a shallow
+ * copy in `ret_copy`. Without `equals`, the field is not compared: omit it only if another row covers
+ * the same data, or for entities, which are never compared. */
 typedef struct FieldOps {
         int (*read)(const json_t *object, const char *key, void *value, Diag *diag); /* or NULL */
         void (*write)(JsonOut *out, const char *key, const void *value);
@@ -79,13 +80,13 @@ typedef struct FieldOps {
 typedef struct Field {
         char key[24]; /* at most 23 characters */
         uint32_t offset : 10;
-        uint32_t count_offset : 10; /* of an array's size_t */
+        uint32_t count_offset : 10; /* FIELD_ARRAY: offset of its size_t count */
         uint32_t type : 6;          /* FieldType */
         uint32_t flags : 6;
         uint32_t max; /* see FIELD_NUMBER32 and FIELD_ARRAY; 0 = no limit */
 } Field;
 
-/* What a field refers to. */
+/* The schema, words or functions that the field with this key refers to. */
 typedef struct FieldLink {
         const char *key;
         union {
@@ -109,16 +110,16 @@ typedef struct FieldLink {
         Metadata *: FIELD_METADATA)
 /* clang-format on */
 
-/* The same for an enum. */
+/* Like MEMBER(), for an enum. */
 #define MEMBER_WORD(Type, member) offsetof(Type, member), 0, FIELD_WORD
 
 /* Offsets and type of an owned array with its number of elements. */
 #define MEMBER_ARRAY(Type, items, count) offsetof(Type, items), offsetof(Type, count), FIELD_ARRAY
 
-enum { SCHEMA_MAX_BYTES = 512 /* of a struct */ };
+enum { SCHEMA_MAX_BYTES = 512 /* size of the largest struct with a schema */ };
 
 struct Schema {
-        size_t n_bytes; /* of the struct: at most SCHEMA_MAX_BYTES */
+        size_t n_bytes; /* size of the struct: at most SCHEMA_MAX_BYTES */
         const Field *fields;
         size_t n_fields;
         const char *noun; /* for messages about an array's element: "a unit" */
@@ -128,7 +129,7 @@ struct Schema {
         const FieldLink *links;
 };
 
-/* Schema.links. */
+/* Initializes Schema.links with a list of FieldLink. */
 #define LINKS(...) .links = ((const FieldLink[]){ __VA_ARGS__ })
 
 /* The first members of a Schema. A struct that is too large does not compile. */
@@ -145,8 +146,8 @@ int schema_read(const Schema *schema, const json_t *object, void *value, Diag *d
 /* Append a copy to the array (array.h) that `slot` points to. Returns 0 or -ENOMEM. */
 int schema_add_copy(const Schema *schema, const void *value, void *slot, size_t *n_items);
 
-/* For a walk over a schema's fields: returns the field's link, or NULL if it has none. `*links` begins
- * as Schema.links, and moves on. */
+/* Return the field's link, or NULL if it has none. Call it for each field of a schema in order:
+ * `*links` starts as Schema.links, and is advanced past each link returned. */
 const FieldLink *field_link(const Field *field, const FieldLink **links);
 
 /* Read, write or free one field of the struct `value`. */
@@ -155,7 +156,7 @@ int field_read(const Field *field, const FieldLink *link, const json_t *object, 
 void field_write(const Field *field, const FieldLink *link, const void *value, JsonOut *out);
 void field_done(const Field *field, const FieldLink *link, void *value);
 
-/* Is it read and written by FieldOps? */
+/* Is the field read and written by FieldOps? */
 static inline bool field_has_ops(const Field *field) {
         return field->type == FIELD_CUSTOM || field->flags & FIELD_OWN_JSON;
 }

@@ -23,7 +23,7 @@
 #include "lib/base/collections/array.h"
 
 static Arena trees;
-static size_t n_pieces; /* that jansson has not released */
+static size_t n_pieces; /* allocations that jansson has not released */
 
 static void *allocate(size_t n_bytes) {
         void *piece = arena_allocate(&trees, n_bytes);

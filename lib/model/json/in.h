@@ -22,27 +22,27 @@
  * tree keeps the memory of all later ones. */
 int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret_root, Diag *diag);
 
-/* The same for the body of a request, in little memory whatever its shape. The tree borrows the
- * text, and no other tree may exist meanwhile. In a large body, the arrays are placeholders that
- * only the functions below can read. Also returns -E2BIG, with a message, beyond the budget in
- * docs/limits.md. */
+/* Like json_in_parse() for the body of a request, in little memory whatever its shape. The tree borrows
+ * the text, and no other tree may exist meanwhile. In a large body, the arrays are stubs that only the
+ * functions below can read. Also returns -E2BIG, with a message, beyond the budget in docs/limits.md.
+ */
 int json_in_parse_body(const char *json, size_t n_bytes, json_type type, json_t **ret_root,
                        Diag *diag);
 
-/* Are the arrays of the latest tree such stubs? */
+/* Does the latest tree have stubs in place of arrays? See json_in_parse_body(). */
 bool json_in_has_stubs(void);
 
 /* The number of elements of an array or a stub; 0 for NULL. */
 size_t json_in_count(const json_t *array);
 
-/* Get element `i`, borrowed until the next one. Ask for each element once, in order. */
+/* Get element `i`, borrowed until the next call. Ask for each element once, in order. */
 int json_in_get_item(json_t *array, size_t i, json_t **ret_item);
 
-/* A shortcut past jansson's lexer, for the JSON that fleet itself mostly writes (docs/design-notes.md).
- * A text is plain if it is an object without blanks, escapes or bytes beyond printable ASCII, whose
- * values are strings, booleans, small integers without a sign, and a few levels of such objects and
- * arrays. Returns the tree that json_loadb() would, which the caller releases. NULL if the text is not
- * plain, or if out of memory; it says nothing about whether the text is valid. */
+/* A fast parser that bypasses jansson's lexer, for the JSON that fleet mostly writes
+ * (docs/design-notes.md). A text is plain if it is an object without blanks, escapes or bytes beyond
+ * printable ASCII, whose values are strings, booleans, small unsigned integers, and a few levels of
+ * such objects and arrays. Returns the same tree as json_loadb(), which the caller releases. Returns
+ * NULL if out of memory or if the text is not plain, though it may be valid. */
 json_t *json_plain_parse(const char *json, size_t n_bytes);
 
 /* Returns the value of a member, or NULL if it is absent or null. Borrowed from the object. */
@@ -54,7 +54,7 @@ int json_in_get_array(const json_t *object, const char *key, json_t **ret_array,
 /* Get the member's string, borrowed; empty if absent or null, and after an error. */
 int json_in_get_string(const json_t *object, const char *key, const char **ret_string, Diag *diag);
 
-/* The same for a string that must be present and not empty. */
+/* Like json_in_get_string(), but the string must be present and not empty. */
 int json_in_require_string(const json_t *object, const char *key, const char **ret_string,
                            Diag *diag);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Writes JSON directly into a Buf. The caller writes members in alphabetical
- * order of their keys; the writer adds the commas. After an error, all further calls do nothing,
- * and json_out_end() returns the first error. */
+/* Writes JSON directly into a Buf. The caller writes members in alphabetical order of their keys; the
+ * writer adds the commas. After an error, all further calls do nothing, and json_out_end() returns the
+ * first error. */
 
 #include <stdint.h>
 
@@ -41,7 +41,7 @@ void json_out_string(JsonOut *out, const char *key, const char *value);
 /* Write a string member, even if it is empty. */
 void json_out_any_string(JsonOut *out, const char *key, const char *value);
 
-/* Write a member that is true, unless `value` is false. */
+/* Write a member with the value true; write nothing if `value` is false. */
 void json_out_true(JsonOut *out, const char *key, bool value);
 
 /* Write a member that is true or false. */
@@ -65,8 +65,8 @@ void json_out_metadata(JsonOut *out, const char *key, const Metadata *metadata);
 
 struct json_t;
 
-/* Write a member whose value was parsed (in.h). A tree with stubs fails with -E2BIG. */
+/* Write a member from a parsed value (in.h). Fails with -E2BIG if json_in_has_stubs(). */
 void json_out_tree(JsonOut *out, const char *key, const struct json_t *value);
 
-/* Write members, or a value, that are JSON already; NULL = none. */
+/* Write members, or a value, from text that is already JSON. NULL writes nothing. */
 void json_out_members(JsonOut *out, const char *json);

@@ -6,7 +6,7 @@
 #include "lib/model/json/in.h"
 
 enum {
-        PLAIN_LEVELS_MAX = 5,  /* a page, its units, a unit, its options, an option */
+        PLAIN_LEVELS_MAX = 5,  /* nesting: a page, its units, a unit, its options, an option */
         PLAIN_DIGITS_MAX = 18, /* any such number fits an int64_t */
         PLAIN_KEY_BYTES = 64,
 };
@@ -34,7 +34,7 @@ static bool take_word(Cursor *cursor, const char *word) {
         return true;
 }
 
-/* After an opening quote: returns the string, which is not terminated, or NULL. */
+/* Call after an opening quote. Returns the string, without a NUL, or NULL if it is not plain. */
 static const char *take_string(Cursor *cursor, size_t *ret_n_bytes) {
         const char *first = cursor->at, *at = first;
 
@@ -45,7 +45,7 @@ static const char *take_string(Cursor *cursor, size_t *ret_n_bytes) {
         return take_byte(cursor, '"') ? first : NULL;
 }
 
-/* A fraction, an exponent or further digits stay behind, where the caller expects a comma. */
+/* A fraction, exponent or excess digits are left unread, so that the caller fails to find a comma. */
 static json_t *take_number(Cursor *cursor) {
         const char *first = cursor->at;
         json_int_t number = 0;
@@ -70,7 +70,7 @@ static bool take_member(Cursor *cursor, json_t *object, unsigned n_levels) {
         return json_object_set_new_nocheck(object, key, take_value(cursor, n_levels)) == 0;
 }
 
-/* After an opening brace or bracket, for which `closing` is the counterpart. */
+/* Parses an object or array after its opening bracket. `closing` is '}' or ']'. */
 static json_t *take_container(Cursor *cursor, char closing, unsigned n_levels) {
         json_auto_t *container = closing == '}' ? json_object() : json_array();
         bool is_plain;

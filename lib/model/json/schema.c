@@ -23,7 +23,7 @@ static void *member_of(const Field *field, const void *value) {
         return (char *)value + field->offset;
 }
 
-/* The pointer has the type of the elements, so it is copied as bytes. */
+/* Reads an array field. Its pointer has the elements' type, so it is read with memcpy(). */
 static Items items_get(const Field *field, const void *value) {
         Items items = { .n = *(const size_t *)((const char *)value + field->count_offset) };
 
@@ -31,7 +31,7 @@ static Items items_get(const Field *field, const void *value) {
         return items;
 }
 
-/* Gives the field `n` zeroed elements, without freeing earlier ones. It gets none if out of memory. */
+/* Gives the field `n` zeroed elements, or none if out of memory. Does not free earlier ones. */
 static Items items_make(const Field *field, const FieldLink *link, void *value, size_t n) {
         Items items = { .first = n > 0 ? calloc(n, link->element->n_bytes) : NULL };
 
@@ -132,7 +132,7 @@ int schema_copy(const Schema *schema, const void *value, void *ret_copy) {
         Scratch copy;
         int r = 0;
 
-        /* No field is skipped after an error: it would still point into `value`. */
+        /* Copy every field, even after an error: a skipped one would still point into `value`. */
         memcpy(&copy, value, schema->n_bytes);
         for (size_t i = 0; i < schema->n_fields; i++)
                 if (field_copy(&schema->fields[i], field_link(&schema->fields[i], &links), value,

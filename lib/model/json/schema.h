@@ -41,7 +41,7 @@ int schema_encode(const Schema *schema, const void *value, char **ret_json);
 int schema_decode(const Schema *schema, const char *json, size_t n_bytes, void *ret_value,
                   Diag *diag);
 
-/* The same for the body of a request. Also returns -E2BIG beyond the budget in docs/limits.md. */
+/* Like schema_decode() for a request's body. Also -E2BIG beyond the budget in docs/limits.md. */
 int schema_decode_body(const Schema *schema, const char *json, size_t n_bytes, void *ret_value,
                        Diag *diag);
 

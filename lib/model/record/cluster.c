@@ -97,7 +97,7 @@ static int backup_copy(const void *value, void *ret_copy) {
 static const FieldOps backup_ops = { backup_read, backup_write, backup_done, backup_copy,
                                      backup_equals };
 
-/* Members that this version does not know are kept as text, so that it can rewrite the record. */
+/* JSON members that this version does not know are kept as text, so that a rewrite preserves them. */
 
 static bool is_known(const char *key) {
         for (size_t i = 0; i + 1 < cluster_record_schema.n_fields; i++)
@@ -201,7 +201,8 @@ int cluster_record_urls(const ClusterRecord *record, StrList *urls) {
         return 0;
 }
 
-/* A list that names a member may also have its names in DNS, or the address of its NAT gateway. */
+/* A list that already names a member is kept, because its other entries may be DNS names of members, or
+ * the addresses of their NAT gateways. */
 int cluster_record_authorities(const ClusterRecord *record, StrList *authorities) {
         _cleanup_(strlist_done) StrList urls = { 0 }, members = { 0 };
         int r = cluster_record_urls(record, &urls);

@@ -4,15 +4,15 @@
 #include "lib/model/json/schema.h"
 #include "lib/unit/options/domain.h"
 
-/* The beginning of the names of the secrets in which the entry keeps its certificates. */
+/* Prefix of the names of the secrets in which the entry (the proxies) keeps its certificates. */
 #define DOMAINS_SECRET_PREFIX "entry."
 
-/* domains/<unit>: the claims of the unit's content. Written by the API together with the unit, and
- * deleted with it. The answer to GET domains has those of all units, and the other members. */
+/* domains/<unit>: the domains that the unit asks for with Domain=. The API writes and deletes it with
+ * the unit. GET domains answers with the claims of all units, and with `secrets` and `digest`. */
 typedef struct DomainsRecord {
         DomainClaims claims;
-        StrList secrets;              /* of the entry, each as "NAME VERSION" */
-        char digest[UNIT_HASH_BYTES]; /* of the rest of the answer */
+        StrList secrets;              /* the entry's secrets, each as "NAME VERSION" */
+        char digest[UNIT_HASH_BYTES]; /* hash of the rest of the answer */
 } DomainsRecord;
 DECLARE_RECORD(DomainsRecord, domains_record)
 

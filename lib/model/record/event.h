@@ -9,6 +9,6 @@
 /* The event that a record stands for, which borrows its strings; EVENT_UNKNOWN if there is none. */
 Event event_of_record(const Record *record);
 
-/* Was the record only written again, so that its event is no news? A verdict does that to a unit, and a
- * leader to its own record, for another standby or lease. */
+/* Was the record merely rewritten, so that its event should be skipped? That happens to a unit when its
+ * update ends, and to the leader's record when the standby or the lease changes. */
 bool event_is_repeated(const Record *record);

@@ -52,8 +52,8 @@ bool history_number_is_valid(const char *text) {
 
 /* The filter */
 
-/* A name's bits are 16-bit parts of this number, modulo the filter's size. The low bits of the digest
- * alone would depend only on the low bits of each byte. */
+/* Each 16-bit part of this hash, modulo the filter's size, selects one bit. The digest is mixed first,
+ * since its low bits depend only on the low bits of each byte. */
 static uint64_t name_hash(const char *name, size_t n_bytes) {
         uint64_t hash = text_digest(1, name, n_bytes);
 
@@ -86,7 +86,8 @@ void history_filter_print(const HistoryFilter *filter,
 
         for (size_t i = 0; i < HISTORY_FILTER_BYTES; i++)
                 n_set += (size_t)__builtin_popcount(filter->bits[i]);
-        /* With a quarter of the bits set, one name in 64 is a false match. */
+        /* Halve the filter as long as at most a quarter of its bits would be set. At that density, one
+         * name in 64 is a false match. */
         while (n_bytes > FILTER_MIN_BYTES && n_set <= n_bytes)
                 n_bytes /= 2;
         for (size_t i = 0; i < HISTORY_FILTER_BYTES; i++)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* history/: the events that last (docs/records.md). Written by the leading engine.
+/* history/: the stored events (docs/records.md). Written by the leading engine.
  *
  * A batch is lines of JSON, each an Event; the index with the same number says what it holds. A reader
  * lists the indexes, and reads the batches that may concern it at the revision of that list. Events are
@@ -13,26 +13,26 @@
 
 struct Event;
 
-/* How all its keys begin after the prefix. */
+/* How all keys of the history begin, after the cluster's prefix. */
 #define HISTORY_WORD "history/"
 
 enum {
-        HISTORY_MAX_BYTES = 16 * 1000 * 1000, /* of all batches and indexes */
+        HISTORY_MAX_BYTES = 16 * 1000 * 1000, /* total size of batches and indexes */
         HISTORY_MAX_S = 7 * 24 * 3600,
         HISTORY_BATCHES_MAX = 4096,
         HISTORY_BATCH_BYTES = 32 * 1024, /* a batch ends with the event that reaches this size */
-        HISTORY_NUMBER_BYTES = 10,       /* the last part of a key, with its NUL */
+        HISTORY_NUMBER_BYTES = 10,       /* size of a batch's number in a key, with its NUL */
         HISTORY_FILTER_BYTES = 512,
-        /* The batch of the entries that may still change: failures that may repeat, and a gap that has
-         * not ended. It can be larger than the others, and cover any time. */
+        /* Number of the batch with the events that may still change: failures that may repeat, and a
+         * gap that has not ended. It can be larger than the others, and cover any time. */
         HISTORY_OPEN_BATCH = 0,
 };
 
-/* history/head: how far the history reaches. Each write of the history compares and writes it. */
+/* history/head: how far the history reaches. Every write to the history is conditional on it. */
 typedef struct HistoryHeadRecord {
         uint64_t revision;      /* all changes up to here are recorded; includes registry_base() */
         uint64_t at_ms;         /* time of that revision, since the epoch */
-        uint64_t since_ms;      /* it is complete from this time on, apart from its gaps */
+        uint64_t since_ms;      /* the history is complete from this time on, apart from its gaps */
         uint64_t n_machines;    /* in the cluster at that revision */
         uint64_t epoch;         /* as in ClusterRecord */
         bool has_failed_backup; /* ClusterBackup.failure was set */
@@ -42,9 +42,9 @@ DECLARE_RECORD(HistoryHeadRecord, history_head_record)
 /* history/index/<number>: describes history/batch/<number>. */
 typedef struct HistoryIndexRecord {
         uint64_t first_ms, last_ms; /* the earliest and the latest time in the batch */
-        uint64_t n_bytes;           /* of the batch */
+        uint64_t n_bytes;           /* size of the batch */
         const char *names;          /* history_filter_print() of its events; NULL = any */
-        bool has_gap;               /* a gap concerns every reader, whatever `names` says */
+        bool has_gap;               /* the batch has an EVENT_GAP, which every reader needs */
 } HistoryIndexRecord;
 DECLARE_RECORD(HistoryIndexRecord, history_index_record)
 
@@ -58,18 +58,18 @@ typedef struct HistoryFilter {
         uint8_t bits[HISTORY_FILTER_BYTES];
 } HistoryFilter;
 
-/* Add the event's unit, the beginning of that up to and including an '@', and the IDs and host names
- * of its machines. */
+/* Add the event's unit name, that name up to and including an '@', and the IDs and host names of the
+ * event's machines. */
 void history_filter_add(HistoryFilter *filter, const struct Event *event);
 
 /* Print the filter in hexadecimal; the fewer names it has, the shorter. */
 void history_filter_print(const HistoryFilter *filter,
                           char ret_text[static 2 * HISTORY_FILTER_BYTES + 1]);
 
-/* May the batch have a gap, or an event with this whole name, as history_filter_add() takes them? */
+/* Might the batch have a gap, or an event for which history_filter_add() has added this name? */
 bool history_index_may_have(const HistoryIndexRecord *index, const char *name);
 
-/* Gets an event, and may take it by zeroing it. A result other than 0 ends the batch. */
+/* Gets an event, and may take ownership by copying and zeroing it. Nonzero stops the reading. */
 typedef int (*HistoryEventFn)(struct Event *event, void *userdata);
 
 /* Decode a batch. With `needle`, only gaps and the lines that contain this text are decoded, which

@@ -13,7 +13,7 @@ static const Field refusal_fields[] = {
 };
 static const Schema refusal_schema = { SCHEMA(Refusal, refusal_fields), "a refusal" };
 
-/* fleetd 2.0.0 neither writes nor reads "level"; "quadlet" is all it has. */
+/* fleetd 2.0.0 neither writes nor reads "level": it uses "quadlet":true to mean LEVEL_2_0. */
 static int quadlet_read(const json_t *object, const char *key, void *value, Diag *diag) {
         FeatureLevel *level = value;
         bool has_quadlet = false;
@@ -67,8 +67,8 @@ int machine_record_facts(const MachineRecord *record, Metadata *ret_facts) {
         return metadata_merge(&record->facts, &named, ret_facts);
 }
 
-/* Refusals are rare, so they are an unsorted array. An entry is never dropped for another one, because
- * the unit would then be tried here again, and again push out another. */
+/* Refusals are rare, so they are an unsorted array. A full list never drops an entry for a new one: the
+ * dropped unit would be tried here again, and push out the next. */
 
 void refusals_done(Refusals *refusals) {
         for (size_t i = 0; i < refusals->n_entries; i++)

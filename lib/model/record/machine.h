@@ -16,11 +16,11 @@ enum { REFUSALS_MAX = 64 }; /* most units in a list */
  * gave up on it. */
 typedef struct Refusal {
         const char *unit;    /* owned: its name */
-        const char *why;     /* owned: text for people */
+        const char *why;     /* owned: the reason, as text for people */
         uint64_t generation; /* of the request that was refused; a later one may try again */
 } Refusal;
 
-/* The list; a zeroed one is empty. */
+/* A list of refusals; a zeroed one is empty. */
 typedef struct Refusals {
         Refusal *entries; /* owned array */
         size_t n_entries;
@@ -29,8 +29,8 @@ typedef struct Refusals {
 /* Free everything; the list is empty afterwards. */
 void refusals_done(Refusals *refusals);
 
-/* Add a refusal, in place of an earlier one of the unit. Returns 0, -ENOMEM, or -ENOSPC if the list
- * is full. */
+/* Add a refusal, replacing an earlier one for the unit. Returns 0, -ENOMEM, or -ENOSPC if the list is
+ * full. */
 int refusals_set(Refusals *refusals, const char *unit, uint64_t generation, const char *why);
 
 /* Returns the reason if this request for the unit was refused, else NULL. Borrowed. */
@@ -51,18 +51,18 @@ typedef struct MachineRecord {
         Refusals refused;      /* units that it cannot run */
         const char *unhealthy; /* why it cannot start units, or NULL */
         Refusals unstarted; /* while unhealthy: its units that systemd was never asked to start */
-        /* After a restore: the units that this machine has without an assignment. The leader is to
-         * place each here if the unit's record has the entry's generation, or if the unit has no
-         * machine. An entry with generation 0 also confirms an assignment to this machine
+        /* After a restore: the units that this machine has without an assignment. The leader places
+         * each here if the unit's record has the entry's generation, or if the unit has no machine. An
+         * entry with generation 0 also confirms an assignment to this machine
          * (ScheduleRecord.is_unconfirmed). */
         Refusals found;
         bool is_leaving;       /* it is leaving the cluster and handing over its units */
         bool has_store;        /* it has the built-in store */
         bool has_authority;    /* it has the keys of the authorities */
         bool has_auto_ttl;     /* it follows the cluster's TTL (lib/model/cluster-ttl.h) */
-        bool declines_standby; /* it has disable_engine or disable_watches */
+        bool declines_standby; /* it cannot be standby: disable_engine or disable_watches */
         FeatureLevel level;    /* feature level of its fleetd */
-        uint32_t ttl_s;        /* as granted to the lease of this record; 0 = not known */
+        uint32_t ttl_s;        /* the TTL granted to this record's lease; 0 = not known */
 } MachineRecord;
 DECLARE_RECORD(MachineRecord, machine_record)
 

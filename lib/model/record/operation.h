@@ -11,7 +11,7 @@
 enum {
         OPERATION_PARALLEL_DEFAULT = 2,
         OPERATION_PARALLEL_MAX = 64,
-        PROGRESS_UNITS_MAX = 256, /* units that one record names */
+        PROGRESS_UNITS_MAX = 256, /* most units that one progress record names */
 };
 
 /* Replaces the machine ID in the keys of cluster-wide operations. */
@@ -21,7 +21,7 @@ enum {
 typedef enum OperationVerb {
         OPERATION_DRAIN,     /* for a machine; lasts until the API removes it */
         OPERATION_REBALANCE, /* the leader removes it when it is done */
-        OPERATION_PREVIEW,   /* the same, but the moves are only listed */
+        OPERATION_PREVIEW,   /* like a rebalance, but the moves are only listed */
         OPERATION_AUTO,      /* rebalance when a machine joins; lasts until the API removes it */
         _OPERATION_VERB_MAX,
         _OPERATION_VERB_INVALID = -1,
@@ -33,9 +33,9 @@ OperationVerb operation_verb_from_string(const char *string);
 
 /* order/<machine>/<verb>. Written by the API; each write is a new request. */
 typedef struct OperationRecord {
-        uint64_t asked_s; /* when, since 1970; for people */
+        uint64_t asked_s; /* when it was requested, since 1970; for display only */
         const char *by;   /* who asked, or NULL */
-        /* Units that move at a time, up to OPERATION_PARALLEL_MAX; 0 = default. */
+        /* How many units move at a time, up to OPERATION_PARALLEL_MAX; 0 = default. */
         uint64_t n_parallel;
         const char *hostname; /* identifies a drained machine while it is down; or NULL */
         bool is_for_reboot;   /* the drain ends when the machine is back */
@@ -46,9 +46,9 @@ DECLARE_RECORD(OperationRecord, operation_record)
 typedef enum ProgressState {
         PROGRESS_PLANNED,
         PROGRESS_MOVING,  /* `why` may say what it waits for */
-        PROGRESS_MOVED,   /* `why` is set if it does not run there */
-        PROGRESS_STUCK,   /* its successor failed, or it cannot be stopped: it stays on `from` */
-        PROGRESS_PINNED,  /* it belongs to its machine */
+        PROGRESS_MOVED,   /* `why` is set if it does not run on its new machine */
+        PROGRESS_STUCK,   /* its new copy failed, or it cannot be stopped: it stays on `from` */
+        PROGRESS_PINNED,  /* it is tied to its machine, and cannot move */
         PROGRESS_MISFIT,  /* it fits nowhere else */
         PROGRESS_RESTING, /* it would move, but has moved within the last hour */
         _PROGRESS_STATE_MAX,
@@ -66,17 +66,17 @@ typedef struct ProgressUnit {
         ProgressState state;
 } ProgressUnit;
 
-/* Up to PROGRESS_UNITS_MAX of them. Zeroed, it is empty. */
+/* A list of up to PROGRESS_UNITS_MAX units. Zeroed, it is empty. */
 typedef struct ProgressList {
         ProgressUnit *items; /* owned, with their strings */
         size_t n_items;
-        uint64_t n_more; /* for which there was no room */
+        uint64_t n_more; /* further units for which there was no room */
 } ProgressList;
 
 /* Append a copy, or count it if the list is full. Returns 0 or -ENOMEM. */
 int progress_list_add(ProgressList *list, ProgressUnit unit);
 
-/* The same for all of another list. */
+/* Do progress_list_add() for each entry of `more`, and add its `n_more`. */
 int progress_list_add_all(ProgressList *list, const ProgressList *more);
 
 /* The entry of this unit, or NULL. Borrowed. */
@@ -90,8 +90,8 @@ void progress_list_done(ProgressList *list);
  * both together. */
 typedef struct ProgressRecord {
         uint64_t operation; /* modification revision of the operation that it answers */
-        uint64_t n_left;    /* units that move, or are known to wait for their turn */
-        uint64_t n_moved;   /* under this leader; `units` has only the latest */
+        uint64_t n_left;    /* units that are moving, or are known to be waiting to move */
+        uint64_t n_moved;   /* units moved under this leader; `units` names only the latest */
         ProgressList units; /* those that cannot be moved come first */
         bool is_done;       /* the leader can do no more for now */
         bool is_partial;    /* of a preview: more moves may follow those listed */

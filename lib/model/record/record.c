@@ -549,7 +549,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
 
 const RecordFormat *record_format(RecordKind kind) {
         assert(kind < _RECORD_KIND_MAX);
-        /* The kind has a row, and its word has left room for the NUL. */
+        /* Check that the kind has a row, and that its word leaves room for the NUL. */
         assert(formats[kind].word[0] && !formats[kind].word[sizeof(formats->word) - 1]);
 
         return &formats[kind];

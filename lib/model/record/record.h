@@ -28,7 +28,7 @@
 
 enum {
         SCHEDULE_AFTER_MAX = 8, /* most machines that one assignment waits for */
-        REMOVED_SLOT_BYTES = 5, /* a slot of removed/, with its NUL */
+        REMOVED_SLOT_BYTES = 5, /* size of a key's last part in removed/, with its NUL */
 };
 
 /* metadata/<machine>: metadata set over the API, as a flat JSON object; an empty value is a
@@ -42,30 +42,31 @@ typedef struct ScheduleRecord {
         JobState desired;           /* loaded or launched; an inactive unit has no assignment */
         uint64_t generation;        /* of the user request that it carries out */
         uint64_t restart; /* generation of the last restart that concerns this machine; 0 = never */
-        /* IDs of machines that had the unit before and may not have stopped it yet. It is loaded and
-         * started here once none of them reports a state for it. At most SCHEDULE_AFTER_MAX. */
+        /* IDs of machines that had the unit before and may not have stopped it yet. The unit is loaded
+         * and started here once none of them reports a state for it. At most SCHEDULE_AFTER_MAX. */
         StrList after;
-        StrList after_names; /* for people, in that order; may have fewer */
-        /* If not 0, the unit is Exclusive, and this is how long systemd may take to stop it. It may be
-         * here only while the machine holds its lock. */
+        StrList after_names; /* names of those machines, in the same order; may be shorter */
+        /* If not 0, the unit is Exclusive, and this is how long systemd may take to stop it. The
+         * machine may have the unit only while it holds the unit's lock. */
         uint64_t exclusive_s;
-        bool is_leaving;   /* the machine is leaving, and the unit has no other place */
-        bool is_short;     /* the unit asked for more memory while the machine was away */
-        bool starts_once;  /* as in UnitRecord */
-        bool follows_job;  /* likewise */
-        bool has_run;      /* likewise */
+        bool is_leaving;   /* the machine is leaving, and no other machine takes the unit */
+        bool is_short;     /* its need for memory or ports changed while the machine was away */
+        bool starts_once;  /* start the unit once, although it stays loaded */
+        bool follows_job;  /* its start skips the jobs that have just succeeded here */
+        bool has_run;      /* record the job as ended, without starting it */
         bool has_wait_for; /* the content has WaitFor= */
         bool has_secrets;  /* the content has Secret= */
-        bool is_outgoing;  /* a global unit's new content excludes this machine: it keeps the former
-                                 one until all others have the new one */
+        /* A global unit's new content excludes this machine, which keeps the old content until all
+         * other machines have the new. */
+        bool is_outgoing;
         bool shares_hostname; /* another machine has this one's host name */
         /* The assignment is from a backup, and the unit has local data. The machine has yet to
          * confirm that it had the unit at the restore (agent/restore/local-data.c). */
         bool is_unconfirmed;
-        bool is_on_trial;    /* the old copy still serves: announce this one after `healthy_ms` */
+        bool is_on_trial; /* the old copy still serves: list this one in DNS after `healthy_ms` */
         uint32_t healthy_ms; /* the state is provisional until the unit has been up this long */
         uint64_t keeps;      /* as in UnitRecord */
-        uint64_t memory_mib; /* reserved for it there */
+        uint64_t memory_mib; /* memory reserved for the unit on this machine */
 } ScheduleRecord;
 DECLARE_RECORD(ScheduleRecord, schedule_record)
 
@@ -74,26 +75,25 @@ DECLARE_RECORD(ScheduleRecord, schedule_record)
  * it fits on no machine. */
 typedef struct PlacementRecord {
         const char *machine; /* machine ID, or NULL */
-        const char *why;     /* text for people: why the unit does not fit on each machine, or
-                                NULL */
+        const char *why;     /* for people: why the unit does not fit on each machine; or NULL */
         uint64_t generation; /* of the request that this placement is for */
-        StrList left; /* IDs of the machines that the unit was taken from and that may still have a
-                         state of it, while it has no machine. Its next machine waits for them. At
-                         most SCHEDULE_AFTER_MAX; empty if `machine` is set */
-        /* ID of the machine that has its data (engine/view/data-affinity.h), or NULL. */
+        /* While the unit has no machine: IDs of its previous machines that may still report it, which
+         * its next machine waits for. At most SCHEDULE_AFTER_MAX. */
+        StrList left;
+        /* ID of the machine with the unit's local data (engine/view/data-affinity.h), or NULL. */
         const char *home;
         const char *from;   /* while an operation or update moves it: its old machine; else NULL */
         const char *former; /* if an update moves it: hash of the content on `from`; else NULL */
-        /* If the unit stays where it was found after a restore, although the backup's content does
-         * not fit there: the first seven digits of that content's hash. Otherwise 0. */
+        /* If the unit stays where it was found after a restore, although the backup's content does not
+         * fit there: the first seven hex digits of that content's hash. Otherwise 0. */
         uint32_t found;
         uint64_t moved_s; /* time of its last move, since the epoch; 0 = never */
         bool is_return;   /* it is moving back, because it failed on `from` */
-        /* Only in the write that gives it another machine, for the history: why that one was chosen,
-         * and the ID of the one before. Else NULL. */
+        /* For the history, and only in the write that changes `machine`: why the new machine was
+         * chosen, and the ID of the previous one. Else NULL. */
         const char *reason, *previous;
-        const char *hostname; /* of `machine`, else of `home`, for when it is away; or NULL */
-        bool shares_hostname; /* another machine had it, too */
+        const char *hostname; /* of `machine`, else of `home`, in case it is away; or NULL */
+        bool shares_hostname; /* another machine had the same host name */
 } PlacementRecord;
 DECLARE_RECORD(PlacementRecord, placement_record)
 
@@ -104,21 +104,20 @@ int placement_record_assign(const PlacementRecord *record, PlacementRecord *to);
  * lease; written by that machine's agent. */
 typedef struct StateRecord {
         const char *load;           /* LoadState, e.g. "loaded"; once decoded, not NULL */
-        const char *active;         /* ActiveState, e.g. "active"; the same */
-        const char *sub;            /* SubState, e.g. "running"; the same */
+        const char *active;         /* ActiveState, e.g. "active"; once decoded, not NULL */
+        const char *sub;            /* SubState, e.g. "running"; once decoded, not NULL */
         char hash[UNIT_HASH_BYTES]; /* of the unit file there; empty if not installed */
-        JobState state;             /* loaded, launched (start requested), or inactive (could not be
-                                       loaded) */
+        JobState state;      /* loaded, launched (start requested), or inactive (the load failed) */
         uint64_t generation; /* of the last completed request, successful or not; smaller than the
                                 assignment's while the agent still works on it */
         const char *waits;   /* what the request waits for on that machine, or NULL */
         const char *why;     /* why the request failed (e.g. systemd's error), or NULL */
         bool is_stuck;       /* it must leave the machine, but cannot be stopped; see `why` */
-        bool is_provisional; /* not up for `healthy_ms` yet; another report follows */
+        bool is_provisional; /* not yet up for the assignment's `healthy_ms`; a report follows */
         bool is_differing;   /* it runs newer content than the restored store has */
         bool is_stale;       /* its systemd does not answer: this is the last known state */
-        bool is_stopped; /* it is launched, but systemd has stopped it: by hand, or with another */
-        /* How it stopped unexpectedly since that request, even if it is up again; or NULL. */
+        bool is_stopped;     /* it is launched, but was stopped by hand or with another unit */
+        /* How the unit stopped unexpectedly since the last request, even if it is up again; or NULL. */
         const char *fell;
         uint64_t endpoint;   /* endpoint_record_digest() of its endpoint; 0 = it has none */
         HeldSecrets secrets; /* only with `is_differing` */
@@ -148,31 +147,30 @@ typedef struct EndpointRecord {
 } EndpointRecord;
 DECLARE_RECORD(EndpointRecord, endpoint_record)
 
-/* A number that changes with the record. It is never 0, and small enough for any reader of JSON. */
+/* A hash of the record. It is never 0, and has 52 bits, so that any JSON reader keeps it exact. */
 uint64_t endpoint_record_digest(const EndpointRecord *record);
 
-/* hold/<unit>: the only machine that may have an Exclusive unit, running or not. Not on a lease.
- * The machine's agent creates it before the unit is loaded there and deletes it after the unit is
- * gone; if the machine has been lost for long enough, the leading engine deletes it. The same value
- * is written and deleted along with it under held/<machine>/<unit>, where the machine finds its own
- * locks. */
+/* hold/<unit>: the lock that names the only machine that may have an Exclusive unit, running or not.
+ * Not on a lease. The machine's agent creates it before the unit is loaded there and deletes it after
+ * the unit is gone; if the machine has been lost for long enough, the leading engine deletes it. A copy
+ * is written and deleted with it under held/<machine>/<unit>, where the machine finds its own locks. */
 typedef struct LockRecord {
         const char *machine; /* machine ID */
-        const char *name;    /* of that machine, for people; or NULL */
+        const char *name;    /* name of that machine, for messages; or NULL */
         uint64_t stop_s;     /* how long systemd may take to stop the unit there */
 } LockRecord;
 DECLARE_RECORD(LockRecord, lock_record)
 
-/* job/<unit>: the last run of a job, a unit that is to run once per request (agent/units/job.c). Not
- * on a lease. Written by the agent of the machine that runs it, before the start and after its end;
- * deleted with the unit. For a persistent timer (agent/units/timer.c), it names the machine that may
- * let it fire, and never ends. */
+/* job/<unit>: the last run of a job, a unit that runs once per request (agent/units/job.c). Not on a
+ * lease. Written by the agent of the machine that runs it, before the start and after the end; deleted
+ * with the unit. For a persistent timer (agent/units/timer.c), it names the machine on which the timer
+ * may fire, and `has_ended` is never set. */
 typedef struct JobRecord {
         const char *machine; /* ID of the machine that began the run */
-        const char *name;    /* of that machine, for people; or NULL */
-        const char *boot_id; /* of its boot, as in MachineRecord; or NULL */
-        uint64_t generation; /* of the request that it carries out */
-        /* Wall time of the failure, or 0; timers: start time of the last completed run. */
+        const char *name;    /* name of that machine, for messages; or NULL */
+        const char *boot_id; /* that machine's boot ID, or NULL */
+        uint64_t generation; /* of the request that the run carries out */
+        /* Jobs: wall time of the failure, or 0. Timers: start time of the last completed run. */
         uint64_t last_us;
         bool has_ended;     /* it has succeeded, so the request is done */
         bool has_timed_out; /* it has exceeded its own time limit, so it is not repeated */
@@ -181,7 +179,7 @@ typedef struct JobRecord {
 DECLARE_RECORD(JobRecord, job_record)
 
 /* Does the run with generation `run` belong to this request? A request that only changes content
- * (`keeps` is not 0) inherits the run of the request that it keeps. */
+ * (`keeps` is not 0) also inherits any run since the generation `keeps`. */
 static inline bool job_run_is_of(uint64_t run, uint64_t generation, uint64_t keeps) {
         return run == generation || (keeps > 0 && run >= keeps);
 }
@@ -192,8 +190,8 @@ enum { TRIES_ELSEWHERE = 3 }; /* how often one request is tried on another machi
  * lease. Written by the agents of these machines; deleted with the unit. */
 typedef struct TriesRecord {
         StrList machines;    /* their IDs, in order; at most TRIES_ELSEWHERE + 1 */
-        StrList names;       /* for people, in that order; older agents write none */
-        uint64_t generation; /* of the request */
+        StrList names;       /* their names, in the same order; older agents write none */
+        uint64_t generation; /* of the request that has failed there */
 } TriesRecord;
 DECLARE_RECORD(TriesRecord, tries_record)
 
@@ -205,15 +203,14 @@ typedef struct StartedRecord {
 } StartedRecord;
 DECLARE_RECORD(StartedRecord, started_record)
 
-enum { SET_RECORD_MAX_BYTES = 1024 * 1024 /* of the JSON that the API accepts */ };
+enum { SET_RECORD_MAX_BYTES = 1024 * 1024 /* limit on the JSON of a set/ record */ };
 
 /* engine/leader: the leading engine. On its machine's lease; the first engine to create it leads. */
 typedef struct LeaderRecord {
         const char *machine; /* machine ID */
         uint64_t epoch;      /* larger than that of any earlier leader */
-        uint32_t ttl_s;      /* the cluster's TTL; 0 = this leader knows of no change of it */
-        const char
-                *standby; /* ID of the machine that is to lead next (engine/standby.h), or NULL */
+        uint32_t ttl_s;      /* the cluster's TTL; 0 = this leader knows of no change to it */
+        const char *standby; /* ID of the next leader (engine/standby.h), or NULL */
 } LeaderRecord;
 DECLARE_RECORD(LeaderRecord, leader_record)
 
@@ -222,11 +219,11 @@ DECLARE_RECORD(LeaderRecord, leader_record)
 typedef struct DoctorRecord {
         const char *machine; /* ID of the machine that asks */
         bool wants_memory;   /* reports must include memory usage */
-        /* If set, this is not a doctor run: it only tells that machine to read reboot/<machine>. Stored
-         * as "rings". */
+        /* If set, this is not a doctor run: it only makes the machine with this ID read
+         * reboot/<machine>. Stored as "rings". */
         const char *notify;
-        bool is_quick;      /* with `notify`: that machine leads, and alone is to answer */
-        uint32_t spread_ms; /* each daemon answers at a random time within this */
+        bool is_quick;      /* a quick doctor run: only the leader, named in `notify`, answers */
+        uint32_t spread_ms; /* each daemon answers after a random delay of up to this */
 } DoctorRecord;
 DECLARE_RECORD(DoctorRecord, doctor_record)
 
@@ -234,39 +231,39 @@ DECLARE_RECORD(DoctorRecord, doctor_record)
  * distinguishes two daemons with the same machine ID; written by that daemon. */
 typedef struct ReportRecord {
         uint64_t asked;             /* revision of the doctor run that it answers */
-        uint64_t wall_ms;           /* its wall clock when it answers, since 1970 */
-        uint32_t waited_ms;         /* since it saw the question, if it was to wait */
+        uint64_t wall_ms;           /* the daemon's wall clock when it answered, since 1970 */
+        uint32_t waited_ms;         /* how long it delayed the answer for DoctorRecord.spread_ms */
         const char *hostname;       /* may be NULL, like all strings here */
         const char *address;        /* address at which others reach it */
         const char *version;        /* of fleetd */
         const char *store;          /* store endpoint that it is connected to */
         const char *store_version;  /* version of that store member */
         const char *why;            /* why it is not a cluster member; NULL if it is */
-        const char *state_fault;    /* what is wrong with its state on disk... */
-        const char *state_remedy;   /* ...and what to do there */
+        const char *state_fault;    /* what is wrong with its state on disk */
+        const char *state_remedy;   /* how to repair `state_fault` on that machine */
         const char *resolver_fault; /* see host_resolver_fault() */
-        const char *entry_faults;   /* what the entry has found there, one on each line */
-        const char *etcdctl; /* the command that reaches the store from there; never stored */
-        bool lacks_address;  /* no interface has its public_ip */
-        bool is_host_lost;   /* its systemd does not answer */
-        uint64_t n_units;    /* scheduled to the machine or present on it */
-        uint64_t n_late;     /* how many of them have had an outdated stored state for seconds */
-        const char *access;  /* hash of the rules of its access.conf; NULL without any */
+        const char *entry_faults;   /* faults that the entry reports there, one per line */
+        const char *etcdctl;        /* etcdctl with the flags to reach the store; never stored */
+        bool lacks_address;         /* no interface has its public_ip */
+        bool is_host_lost;          /* its systemd does not answer */
+        uint64_t n_units;           /* scheduled to the machine or present on it */
+        uint64_t n_late;    /* how many of these have had an outdated stored state for seconds */
+        const char *access; /* hash of the rules of its access.conf; NULL without any */
         const char *access_fault; /* what is wrong with that file, api_listen or a certificate */
-        const char *open_store;   /* address of a store that asks its clients for no proof */
-        const char *certificate;  /* path of the one that expires first... */
-        uint64_t expires_s;       /* ...and when, since 1970 */
+        const char *open_store;   /* address of a store that accepts unauthenticated clients */
+        const char *certificate;  /* path of its certificate that expires first */
+        uint64_t expires_s;       /* when `certificate` expires, since 1970 */
         uint64_t disk_percent;    /* usage of the built-in store's disk; 0 without one */
         Usages memory;            /* of the machine and its units, if the doctor run wants it */
         uint64_t backup_s;        /* when its newest automatic backup was made, since 1970; or 0 */
-        const char *backup_fault; /* why it cannot make or fetch one */
+        const char *backup_fault; /* why it cannot make or fetch a backup */
         bool makes_backups;
-        bool shares_backups; /* other machines are to keep copies of those */
+        bool shares_backups; /* other machines should keep copies of its backups */
         /* From the leader, for a quick doctor run: */
-        bool has_view;       /* it has read all units, and the following is valid */
+        bool has_view;       /* the leader has read all units, so the members below are valid */
         uint64_t n_known;    /* units of the cluster */
         uint64_t n_unplaced; /* of them, those that fit on no machine */
-        StrList unplaced;    /* some of those: the name, a space, and the reason */
+        StrList unplaced;    /* some of those units, each as "NAME REASON" */
 } ReportRecord;
 DECLARE_RECORD(ReportRecord, report_record)
 
@@ -274,17 +271,17 @@ DECLARE_RECORD(ReportRecord, report_record)
  * Written by the leading engine, and exists only while that applies. The API also shows it. */
 typedef struct PauseRecord {
         uint64_t since_s;  /* seconds since the epoch */
-        uint64_t limit;    /* how many may vanish at once */
+        uint64_t limit;    /* how many machines may vanish at once without a pause */
         Machine *machines; /* owned: the missing machines as last known, sorted by ID */
         size_t n_machines;
         uint64_t n_more; /* missing machines for which the record had no room */
 } PauseRecord;
 DECLARE_RECORD(PauseRecord, pause_record)
 
-enum { PAUSE_RECORD_MAX_BYTES = 1024 * 1024 /* leaves room in its request */ };
+enum { PAUSE_RECORD_MAX_BYTES = 1024 * 1024 /* leaves room in a request to etcd */ };
 
-/* Make the JSON fit into PAUSE_RECORD_MAX_BYTES: drop the machines' metadata, and then the last
- * machines. Nothing is freed, so the record must borrow them. Returns like an encoder. */
+/* Make the JSON fit into PAUSE_RECORD_MAX_BYTES: drop the machines' metadata and facts, then the last
+ * machines. Nothing is freed, so the record must only borrow them. Returns like an encoder. */
 int pause_record_shorten(PauseRecord *record);
 
 /* evict/<machine>: an operator has given up a missing machine, so its units move. Written by the
@@ -304,9 +301,9 @@ DECLARE_RECORD(EvictRecord, evict_record)
 typedef enum RebootStage {
         REBOOT_NONE,    /* no reboot was requested */
         REBOOT_ASKED,   /* the daemon must report whether it can reboot */
-        REBOOT_READY,   /* it can */
-        REBOOT_REFUSED, /* it cannot, for the reason in `why` */
-        REBOOT_DUE,     /* it must reboot now */
+        REBOOT_READY,   /* the daemon can reboot */
+        REBOOT_REFUSED, /* the daemon cannot reboot, for the reason in `why` */
+        REBOOT_DUE,     /* the daemon must reboot now */
         REBOOT_DOWN,    /* the machine is not in the cluster, or is leaving it */
         REBOOT_BACK,    /* it has rejoined with a new boot ID */
         _REBOOT_STAGE_MAX,
@@ -320,9 +317,9 @@ typedef struct RebootRecord {
         const char *hostname; /* identifies the machine to users while it is down */
         const char *by;       /* who asked */
         const char *why;
-        uint64_t asked_s; /* since the epoch; for people */
-        StrList units;    /* from DUE on: those that were still active there */
-        bool is_needed;   /* from READY on: the machine asks for a reboot */
+        uint64_t asked_s; /* when it was requested, since the epoch; for display only */
+        StrList units;    /* from DUE on: the units that were still active on the machine */
+        bool is_needed;   /* from READY on: its operating system says that it needs a reboot */
         bool has_store;   /* from READY on: it has the built-in store */
 } RebootRecord;
 DECLARE_RECORD(RebootRecord, reboot_record)
@@ -341,7 +338,7 @@ typedef struct OriginRecord {
 } OriginRecord;
 DECLARE_RECORD(OriginRecord, origin_record)
 
-/* awaited/<machine>: a machine that has yet to follow a restore. Written by `fleetd restore`;
+/* awaited/<machine>: a machine that has not rejoined since a restore. Written by `fleetd restore`;
  * deleted by that machine's agent, or by the API when the machine is removed. */
 typedef struct AwaitedRecord {
         const char *hostname; /* or NULL */
@@ -398,10 +395,10 @@ typedef enum RecordKind {
 
 /* Flags of a kind. */
 enum {
-        RECORD_HAS_MACHINE = 1 << 0,    /* a machine ID follows the first word of the key */
-        RECORD_IS_FILE = 1 << 1,        /* the value is any text, and the name is its hash */
-        RECORD_IS_LOCAL = 1 << 2,       /* it means nothing in another store, so it is not copied */
-        RECORD_ENDS_WITH_UNIT = 1 << 3, /* it is deleted with the unit of its name */
+        RECORD_HAS_MACHINE = 1 << 0, /* a machine ID follows the first word of the key */
+        RECORD_IS_FILE = 1 << 1,     /* the value is any text, and the name is its hash */
+        RECORD_IS_LOCAL = 1 << 2,    /* meaningless in another store: not backed up or migrated */
+        RECORD_ENDS_WITH_UNIT = 1 << 3, /* it is deleted together with the unit that it names */
         RECORD_HAS_DNS_NAME = 1 << 4,   /* the unit's name in DNS comes before the machine ID */
 };
 
@@ -419,18 +416,17 @@ const RecordFormat *record_format(RecordKind kind);
 /* Can this be a machine ID within a key? */
 bool record_machine_id_is_valid(const char *text);
 
-/* The key of a record. With parts left NULL it stands for all keys that begin like it:
- * {RECORD_SCHEDULE, machine, NULL} is one machine's schedule, {RECORD_UNIT} all units.
- * Strings are borrowed. */
+/* The key of a record. With parts left NULL it is a prefix: {RECORD_SCHEDULE, machine, NULL} is one
+ * machine's schedule, {RECORD_UNIT} all units. Strings are borrowed. */
 typedef struct RecordKey {
         RecordKind kind;
-        /* With RECORD_HAS_MACHINE, its ID; SECRET, IN_SET, RELEASE: their name; or NULL. */
+        /* The machine ID, or NULL. SECRET: the secret's name; IN_SET, RELEASE: the set's name. */
         const char *machine;
         /* Unit name, or NULL. FILE, BLOB: the hash; REMOVED: the slot; REPORT: the lease in hex;
          * OPERATION, PROGRESS: the verb; SET, RELEASES: the set's name; RELEASE, UPDATE: the number. */
         const char *unit;
-        /* ENDPOINT: alone, it stands for all records of this name; in a complete key it may be NULL,
-         * since it follows from the unit. */
+        /* ENDPOINT only. Without other parts, it selects all endpoints of this DNS name. In a complete
+         * key it may be NULL, since it follows from the unit. */
         const char *dns_name;
 } RecordKey;
 
@@ -440,8 +436,8 @@ static inline bool operation_key_is_drain(const RecordKey *key) {
                operation_verb_from_string(key->unit) == OPERATION_DRAIN;
 }
 
-/* A record that was read, or is to be written. Everything is borrowed: in a callback, until that
- * returns. */
+/* A record that was read, or will be written. Everything is borrowed; in a callback, it is valid until
+ * the callback returns. */
 typedef struct Record {
         RecordKey key;
         bool is_deleted; /* reported by a watch; only key and mod_revision are set */
