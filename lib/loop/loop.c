@@ -212,12 +212,8 @@ static void heap_link(LoopTimer **slot, LoopTimer *timer) {
 static LoopTimer *heap_meld(LoopTimer *a, LoopTimer *b) {
         if (!a || !b)
                 return a ? a : b;
-        if (timer_is_before(b, a)) {
-                LoopTimer *earlier = b;
-
-                b = a;
-                a = earlier;
-        }
+        if (timer_is_before(b, a))
+                return heap_meld(b, a);
 
         heap_link(&b->next, a->child);
         heap_link(&a->child, b);
