@@ -87,7 +87,7 @@ const Schema releases_record_schema = { SCHEMA(ReleasesRecord, releases_fields),
                                               { "outcome", .words = &outcome_words },
                                               { "releases", .element = &release_schema }) };
 
-/* --- the list --- */
+/* --- the list of releases --- */
 
 ReleaseOutcome releases_outcome(const ReleasesRecord *record, uint64_t now_s) {
         const bool is_silent = now_s > record->at_s + UINT64_C(3) * RELEASES_HEARTBEAT_S;
@@ -177,7 +177,7 @@ int releases_note_home(ReleasesRecord *record, const char *unit, const char *mac
         return strlist_addf(&record->homes, "%s %s", unit, machine);
 }
 
-/* --- words --- */
+/* --- messages --- */
 
 int release_append_commit(const Release *release, Buf *out) {
         const char *commit = release->commit ?: "";

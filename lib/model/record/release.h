@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The numbered releases of a set (docs/updates.md), and what follows from them. Pure. */
+/* The numbered releases of a set (docs/updates.md), and queries on their list. Does no I/O. */
 
 #include "lib/model/record/variables.h"
 #include "lib/model/record/versions.h"
 
-/* The limits of the record. */
+/* The limits of a ReleasesRecord. */
 enum {
         RELEASES_KEPT = 10,
-        RELEASES_MAX = RELEASES_KEPT + 2, /* with one in progress, and an older complete one */
+        RELEASES_MAX = RELEASES_KEPT + 2, /* plus one in progress and an older complete one */
         RELEASES_HOMES_MAX = 256,
         /* fleetctl writes the record at least this often while it updates. After three times as long,
          * the update counts as interrupted. */
@@ -23,11 +23,11 @@ typedef enum ReleaseOutcome {
         RELEASE_INTERRUPTED,
         RELEASE_FAILED,
         RELEASE_COMPLETE,
-        RELEASE_ROLLED_BACK, /* a rollback has left it for an earlier release */
+        RELEASE_ROLLED_BACK, /* a rollback went from this release to an earlier one */
         _RELEASE_OUTCOME_MAX,
 } ReleaseOutcome;
 
-/* "in progress", "canary" and so on. Static. */
+/* Returns a static string: "in progress", "canary" and so on. */
 const char *release_outcome_to_string(ReleaseOutcome outcome);
 
 /* Would running the same apply or rollback again resume this update? */
@@ -37,48 +37,49 @@ static inline bool release_is_unfinished(ReleaseOutcome outcome) {
 
 /* One apply that has changed the set. */
 typedef struct Release {
-        uint64_t number;    /* from 1 */
-        uint64_t at_s;      /* when it began, since the epoch */
-        const char *by;     /* or NULL */
-        const char *commit; /* of the folder, with "-dirty" if that had other changes; or NULL */
+        uint64_t number;    /* starts at 1 */
+        uint64_t at_s;      /* when the apply began, in seconds since the epoch */
+        const char *by;     /* who applied it, or NULL */
+        const char *commit; /* the folder's git commit, plus "-dirty" if modified; or NULL */
         ReleaseOutcome outcome;
         Variables variables;
 } Release;
 
-/* Append its commit as people write it: "3f2a1c9", "3f2a1c9-dirty", or nothing. Errors as
- * buf_append(). */
+/* Append the release's git commit in short form: "3f2a1c9", "3f2a1c9-dirty", or nothing if it has none.
+ * Errors as buf_append(). */
 int release_append_commit(const Release *release, Buf *out);
 
-/* The units of a release that have one content. That pins no secrets. */
+/* The units of a release that share the same content. The content has no secret versions in it. */
 typedef struct ReleaseContent {
-        char file[UNIT_HASH_BYTES]; /* its hash; the text is under kept/ */
+        char file[UNIT_HASH_BYTES]; /* hash of the content; its text is under kept/ */
         StrList files;              /* hashes of the files attached to it */
-        StrList units;              /* valid names */
-        const char *desired; /* their desired state; NULL in the releases of older versions */
+        StrList units;              /* the units' names, all valid */
+        const char *desired; /* their desired state; NULL if an older fleet made the release */
         UnitFile *options;   /* only in the API; NULL if the store has lost the text */
 } ReleaseContent;
 
-/* release/<set>/<number>. Written by the API. */
+/* The record release/<set>/<number>: the units of one release. Written by the API. */
 typedef struct ReleaseRecord {
         ReleaseContent *contents; /* owned array */
         size_t n_contents;
 } ReleaseRecord;
 DECLARE_RECORD(ReleaseRecord, release_record)
 
-/* releases/<set>: the list, and the latest apply or rollback. Written by the API for fleetctl. */
+/* The record releases/<set>: the set's releases, and the progress of its latest apply or rollback.
+ * Written by the API for fleetctl. */
 typedef struct ReleasesRecord {
         uint64_t serial;   /* counts the writes; 0 = there is no record */
-        uint64_t at_s;     /* of the last write */
+        uint64_t at_s;     /* time of the last write, in seconds since the epoch */
         Release *releases; /* owned array, newest first */
         size_t n_releases; /* <= RELEASES_MAX */
 
         /* The latest update. */
-        uint64_t to; /* the number of the release that it brings */
+        uint64_t to; /* number of the release that the update rolls out */
         ReleaseOutcome outcome;
-        const char *command; /* of an apply: what repeats it; NULL for a rollback */
-        StrList services;    /* those that it has yet to finish, or that have failed */
+        const char *command; /* the command line that repeats an apply; NULL for a rollback */
+        StrList services;    /* the services that are not updated yet, or have failed */
 
-        StrList homes; /* "UNIT MACHINE": where its units with local data last were, the latest last */
+        StrList homes; /* "UNIT MACHINE": where each unit's local data last was; newest last */
 
         ReleaseRecord of_one; /* only in the API: the contents of one release */
 } ReleasesRecord;
@@ -93,20 +94,21 @@ typedef struct SetChange {
 /* set/<name>: what the last apply that changed the set did, for rollbacks without releases. Written by
  * the API for fleetctl. All units have valid names. */
 typedef struct SetRecord {
-        const char *by;               /* who applied it, at most VERSION_BY_MAX_BYTES; or NULL */
-        uint64_t at_s;                /* when, in seconds since the epoch; 0 = not known */
+        const char *by; /* who applied the set, at most VERSION_BY_MAX_BYTES; or NULL */
+        uint64_t at_s;  /* when, in seconds since the epoch; 0 = not known */
         char folder[UNIT_HASH_BYTES]; /* digest of what was applied, made by fleetctl; or empty */
         SetChange *changed;           /* owned array */
         size_t n_changed;
         StrList created, pruned; /* names of units */
-        uint64_t release;        /* the newest one then; 0 = the apply has recorded none */
+        uint64_t release;        /* the newest release at that time; 0 = the apply recorded none */
 } SetRecord;
 DECLARE_RECORD(SetRecord, set_record)
 
 /* The outcome of the latest update as of `now_s`. */
 ReleaseOutcome releases_outcome(const ReleasesRecord *record, uint64_t now_s);
 
-/* Turn "in progress" into "interrupted" wherever nobody is at work at `now_s`. */
+/* Change "in progress" to "interrupted", except for an update whose fleetctl still writes the record at
+ * `now_s`, and for the release that this update rolls out. */
 void releases_settle(ReleasesRecord *record, uint64_t now_s);
 
 /* The release with this number, or NULL. */
@@ -116,30 +118,31 @@ Release *releases_find(const ReleasesRecord *record, uint64_t number);
  * the destination of a rollback. */
 const Release *releases_complete(const ReleasesRecord *record, size_t first);
 
-/* The release whose variables are in force: that of the latest update or, if that has failed, the
- * newest complete one. NULL if there is none. */
+/* Returns the release whose variables apply now: the latest update's release or, if that has failed,
+ * the newest complete release. NULL if there is none. */
 const Release *releases_present(const ReleasesRecord *record);
 
-/* Put a copy in front, with the next number. Returns 0 or -ENOMEM. */
+/* Insert a copy of `release` as the newest, with the next number. Returns 0 or -ENOMEM. */
 int releases_add(ReleasesRecord *record, const Release *release);
 
-/* Remove one of the list. */
+/* Remove and free `release`, which must point into `record->releases`. */
 void releases_remove(ReleasesRecord *record, Release *release);
 
-/* Remove all but the last RELEASES_KEPT, and the newest complete one from position `first` on. */
+/* Keep only the newest RELEASES_KEPT releases, and releases_complete(record, first). */
 void releases_trim(ReleasesRecord *record, size_t first);
 
 /* The machine on which the unit last had its local data; borrowed, or NULL. */
 const char *releases_home(const ReleasesRecord *record, const char *unit);
 
-/* Note that. Beyond RELEASES_HOMES_MAX units, the earliest is forgotten. Returns 0 or -ENOMEM. */
+/* Record that the unit's local data is on `machine`. If the list already has RELEASES_HOMES_MAX other
+ * units, its oldest entry is dropped. Returns 0 or -ENOMEM. */
 int releases_note_home(ReleasesRecord *record, const char *unit, const char *machine);
 
-/* An unfinished update, in words. They have text of users. */
+/* Two messages about an unfinished update. They may contain text that users supplied. */
 typedef struct UpdateAdvice {
         char what[UNIT_SET_MAX_BYTES + 128]; /* "release 7 of the set shop was interrupted" */
-        char how[1024];                      /* the commands that finish it, and take it back */
+        char how[1024]; /* the commands that finish the update, and that undo it */
 } UpdateAdvice;
 
-/* Returns false unless the latest update was interrupted, or waits as a canary. */
+/* Fill in `ret_advice` and return true if the latest update was interrupted or waits as a canary. */
 bool releases_advise(const ReleasesRecord *record, const char *set, UpdateAdvice *ret_advice);

@@ -12,30 +12,31 @@
  * API. In its RecordKey, `machine` is the name and `unit` the version (lib/unit/options/secret.h).
  * The value of a version never changes. */
 typedef struct SecretRecord {
-        const char *key;  /* ID of the key that has encrypted it; never NULL */
+        const char *key;  /* ID of the encryption key; never NULL */
         const char *data; /* nonce, ciphertext and tag, in hexadecimal; never NULL */
         const char *by;   /* who set it, or NULL */
         uint64_t at_s;    /* when, in seconds since the epoch; 0 = not known */
 } SecretRecord;
 DECLARE_RECORD(SecretRecord, secret_record)
 
-/* Is this the version in such a key? */
+/* Is `text` a valid version number for the key secret/<name>/<version>? */
 bool secret_record_version_is_valid(const char *text);
 
-/* current/<name>: the version of a secret that new content pins. Written by the API. */
+/* current/<name>: the version of a secret that newly submitted units get. Written by the API. */
 typedef struct CurrentRecord {
         uint64_t version;
-        uint64_t former; /* the one before, to which a failed rollout returns; or 0 */
+        uint64_t former; /* the previous version, to which a failed rollout returns; or 0 */
 } CurrentRecord;
 DECLARE_RECORD(CurrentRecord, current_record)
 
-/* The secrets of a copy whose content the store lacks, as its state reports them. Zeroed is none. */
+/* The secret versions used by a unit on one machine whose content is missing from the store. The unit's
+ * state record reports them. All zero means none. */
 typedef struct HeldSecrets {
-        StrList pins;  /* the values of its SecretVersion= */
-        uint64_t at_s; /* when the copy got that content, in seconds since the epoch */
+        StrList pins;  /* the values of SecretVersion= in that content */
+        uint64_t at_s; /* when the machine got that content, in seconds since the epoch */
 } HeldSecrets;
 
-/* The content of a record in kept/ that exists while some versions are not current. The leader lists
- * kept/ anyway, so it need not look for unused versions in a cluster that has none. */
+/* Text and hash of a record in kept/ that exists while some secret has old versions. The leader lists
+ * kept/ anyway, so without this record it can skip the search for unused versions. */
 #define SECRET_NOTICE_TEXT "Some secrets have former versions.\n"
 #define SECRET_NOTICE_HASH "9bc33c94b09533fab2c353faa7643d9bebdc72ba"

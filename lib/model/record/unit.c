@@ -57,7 +57,7 @@ uint64_t unit_record_last_generation(const UnitRecord *record) {
         return last;
 }
 
-/* "former", "formerGeneration" and "upto" are the rollout. */
+/* A UnitRollout is stored as the JSON members "former", "formerGeneration" and "upto". */
 
 static int rollout_read(const json_t *object, const char *key, void *value, Diag *diag) {
         const char *upto;
@@ -140,7 +140,7 @@ static bool scope_equals(const void *a, const void *b) {
 
 static const FieldOps scope_ops = { scope_read, scope_write, .equals = scope_equals };
 
-/* "change" is a word; an unknown one counts as none. */
+/* The values of the JSON member "change". An unknown value is read as UNIT_EDIT_NONE. */
 
 static const FieldWord edits[_UNIT_EDIT_MAX] = {
         [UNIT_EDIT_CREATED] = "created",   [UNIT_EDIT_UPDATED] = "updated",
@@ -172,7 +172,7 @@ static bool edit_equals(const void *a, const void *b) {
 
 static const FieldOps edit_ops = { edit_read, edit_write, .equals = edit_equals };
 
-/* An author whom only the client names is in "byClaim": version 2.0.0 takes "by" for verified. */
+/* An unverified author is stored as "byClaim", because version 2.0.0 treats "by" as verified. */
 
 static int author_read(const json_t *object, const char *key, void *by, Diag *diag) {
         UnitRecord *record = container_of((const char **)by, UnitRecord, by);

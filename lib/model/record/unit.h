@@ -11,7 +11,7 @@
 
 /* Whether a unit runs on one machine or on many. */
 typedef enum UnitScope {
-        UNIT_SCOPE_UNKNOWN, /* the 2.0.0 preview wrote the record: see the unit's content */
+        UNIT_SCOPE_UNKNOWN, /* written by the 2.0.0 preview: look at the unit's content */
         UNIT_SCOPE_SINGLE,
         UNIT_SCOPE_GLOBAL,
 } UnitScope;
@@ -21,34 +21,35 @@ typedef enum UnitEdit {
         UNIT_EDIT_NONE,
         UNIT_EDIT_CREATED,
         UNIT_EDIT_UPDATED,
-        UNIT_EDIT_REVERTED, /* it gets back the content that it had before the last update */
+        UNIT_EDIT_REVERTED, /* the unit got back the content that it had before the last update */
         UNIT_EDIT_STOPPED,
         UNIT_EDIT_UNLOADED,
         _UNIT_EDIT_MAX,
 } UnitEdit;
 
-/* Its word; NULL for UNIT_EDIT_NONE. Static. */
+/* Returns a static string such as "created", or NULL for UNIT_EDIT_NONE. */
 const char *unit_edit_to_string(UnitEdit edit);
 
 /* A rollout of new content to the machines of a global unit, in byte order of their IDs. */
 typedef struct UnitRollout {
-        uint64_t generation; /* of the last request that concerns machines without it; smaller than
-                                the record's */
-        char former[UNIT_HASH_BYTES]; /* the content that these have */
+        /* Generation of the last request that concerns the machines that still have the old content. It
+         * is smaller than UnitRecord.generation. */
+        uint64_t generation;
+        char former[UNIT_HASH_BYTES]; /* hash of the old content */
         char upto[]; /* ID of the last machine with the new content; empty if there is none */
 } UnitRollout;
 
-/* Make one; `upto` may be NULL. Returns NULL if out of memory. The caller calls free(). */
+/* Allocate a rollout; `upto` may be NULL. Returns NULL if out of memory. The caller calls free(). */
 UnitRollout *unit_rollout_new(const char *former, const char *upto, uint64_t generation);
 
 /* Does this machine have the new content? Every machine has it if `rollout` is NULL. */
 bool unit_rollout_reaches(const UnitRollout *rollout, const char *machine);
 
-enum { RESTARTS_MAX = 64 }; /* most machines in a list; a full one drops the smallest generation */
+enum { RESTARTS_MAX = 64 }; /* most entries in a Restarts list */
 
 /* A restart on one machine. */
 typedef struct Restart {
-        const char *machine; /* owned: its ID */
+        const char *machine; /* the machine's ID; owned */
         uint64_t generation;
 } Restart;
 
@@ -70,36 +71,35 @@ int restarts_set(Restarts *restarts, const char *machine, uint64_t generation);
 /* Returns the generation of the last restart on the machine; 0 = none. */
 uint64_t restarts_get(const Restarts *restarts, const char *machine);
 
-/* Copy. Returns 0 or -ENOMEM. */
+/* Make a deep copy of the list. Returns 0 or -ENOMEM. */
 int restarts_copy(const Restarts *restarts, Restarts *ret_copy);
 
-/* The record. */
+/* The record unit/<name>. A verdict is a client's report on whether the last request succeeded. */
 typedef struct UnitRecord {
         char file[UNIT_HASH_BYTES]; /* hash of its content, and key of the file record */
         UnitScope scope : 3;
         UnitEdit edit : 4;
-        bool is_claimed : 1; /* `by` is only what the client has said */
+        bool is_claimed : 1; /* `by` comes from the client and is not verified */
         bool follows_job;    /* the command that made the last request has run a job before it */
-        bool has_domains;    /* it has a record under domains/ */
-        bool has_run;        /* it is a job, and the last request counts as run without a start */
-        bool starts_once;    /* it is loaded, but the last request starts it; until the verdict */
+        bool has_domains;    /* the unit has a record under domains/ */
+        bool has_run;        /* a job: record the last request as run, without starting the job */
+        bool starts_once; /* start the unit once, although it is only `loaded`; until the verdict */
         bool starts_first;   /* the last request starts the new copy before the old one stops */
-        bool is_judged;      /* the record was last written by that verdict, not by a request */
+        bool is_judged;      /* the last write was a verdict, not a request */
         JobState desired;    /* what the user asked for */
-        uint32_t healthy_ms; /* how long the last request is watched; 0 = not, or no longer */
+        uint32_t healthy_ms; /* time the unit must stay up after the last request; 0 = no wait */
         uint32_t at_s;       /* time of the last request, since the epoch; 0 = not known */
         uint32_t update;     /* number of the stored update that made the last request, or 0 */
-        /* If the last request only changes content: generation of the last one that did more; else
-         * 0. */
+        /* If the last request only changed the content: the generation of the latest request that did
+         * more. Otherwise 0. */
         uint64_t keeps;
         uint64_t generation;  /* increases with every user request, even if it repeats a start */
         uint64_t restart;     /* generation of the last restart on all machines; 0 = never */
         Restarts restarts;    /* restarts of a global unit on single machines; these do not change
                                 `generation`, so other machines are not affected */
         UnitRollout *rollout; /* owned; NULL = all machines have `file` */
-        const char *
-                home; /* owned: its local data is on this machine, unless the leader knows better */
-        const char *by; /* owned: who made the last request; NULL = not known */
+        const char *home; /* owned: machine with the local data, used if the leader knows of none */
+        const char *by;   /* owned: who made the last request; NULL = not known */
 } UnitRecord;
 DECLARE_RECORD(UnitRecord, unit_record)
 
@@ -119,11 +119,12 @@ uint64_t unit_record_last_generation(const UnitRecord *record);
  * `edit`, `is_judged`)? */
 bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b);
 
-/* Copy all but `by`, which is for people: a leader keeps a copy of every record. Returns 0 or
- * -ENOMEM. */
+/* Copy the record without `by`, which is only for display. This saves memory in the leader, which keeps
+ * a copy of every record. Returns 0 or -ENOMEM. */
 int unit_record_copy_request(const UnitRecord *record, UnitRecord *ret_copy);
 
-/* removed/<slot>: the last removal of a unit of this slot, written in the same transaction. */
+/* removed/<slot>: the last removal of a unit whose name hashes to this slot. Written in the transaction
+ * that removes the unit. */
 typedef struct RemovedRecord {
         const char *by; /* who destroyed the unit, or NULL */
         uint64_t at_s;  /* when, since the epoch; 0 = not known */

@@ -148,7 +148,7 @@ int update_overrule(UpdateRecord *record, const UpdateRecord *later) {
         return update_set_owner(record, NULL) ?: update_set_error(record, why.message);
 }
 
-/* --- words --- */
+/* --- messages --- */
 
 bool update_is_notable(const UpdateRecord *record) {
         if (update_is_active(record))

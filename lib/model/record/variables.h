@@ -6,18 +6,18 @@
 #include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 
-/* Zeroed, there are none. */
+/* A set's variables. All zero means that there are none. */
 typedef struct Variables {
         StrList values;     /* "NAME=VALUE"; or "NAME" while a folder has no value for it */
         StrList deployable; /* the names that a deployment may set */
-        StrList uses;       /* the options that have those, unsubstituted: "SERVICE OPTION=TEXT" */
+        StrList uses; /* "SERVICE OPTION=TEXT", unsubstituted, per use of a deployable variable */
 } Variables;
 DECLARE_RECORD(Variables, variables)
 
 /* The length of the name with which the text begins: capitals, digits and '_', the first a capital. */
 size_t variable_name_bytes(const char *text);
 
-/* The entry of the variable with whose name `text` begins, or NULL. */
+/* Returns the entry of `entries` that begins with the same variable name as `text`, or NULL. */
 char **variables_find(const StrList *entries, const char *text);
 
 /* Check that "NAME=VALUE" has an image tag as its value, optionally with a digest. No such value can

@@ -60,7 +60,7 @@ int versions_record_correct(VersionsRecord *record, const char *file) {
 
         if (record->n_versions > 0 && streq(record->versions[0].file, file))
                 return 0;
-        /* The leader removes attached files that no version names. */
+        /* Keep the list of attached files: the leader removes any file that no version names. */
         for (size_t i = 0; i < record->n_versions; i++)
                 if (streq(record->versions[i].file, file))
                         version.files = record->versions[i].files;

@@ -9,7 +9,7 @@
 #include "lib/model/json/schema.h"
 #include "lib/unit/unit-file.h"
 
-/* The value of engine/sets once in-set/ has all members of all sets. */
+/* The value of the record engine/sets once the index in-set/ lists every unit of every set. */
 #define SET_INDEX_COMPLETE "complete"
 
 enum {
@@ -20,21 +20,21 @@ enum {
 
 /* One content of a unit. */
 typedef struct Version {
-        char file[UNIT_HASH_BYTES]; /* its hash */
+        char file[UNIT_HASH_BYTES]; /* hash of the content */
         StrList files;              /* hashes of the files attached to it (File=) */
         const char *by;             /* who submitted it, or NULL */
         uint64_t at_s;              /* when, in seconds since the epoch; 0 = not known */
-        bool has_failed;            /* an update to it has failed */
+        bool has_failed;            /* an update to this content has failed */
 } Version;
 
 /* versions/<unit>: the set that a unit belongs to, and its latest contents. Written by the API, in
  * the transaction that writes the unit; deleted with the unit. A record of its own, because daemons
  * that do not know these members would drop them from unit/. */
 typedef struct VersionsRecord {
-        const char *set;   /* or NULL: it belongs to none */
+        const char *set;   /* NULL if the unit belongs to no set */
         Version *versions; /* owned array, newest first; each content is there once */
         size_t n_versions; /* <= VERSIONS_MAX */
-        /* Only in the write of a verdict, for the history: hash of its content; else empty. */
+        /* Hash of the content that this write marks as good or failed, for the history; else empty. */
         char judged[UNIT_HASH_BYTES];
 } VersionsRecord;
 DECLARE_RECORD(VersionsRecord, versions_record)
@@ -43,8 +43,8 @@ DECLARE_RECORD(VersionsRecord, versions_record)
  * the same content is removed. Returns 0 or -ENOMEM, with the record as it was. */
 int versions_record_add(VersionsRecord *record, const Version *version);
 
-/* Make `file`, the content named by the unit's own record, the newest version. They differ if a daemon
- * that records no versions wrote the unit. Returns 0 or -ENOMEM. */
+/* Make `file`, the content that the record unit/ names, the newest version. The two differ if the unit
+ * was written by a daemon that records no versions. Returns 0 or -ENOMEM. */
 int versions_record_correct(VersionsRecord *record, const char *file);
 
 /* Is this a valid set name? At most UNIT_SET_MAX_BYTES letters, digits and "-_.", not beginning with a
