@@ -33,7 +33,7 @@ static int check_server(X509_STORE_CTX *verification, void *pin) {
         return 0;
 }
 
-/* A refusal in the handshake could not say why. */
+/* Accept any client here. The caller checks it later, when a refusal can include the reason. */
 static int admit_client(X509_STORE_CTX *verification, void *userdata) {
         (void)verification;
         (void)userdata;

@@ -18,14 +18,14 @@ typedef struct PkiChannel PkiChannel;
  * server. The arguments are copied. Returns 0, -ENOMEM or -EBADMSG. */
 int pki_side_new(PkiSide **ret_side, const char *key, const char *certificate, const char *pin);
 
-/* Free it; a server's channels stay usable. Takes NULL; returns NULL. */
+/* Free the settings; a server's channels stay usable. Accepts NULL; returns NULL. */
 PkiSide *pki_side_free(PkiSide *side);
 DEFINE_CLEANUP(PkiSide, pki_side_free)
 
-/* Begin a connection. Takes the descriptor, also on error. Returns 0 or -ENOMEM. */
+/* Begin a connection. Takes ownership of `fd`, even on error. Returns 0 or -ENOMEM. */
 int pki_channel_new(PkiChannel **ret_channel, const PkiSide *side, int fd);
 
-/* Close and free it. Takes NULL; returns NULL. */
+/* Close and free the channel. Accepts NULL; returns NULL. */
 PkiChannel *pki_channel_free(PkiChannel *channel);
 DEFINE_CLEANUP(PkiChannel, pki_channel_free)
 
@@ -35,5 +35,5 @@ DEFINE_CLEANUP(PkiChannel, pki_channel_free)
 int pki_channel_send(PkiChannel *channel, const PkiMessage *message);
 int pki_channel_receive(PkiChannel *channel, PkiMessage *message, size_t max_bytes);
 
-/* The certificate whose key the peer has proved to have. Returns 0 or -ENOMEM. */
+/* Get the peer's certificate; the handshake proved that the peer has its key. Returns 0 or -ENOMEM. */
 int pki_channel_peer(const PkiChannel *channel, char **ret_certificate);

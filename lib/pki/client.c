@@ -18,7 +18,7 @@
 enum {
         ATTEMPT_US = 20 * US_PER_S,
         CONNECT_US = 5 * US_PER_S,
-        PAUSE_MS = 1000, /* between rounds: one to two times this */
+        PAUSE_MS = 1000, /* the pause between rounds is random, from this to twice this */
 };
 
 /* What all attempts share. */
@@ -27,7 +27,7 @@ typedef struct Client {
         PkiSide *side;
         PkiMessage message;
         char pin[PKI_DIGEST_BYTES];
-        char fingerprint[PKI_DIGEST_BYTES]; /* of our key */
+        char fingerprint[PKI_DIGEST_BYTES]; /* fingerprint of our own key */
 } Client;
 
 /* The authority that is being asked. */
@@ -56,7 +56,7 @@ int pki_address_parse(const char *text, char **ret_host, uint16_t *ret_port, Dia
                 port = *rest == ':' && !rest[1 + strspn(rest + 1, "0123456789")]
                                ? strtoul(rest + 1, NULL, 10)
                                : 0;
-        /* Not quoted: it may be a token, given in the wrong place. */
+        /* The message does not quote `text`, which may be a token given in the wrong place. */
         if (!pki_host_is_valid(host) || begins_with(host, "fleet1-") || port == 0 ||
             port > UINT16_MAX)
                 return diag_set(diag, -EINVAL,
@@ -167,7 +167,7 @@ static int choose_hosts(PkiGrant *grant, const Server *server, const char *given
         return r == 0 && !grant->host ? -ENOMEM : r;
 }
 
-/* The message may end on a terminal. */
+/* Reports the authority's message, masking control characters because it may go to a terminal. */
 static int pass_on(const Server *server, int code, const char *message, Diag *diag) {
         (void)diag_set(diag, code, "the authority at %s %s: %s", server->text,
                        code == -EAGAIN ? "cannot answer now" : "refuses", message);
@@ -189,7 +189,7 @@ static bool is_complete(const Client *client, PkiGrant *grant) {
                pki_name_is_valid(grant->issued.name);
 }
 
-/* An older authority sends no code. */
+/* An older authority sends no code, so its message has to be examined instead. */
 static int refusal_error(const char *code, const char *message) {
         const bool is_revoked = code ? streq(code, PKI_CODE_REVOKED)
                                      : refusal_is_revocation(message);
@@ -249,7 +249,7 @@ static int explain(const Client *client, const Server *server, int error, Diag *
                 server->text);
 }
 
-/* May another address do better? */
+/* After this result, is it worth trying another address? */
 static bool is_open(int r) {
         return r == -EAGAIN || r == -ENOKEY;
 }
@@ -281,7 +281,7 @@ static int ask_server(const Client *client, const char *text, PkiGrant *grant, D
         return r;
 }
 
-/* If none answers, reports on the first: the others may be on networks that we are not on. */
+/* If no authority answers, returns the first one's error: the others may be on unreachable networks. */
 static int ask_all(const Client *client, PkiGrant *grant, Diag *diag) {
         const StrList *authorities = client->request->authorities;
         int first = ask_server(client, authorities->items[0], grant, diag);

@@ -1,44 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The client of the authority (docs/authority.md). It blocks. */
+/* The client of the certificate authority (docs/authority.md). Its calls block. */
 
 #include "lib/pki/message.h"
 #include "lib/pki/token.h"
 
-enum { PKI_PORT = 4444 }; /* of fleet-authority.socket */
+enum { PKI_PORT = 4444 }; /* the port of fleet-authority.socket */
 
-/* Values of the field `code`, which comes with `refused`. */
+/* Values of a reply's field `code`, which accompanies the field `refused`. */
 #define PKI_CODE_REVOKED "revoked"
 #define PKI_CODE_OTHER   "other"
 
-/* A request for a certificate: with a token, or else to renew one. All is borrowed. */
+/* A request for a first certificate (with a token) or for a renewal. All pointers are borrowed. */
 typedef struct PkiRequest {
         PkiKind kind;
         const StrList *authorities; /* where to ask, in order: HOST, HOST:PORT or [IPV6]:PORT */
         const char *key;            /* private; only its public key is sent */
         const PkiToken *token;      /* NULL to renew */
-        const char *certificate;    /* to renew: the present one */
-        const char *machines_ca;    /* to renew: its first certificate gives the pin */
-        const char *machine_id;     /* of a machine with a token */
-        const char *hostname;       /* likewise, for the cluster's list of keys; may be NULL */
-        const StrList *addresses;   /* of a machine, numeric; the authority decides. May be NULL */
-        uint64_t attempt_us;        /* the limit for each address of an authority; 0 = 20 s */
-        uint64_t retry_for_us;      /* how long to try again after -EAGAIN; 0 = one round */
-        const char *etcd_version;   /* with a token, to become a member of the store; else NULL */
+        const char *certificate;    /* for a renewal: the current certificate */
+        const char *machines_ca;    /* for a renewal: its first certificate has the server's key */
+        const char *machine_id;     /* only for a machine with a token */
+        const char *hostname;     /* as `machine_id`; for the cluster's list of keys; may be NULL */
+        const StrList *addresses; /* a machine's numeric addresses, as a proposal; may be NULL */
+        uint64_t attempt_us;      /* timeout for each address of an authority; 0 = 20 s */
+        uint64_t retry_for_us;    /* how long to try again after -EAGAIN; 0 = one round */
+        const char *etcd_version; /* set, with a token, to become a store member; else NULL */
         /* If set, read this backup from `offset` on, instead of renewing a certificate. The grant
          * then has only `reply` and `authorities`. */
         const char *backup;
         uint64_t offset;
 } PkiRequest;
 
-/* What the authority gives. The strings belong to the grant; those that may not be NULL are checked. */
+/* The authority's reply. It owns the strings. Those without "NULL" below are checked to be present. */
 typedef struct PkiGrant {
         const char *certificate; /* for our key, and valid by our clock */
-        const char *machines_ca; /* has the pinned key */
+        const char *machines_ca; /* the machines' authority; its first key is the pinned one */
         const char *people_ca;   /* for a machine; else NULL */
         const char *keyring;     /* for a machine with a token: secrets.key; or NULL */
-        const char *settings;    /* likewise: the authority's join.conf; or NULL */
+        const char *settings;    /* as `keyring`, but the authority's join.conf; or NULL */
         const char *role;        /* for a person with a token; or NULL */
         PkiCertificate issued;   /* what `certificate` says */
         char *host; /* the host at which to reach the store and the API on the authority's machine.
@@ -48,7 +48,7 @@ typedef struct PkiGrant {
         PkiMessage reply;    /* also has the fields about the replicated store */
 } PkiGrant;
 
-/* Free the members. */
+/* Free what the grant owns, and zero it. */
 void pki_grant_done(PkiGrant *grant);
 
 /* Ask for a certificate. Nothing is sent until the server has proved that it has the pinned key. It

@@ -27,7 +27,7 @@ void crls_done(Crls *crls) {
         free(TAKE(crls->authorities));
 }
 
-/* Skipping a damaged CRL would admit those whom it lists, so only the block at `pem` is read. */
+/* Reads only the PEM block at `pem`: skipping a damaged CRL would admit revoked certificates. */
 static int crls_add(Crls *crls, const char *pem) {
         const char *next = strstr(pem + 1, "-----BEGIN ");
         _cleanup_(BIO_freep) BIO *bio = BIO_new_mem_buf(pem, next ? (int)(next - pem) : -1);
@@ -76,12 +76,12 @@ int crls_parse(const char *pem, Crls *ret_crls) {
         return r;
 }
 
-/* One name has several encodings (RFC 5280, section 7.1). */
+/* Does not compare bytes, because one name has several encodings (RFC 5280, section 7.1). */
 static bool name_equals(const X509_NAME *a, const X509_NAME *b) {
         return X509_NAME_cmp(a, b) == 0;
 }
 
-/* Any entry counts, whatever its reason; X509_CRL_get0_by_serial() would skip some. */
+/* Every CRL entry revokes, whatever its reason code; X509_CRL_get0_by_serial() would skip some. */
 static bool is_listed(const Crls *crls, const X509 *certificate) {
         for (size_t i = 0; i < crls->n_lists; i++) {
                 const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crls->lists[i]);
@@ -116,7 +116,7 @@ int crls_check(const Crls *crls, const char *pem) {
                 X509 *sent = pki_parse_certificate(strstr(pem, BEGIN_CERTIFICATE) ?: "");
         const X509 *certificate = sent;
 
-        /* A server need not send the authorities that the file has. */
+        /* Check the issuers too, from the CA file, because a server need not send them. */
         for (int depth = 0; certificate && depth < CHAIN_MAX; depth++) {
                 if (is_listed(crls, certificate))
                         return -EKEYREVOKED;

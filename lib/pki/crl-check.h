@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The CRLs of a CA file, by the rules of "CA files" in docs/configuration.md. Pure. */
+/* Certificate revocation lists in a CA file; see "CA files" in docs/configuration.md. Does no I/O. */
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* Make it with crls_parse(). */
+/* The CRLs of one CA file, filled in by crls_parse(). */
 typedef struct Crls {
         struct X509_crl_st **lists; /* owned */
         size_t n_lists;
@@ -21,6 +21,6 @@ void crls_done(Crls *crls);
 /* Read the text of a CA file. Returns 0, -ENOMEM, or -EBADMSG if a CRL is damaged. */
 int crls_parse(const char *pem, Crls *ret_crls);
 
-/* Check a certificate in PEM form. Returns 0, -ENOMEM, -EBADMSG, or -EKEYREVOKED if a CRL lists it, or
- * an authority of the file that it descends from. */
+/* Check a certificate in PEM form. Returns 0, -ENOMEM, -EBADMSG, or -EKEYREVOKED if a CRL lists the
+ * certificate, or lists one of the file's authorities in its chain. */
 int crls_check(const Crls *crls, const char *pem);

@@ -16,7 +16,8 @@
 #include "lib/base/utc.h"
 #include "lib/pki/private.h"
 
-/* A named curve and an uncompressed point. Other encodings would give one key several fingerprints. */
+/* Size in DER with a named curve and an uncompressed point. Other encodings are refused, because they
+ * would give one key several fingerprints. */
 enum { PUBLIC_KEY_BYTES = 91 };
 
 DEFINE_CLEANUP(GENERAL_NAMES, GENERAL_NAMES_free)
@@ -37,7 +38,7 @@ bool pki_secret_equals(const char *a, const char *b) {
         return strlen(a) == strlen(b) && CRYPTO_memcmp(a, b, strlen(a)) == 0;
 }
 
-/* With a passphrase, though an empty one, OpenSSL asks for none on the terminal. */
+/* Passing an empty passphrase keeps OpenSSL from prompting for one on the terminal. */
 static char no_passphrase[1];
 
 EVP_PKEY *pki_parse_key(const char *text) {

@@ -13,7 +13,7 @@
 enum {
         PKI_DIGEST_BYTES = 65, /* a SHA-256 in hex, and NUL */
         PKI_NAME_BYTES = 65,   /* the longest common name, and NUL */
-        PKI_BACKDATE_S = 3600, /* a certificate is valid this early, for clocks that are behind */
+        PKI_BACKDATE_S = 3600, /* certificates are valid this long before issue, for slow clocks */
         PKI_YEAR_S = 365 * 86400,
         PKI_LIFETIME_MIN_S = 120,
         PKI_LIFETIME_MAX_S = 10 * PKI_YEAR_S,
@@ -45,8 +45,8 @@ int pki_key_fingerprint(const char *key, char ret_fingerprint[static PKI_DIGEST_
 /* What a certificate says. Times are seconds since 1970. */
 typedef struct PkiCertificate {
         char name[PKI_NAME_BYTES]; /* the common name: a machine's ID, or a person's name */
-        char fingerprint[PKI_DIGEST_BYTES]; /* of its key; the machines' authority's is the pin */
-        uint64_t issued_s;                  /* PKI_BACKDATE_S after its validity begins */
+        char fingerprint[PKI_DIGEST_BYTES]; /* of its key; for the machines' CA, clients pin it */
+        uint64_t issued_s; /* PKI_BACKDATE_S after the certificate's validity begins */
         uint64_t expires_s;
 } PkiCertificate;
 
@@ -58,14 +58,14 @@ int pki_certificate_read(const char *text, PkiCertificate *ret_certificate);
  * -ENOMEM. */
 int pki_certificate_hosts(const char *text, StrList *hosts);
 
-/* When it is due for renewal: after a third of its lifetime. */
+/* The time at which the certificate is due for renewal: after a third of its lifetime. */
 uint64_t pki_certificate_due_s(const PkiCertificate *certificate);
 
 /* Check that one of `authorities` has signed the first certificate in `text`, and that it is valid at
  * `now_s`. Returns 0, -EKEYEXPIRED, -ETIME if it is not valid yet, or -EKEYREJECTED. */
 int pki_certificate_verify(const char *text, const char *authorities, uint64_t now_s);
 
-/* Files of keys and certificates. They outlive a power cut, and are replaced in one step. */
+/* Files of keys and certificates. A write is atomic, and survives a power cut. */
 
 /* Read `directory`/`name`; the caller frees the text. Returns 0, or a negative errno with a message. */
 int pki_file_read(const char *directory, const char *name, char **ret_text, Diag *diag);

@@ -45,7 +45,7 @@ int pki_message_feed(PkiMessage *message, const void *bytes, size_t n_bytes, siz
                memmem(message->bytes.data + from, message->bytes.n_bytes - from, "\0", 2);
 }
 
-/* The next value of that name from `*at` on, or NULL. A NUL follows the bytes of a Buf. */
+/* Returns the next value of the field `name` from offset `*at` on, or NULL. A Buf ends in a NUL. */
 static const char *next(const PkiMessage *message, const char *name, size_t *at) {
         while (*at < message->bytes.n_bytes && message->bytes.data[*at]) {
                 const char *field = message->bytes.data + *at;

@@ -7,7 +7,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
 
-enum { PKI_MESSAGE_MAX_BYTES = 64 * 1024 }; /* in all */
+enum { PKI_MESSAGE_MAX_BYTES = 64 * 1024 }; /* limit for a whole message */
 
 /* The limit for a reply that carries a part of a backup. The sender limits its buffer to one byte
  * less. */
@@ -22,7 +22,7 @@ typedef struct PkiMessage {
 /* Overwrite and free the bytes. */
 void pki_message_done(PkiMessage *message);
 
-/* Add a field, unless `value` is NULL. A failure shows in `is_short`. */
+/* Add a field, unless `value` is NULL. A failure sets `message->is_short`. */
 void pki_message_add(PkiMessage *message, const char *name, const char *value);
 void pki_message_add_number(PkiMessage *message, const char *name, uint64_t number);
 

@@ -77,7 +77,8 @@ static bool seal(X509 *certificate, X509 *issuer, EVP_PKEY *key) {
                X509_sign(certificate, key, EVP_sha256()) > 0;
 }
 
-/* The key also signs the handshakes of the authority's server. The path has room for a successor. */
+/* digitalSignature: the key also signs the TLS handshakes of the authority's server. pathlen:1 lets the
+ * authority cross-sign the one that replaces it. */
 static bool make_authority(X509 *certificate) {
         return extend(certificate, NULL, NID_basic_constraints, "critical,CA:TRUE,pathlen:1") &&
                extend(certificate, NULL, NID_key_usage, "critical,keyCertSign,digitalSignature");
@@ -90,7 +91,7 @@ int pki_authority_new(const char *holders, uint64_t now_s, char **ret_authority)
 
         if (!pki_fingerprint(key, fingerprint))
                 return -ENOMEM;
-        /* Chains are built by names, so a successor needs another one. */
+        /* Chains are built by name, so add the fingerprint: a replacement needs another name. */
         (void)snprintf(name, sizeof(name), "fleet %s %.12s", holders, fingerprint);
         certificate = draft(name, key, 0, now_s + PKI_AUTHORITY_LIFETIME_S);
         if (!certificate || !make_authority(certificate) || !seal(certificate, certificate, key))

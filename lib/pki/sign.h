@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The authorities. Each is one PEM text with its key and its certificate. A certificate gets
- * nothing from the requester but the public key. */
+/* Certificate authorities. Each is passed as one PEM text with its key and its certificate. Only the
+ * public key is copied from a requester's certificate into a new one. */
 
 #include "lib/base/buf.h"
 #include "lib/pki/key.h"
@@ -16,23 +16,23 @@
  * -ENOMEM. */
 int pki_authority_new(const char *holders, uint64_t now_s, char **ret_authority);
 
-/* Its certificate alone, which anybody may see. Returns 0, -EBADMSG or -ENOMEM. */
+/* Extract the authority's certificate, without the private key. Returns 0, -EBADMSG or -ENOMEM. */
 int pki_authority_certificate(const char *authority, char **ret_certificate);
 
-/* A certificate by which those who trust only `former` accept what `authority` signs. Returns as
- * pki_sign(). */
+/* Sign the key of `authority` with the authority `former`, so that peers who trust only `former` accept
+ * what `authority` signs. Returns as pki_sign(). */
 int pki_authority_cross_sign(const char *former, const char *authority, uint64_t now_s,
                              char **ret_certificate);
 
-/* What a new certificate is to say. Borrowed. */
+/* The contents of a new certificate. All pointers are borrowed. */
 typedef struct PkiSubject {
-        PkiKind kind;         /* a machine's serves as client and server, a person's as client */
+        PkiKind kind;         /* machine: for TLS clients and servers; person: for clients only */
         const char *name;     /* see pki_name_is_valid() */
-        const char *holder;   /* any certificate with the public key, or the private key */
-        const StrList *hosts; /* of a machine: see pki_host_is_valid(); may be NULL */
+        const char *holder;   /* a certificate with the public key to certify, or the private key */
+        const StrList *hosts; /* only for a machine; see pki_host_is_valid(); may be NULL */
         uint64_t lifetime_s;
-        uint64_t least_expiry_s; /* it lasts at least until then, whatever the clock says */
-        bool has_no_start;       /* it is valid since 1970, as the authorities are */
+        uint64_t least_expiry_s; /* the certificate expires no earlier, whatever the clock says */
+        bool has_no_start;       /* make the certificate valid from 1970, as the authorities are */
 } PkiSubject;
 
 /* Sign a certificate. Returns 0, -ENOMEM, -EBADMSG for a bad authority or holder, or -EINVAL for a
@@ -40,13 +40,13 @@ typedef struct PkiSubject {
 int pki_sign(const char *authority, const PkiSubject *subject, uint64_t now_s,
              char **ret_certificate);
 
-/* A certificate that serves only to present a key in a handshake. Returns as pki_sign(). */
+/* Make a self-signed certificate, only to present `key` in a handshake. Returns as pki_sign(). */
 int pki_self_sign(const char *key, char **ret_certificate);
 
-/* Does it have 1 to 64 letters, digits or "._@-", the first a letter or digit? */
+/* Does `name` consist of 1 to 64 letters, digits or "._@-", the first a letter or digit? */
 bool pki_name_is_valid(const char *name);
 
-/* Is it a numeric address or a host name? */
+/* Is `host` a numeric address or a host name? */
 bool pki_host_is_valid(const char *host);
 
 /* Append a CRL for etcd, in DER, for the machines' keys with these fingerprints. Returns 0,

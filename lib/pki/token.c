@@ -24,7 +24,7 @@ int pki_token_new(const char *pin, PkiToken *ret_token) {
         return 0;
 }
 
-/* Takes a dash, and the digits that fill a string of `n_bytes`. */
+/* Consumes a dash and exactly `n_bytes` - 1 hex digits from `*text`, and copies the digits. */
 static bool take_part(const char **text, char *ret_part, size_t n_bytes) {
         if (**text != '-' || strspn(*text + 1, "0123456789abcdef") != n_bytes - 1)
                 return false;

@@ -11,7 +11,7 @@ enum {
         PKI_TOKEN_ID_BYTES = 13,     /* 12 digits, and NUL */
         PKI_TOKEN_SECRET_BYTES = 33, /* 32 digits, and NUL */
         PKI_TOKEN_BYTES = 7 + PKI_TOKEN_ID_BYTES + PKI_TOKEN_SECRET_BYTES + PKI_DIGEST_BYTES,
-        PKI_TOKEN_LINE_BYTES = 4096, /* a token with white space around it */
+        PKI_TOKEN_LINE_BYTES = 4096, /* buffer for a token with white space around it */
 };
 
 /* A token, in its parts. */
@@ -29,7 +29,7 @@ int pki_token_new(const char *pin, PkiToken *ret_token);
  * not quote the token. */
 int pki_token_parse(const char *text, PkiToken *ret_token, Diag *diag);
 
-/* Where a token begins in a text, or NULL. The token may be incomplete. */
+/* Returns where a token begins in `text`, or NULL. The token may be incomplete. */
 char *pki_token_find(const char *text);
 
 /* Overwrite the tokens in a program's arguments, which every user sees in the process list. `argv` then
@@ -40,7 +40,7 @@ int pki_token_hide(char **argv);
  * message if there is none. */
 int pki_token_ask(char ret_line[static PKI_TOKEN_LINE_BYTES], Diag *diag);
 
-/* Write it as text. */
+/* Write the token as text. */
 void pki_token_format(const PkiToken *token, char ret_text[static PKI_TOKEN_BYTES]);
 
 /* The hash that the cluster stores: the SHA-256 of the secret's digits. Returns 0 or -ENOMEM. */
