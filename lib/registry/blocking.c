@@ -17,7 +17,7 @@ enum {
 typedef struct Wait {
         StoreRequest request;
         BlockingStore *store;
-        BlockingKeyFn take; /* or NULL */
+        BlockingKeyFn take; /* called for each key of the reply; or NULL */
         void *userdata;
         Buf *next; /* receives the first key of the next page, or is emptied; or NULL */
         int status;
@@ -77,7 +77,7 @@ static int n_tries(const BlockingStore *store) {
         return store->is_probe ? 1 : TRIES_MAX;
 }
 
-/* May the request be repeated? It must be one that does no harm when carried out twice. */
+/* Is this status worth a retry? Only for requests that do no harm when carried out twice. */
 static bool is_retryable(int status) {
         return status == STORE_E_UNKNOWN || status == STORE_E_UNREACHABLE;
 }
@@ -155,7 +155,7 @@ int blocking_has(BlockingStore *store, const Buf *key, const Buf *end, bool *ret
 
 /* Writing */
 
-/* Returns the status. */
+/* Sends the transaction once. Returns 0, a STORE_E_* or a negative errno. */
 static int write_once(BlockingStore *store, const StoreTxn *txn, bool *ret_is_made) {
         const uint64_t timeout_us = store->is_probe ? STORE_CALL_TIMEOUT_US : WRITE_TIMEOUT_US;
         Wait wait = { .store = store };
@@ -166,8 +166,8 @@ static int write_once(BlockingStore *store, const StoreTxn *txn, bool *ret_is_ma
         return status;
 }
 
-/* Writes if blocking_still_closed() holds, and repeats that until the outcome is known. Returns the
- * status. */
+/* Writes `ops` if blocking_still_closed() holds, with a few retries while the store is unreachable or
+ * the outcome unknown. Returns as write_once(). */
 static int write_guarded(BlockingStore *store, const StoreOp *ops, size_t n_ops,
                          bool *ret_is_made) {
         const StoreCompare compare = blocking_still_closed(store);

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A store that a command uses by itself, past fleetd. Every function runs the loop until its requests
- * have ended, so these are for programs that do nothing else. A request is repeated a few times while
- * the store is unreachable or the outcome is unknown.
- *
- * Unless stated otherwise, a function returns 0, or a negative errno with a message that names the
- * store.
- */
+/* Direct access to a store, for commands that bypass fleetd. Every function runs the loop until its
+ * requests have ended, so these are for programs that do nothing else. A request is repeated a few
+ * times while the store is unreachable or the outcome is unknown. Unless stated otherwise, a function
+ * returns 0, or a negative errno with a message that names the store. */
 
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
@@ -17,14 +14,14 @@
 typedef struct BlockingStore {
         Loop *loop;         /* borrowed */
         Store *store;       /* borrowed */
-        const char *name;   /* borrowed; for people */
-        bool is_probe;      /* it may well be gone: make each request once, with a short timeout */
+        const char *name;   /* borrowed; the store's name in messages */
+        bool is_probe;      /* the store may be gone: try each request once, with a short timeout */
         Registry *registry; /* owned; encodes the keys */
         Buf first, end;     /* the range of all keys below the prefix */
         Buf closed;         /* the key of the record `closed` */
         char *why_closed;   /* owned; the reason in that record, or NULL */
-        int64_t closed_at;  /* its revision; 0 = the store is open */
-        int64_t revision;   /* of the store, at its latest answer */
+        int64_t closed_at;  /* revision of the record `closed`; 0 = the store is open */
+        int64_t revision;   /* the store's revision in its latest answer */
         StoreOp *queue;     /* owned, with the keys and values: what blocking_flush() writes */
         size_t n_queued;
 } BlockingStore;
@@ -56,13 +53,13 @@ int blocking_has(BlockingStore *store, const Buf *key, const Buf *end, bool *ret
 /* Queue a copy of a key and its value. Returns 0 or -ENOMEM, without a message. */
 int blocking_queue(BlockingStore *store, StoreBytes key, StoreBytes value, int64_t lease);
 
-/* The same for a record of a kind that has a schema. `rest` is its key after the kind's word. */
+/* Like blocking_queue(), for a record with a schema. `rest` is the key after the kind's prefix. */
 int blocking_queue_record(BlockingStore *store, RecordKind kind, const char *rest,
                           const void *value);
 
-/* Write and empty the queue, in which no key may be twice, in as many transactions as it takes. Each
- * compares blocking_still_closed(), so one that arrives late changes nothing. Returns -EBUSY if that
- * fails. */
+/* Write and empty the queue, in as many transactions as it takes. No key may be queued twice. Each
+ * transaction has the comparison blocking_still_closed(), so one that arrives late changes nothing.
+ * Returns -EBUSY if the comparison fails. */
 int blocking_flush(BlockingStore *store, Diag *diag);
 
 /* Make sure that the lease exists with its full TTL; an earlier attempt may have granted it. */
@@ -71,20 +68,20 @@ int blocking_grant(BlockingStore *store, int64_t lease, int64_t ttl_s, Diag *dia
 /* Read whether and why the store is closed, into `why_closed` and `closed_at`. */
 int blocking_read_closed(BlockingStore *store, Diag *diag);
 
-/* Close the store with a transaction. Its first operation writes the record `closed` and is filled
- * in here. Once the transaction is written, its comparisons must no longer hold. Returns -EAGAIN
- * without a message if a comparison fails. */
+/* Close the store with `txn`, whose operations are `ops`. This function fills in ops[0], which writes
+ * the record `closed`. The comparisons must be ones that no longer hold once the transaction is
+ * written. Returns -EAGAIN without a message if a comparison fails. */
 int blocking_close_with(BlockingStore *store, StoreTxn *txn, StoreOp *ops, const char *why,
                         Diag *diag);
 
-/* Close the store, and remove its leader's record, which ends the leader's right to write. Returns
- * -EBUSY if it was opened or closed since blocking_read_closed(). */
+/* Close the store, and remove the leader's record, which ends the leader's right to write. Returns
+ * -EBUSY if the store was opened or closed since blocking_read_closed(). */
 int blocking_close(BlockingStore *store, const char *why, Diag *diag);
 
-/* Open the store if it is still closed by the known commit. If it is not, that
- * counts as success. */
+/* Open the store, if the record `closed` still has the revision `closed_at`. Otherwise succeed without
+ * a change. */
 int blocking_reopen(BlockingStore *store, Diag *diag);
 
-/* A comparison that holds while the store is still closed by the known commit, or still open. It
- * borrows from `store`. */
+/* Returns a comparison that holds while the record `closed` has the revision `closed_at` (0 = the store
+ * is still open). It borrows from `store`. */
 StoreCompare blocking_still_closed(const BlockingStore *store);

@@ -18,7 +18,7 @@ typedef struct RegistryChangesFns {
         /* The reports have stopped: the next revision was compacted, the store denies the watch, or
          * memory is out. */
         void (*on_end)(RegistryChanges *changes);
-        /* Bits, by RecordKind: only these are decoded and reported. 0 = all. */
+        /* Bit mask of the RecordKinds to decode and report. 0 = all. */
         uint64_t kinds;
 } RegistryChangesFns;
 

@@ -37,7 +37,7 @@
 #include "lib/store/load.h"
 
 enum {
-        FOLLOW_BEHIND_MAX = 1000, /* revisions */
+        FOLLOW_BEHIND_MAX = 1000, /* in revisions; further behind, listing again beats watching */
         FOLLOW_HELD_UP_US = 10 * US_PER_S,
         FOLLOW_BACKOFF_MIN_US = 100 * US_PER_MS,
         FOLLOW_BACKOFF_MAX_US = 2 * US_PER_S,
@@ -56,7 +56,7 @@ typedef struct FollowPage {
 
 static void follow_list_page(RegistryFollow *follow);
 
-/* How many parts the current list has. */
+/* Returns how many of the watcher's parts the current list reads. */
 static size_t follow_n_listed(const RegistryFollow *follow) {
         size_t n = follow->n_parts;
 
@@ -65,7 +65,7 @@ static size_t follow_n_listed(const RegistryFollow *follow) {
         return n;
 }
 
-/* Does the part's watch continue, whatever is listed? */
+/* Does the part's watch keep running while the other parts are listed? */
 static bool follow_spares(const RegistryFollow *follow, const RegistryFollowPart *part) {
         return part->is_long && follow->scope == FOLLOW_LISTS_SHORT;
 }
@@ -109,7 +109,7 @@ static bool follow_report(RegistryFollow *follow, const StoreKv *kv, bool is_del
 
 static void follow_retry_later(RegistryFollow *follow) {
         Loop *loop = follow->registry->loop;
-        /* 0 in a small cluster, where a machine should be back soon after a bad connection. */
+        /* 0 in a small cluster, where a machine should recover quickly from a bad connection. */
         uint64_t spread_us = store_allowance_us(follow->registry->store) / 16;
 
         timer_set_in(loop, &follow->retry,
@@ -118,7 +118,8 @@ static void follow_retry_later(RegistryFollow *follow) {
                                      FOLLOW_BACKOFF_MAX_US + 4 * spread_us));
 }
 
-/* The key "unit." for "unit/": it lies just before the records, where nobody else reads. */
+/* Returns the part's dummy key, such as "unit." for "unit/". It sorts just before the part's records,
+ * where nobody else reads. See registry_follow_put_marks(). */
 static StoreBytes part_mark(const RegistryFollowPart *part, char ret_key[REGISTRY_KEY_MAX_BYTES]) {
         memcpy(ret_key, part->key.data, part->key.n_bytes);
         ret_key[part->key.n_bytes - 1]--;
@@ -129,7 +130,7 @@ static bool part_is_marked_by(const RegistryFollowPart *part, const StoreEvent *
         return part->is_long && ((const char *)event->kv.key.data)[part->key.n_bytes - 1] != '/';
 }
 
-/* Reports each revision once. */
+/* Calls on_noticed() once for each revision in the report, ignoring dummy keys (part_mark()). */
 static void follow_notice(const RegistryFollowPart *part, const StoreWatchReport *report) {
         int64_t noticed = 0;
 
@@ -140,8 +141,7 @@ static void follow_notice(const RegistryFollowPart *part, const StoreWatchReport
                 }
 }
 
-/* Takes note of the last change that the store has reported (restore-detect.c), and of the number of
- * records. */
+/* Passes the report's last change to restore-detect.c, and updates `n_records`. */
 static void follow_note_change(RegistryFollow *follow, const StoreWatchReport *report) {
         const StoreEvent *last = &report->events[report->n_events - 1];
 
@@ -192,7 +192,7 @@ static void follow_poll(RegistryFollow *follow) {
         timer_set_in(registry->loop, &follow->retry, registry->poll_us - spread_us);
 }
 
-/* Starts the watches, after the list or where they were. Returns 0 or a negative errno. */
+/* Starts the watches: where they stopped if `resumes`, else after the list. Returns 0 or an error. */
 static int follow_watch(RegistryFollow *follow, bool resumes) {
         FOREACH_IN_ARRAY (RegistryFollowPart, part, follow->parts, follow->n_parts) {
                 char mark[REGISTRY_KEY_MAX_BYTES];
@@ -239,7 +239,7 @@ static int64_t count_fitting_keys(const RegistryFollow *follow, const StoreReply
         return (int64_t)((uint64_t)follow->page_bytes * reply->n_kvs / n_bytes);
 }
 
-/* Returns the length of the first split after the beginning of the next page, or 0 if there is none. */
+/* Writes the first split key beyond the start of the next page. Returns its length, or 0 if none. */
 static size_t follow_next_split(const RegistryFollow *follow,
                                 char ret_key[REGISTRY_KEY_MAX_BYTES]) {
         const RegistryFollowPart *part = &follow->parts[follow->i_listing];
@@ -282,7 +282,7 @@ static void follow_grow_timeout(RegistryFollow *follow, const FollowPage *page) 
                 follow->timeout_us = MIN(2 * follow->timeout_us, STORE_LIST_TIMEOUT_US);
 }
 
-/* Checks the store's history before a page is reported. Returns whether it may be. */
+/* Checks the store's history. Returns whether the page's records may be reported. */
 static bool follow_may_report(RegistryFollow *follow, const FollowPage *page, int64_t revision) {
         Registry *registry = follow->registry;
 
@@ -382,7 +382,7 @@ static void follow_wait(RegistryFollow *follow) {
                 follow->fns->on_set_back(follow, history->now, history->lost);
 }
 
-/* The next page of the part that is being listed. Its end may be in `split`. */
+/* Returns the range of the next page to list. The range's end may point into `split`. */
 static StoreRange follow_next_range(const RegistryFollow *follow,
                                     char split[REGISTRY_KEY_MAX_BYTES]) {
         const size_t n_split = follow_next_split(follow, split);
@@ -397,7 +397,7 @@ static StoreRange follow_next_range(const RegistryFollow *follow,
         };
 }
 
-/* A single record that takes long in a small cluster is more likely lost than slow. */
+/* In a small cluster, a slow read of one record is probably lost, so its timeout ignores the load. */
 static uint64_t follow_timeout_us(const RegistryFollow *follow, const StoreRange *range) {
         const Store *store = follow->registry->store;
 
@@ -647,7 +647,7 @@ void registry_pause_follows(Registry *registry) {
 }
 
 void registry_refresh_follows(Registry *registry) {
-        /* In a large cluster, one list for each connection must do. */
+        /* In a large cluster, list only once per connection, to spare the store. */
         bool is_large = store_allowance_us(registry->store) > 0;
 
         FOREACH_IN_LIST (RegistryFollow, follow, &registry->follows, node) {

@@ -14,8 +14,8 @@ typedef struct RegistryFollowFns {
         /* A list begins, the first or a later one. Records not reported before on_synced() no
          * longer exist. May be NULL. */
         void (*on_reset)(RegistryFollow *follow);
-        /* Shall the record with this last part of its key (for most, the unit's name) be decoded and
-         * reported? NULL = all shall. */
+        /* Should this record be decoded and reported? `name` is the last part of its key, usually a
+         * unit's name. If NULL, all records are. */
         bool (*wants)(RegistryFollow *follow, const char *name);
         /* A record exists, has changed or was deleted. */
         void (*on_record)(RegistryFollow *follow, const Record *record);
@@ -36,18 +36,18 @@ typedef struct RegistryFollowPart {
         RegistryFollow *follow; /* back pointer */
         Buf key;                /* encoded first key */
         Buf end;                /* encoded end, empty for a single key */
-        const StrList *splits;  /* as in RegistryFollowKey */
+        const StrList *splits;  /* see RegistryFollowKey.splits */
         StoreWatch watch;
         bool is_list_only;
         bool is_noticed;
         bool is_long;
 } RegistryFollowPart;
 
-/* What a list has. */
+/* Which of the watcher's keys a list reads. */
 typedef enum RegistryFollowScope {
         FOLLOW_LISTS_ALL,
-        FOLLOW_LISTS_SHORT,           /* not the `is_long` keys, whose watches miss nothing */
-        FOLLOW_LISTS_SHORT_AFTER_GAP, /* nor these, but their watches begin again after the list */
+        FOLLOW_LISTS_SHORT,           /* all but the `is_long` keys, whose watches keep running */
+        FOLLOW_LISTS_SHORT_AFTER_GAP, /* the same, but those watches restart after the list */
 } RegistryFollowScope;
 
 /* A watcher. Embed it and zero it before the first use. Only the registry writes its members. */
@@ -57,32 +57,32 @@ struct RegistryFollow {
         RegistryFollowPart *parts;    /* owned; one per key */
         size_t n_parts;
         size_t i_listing; /* index of the part being listed */
-        int64_t revision; /* of the list; 0 until its first page arrives */
+        int64_t revision; /* the list's revision; 0 until its first page arrives */
         Buf from;         /* first key of the next page; empty = the part's first key */
-        int64_t n_keys;   /* of the next page, if more than STORE_PAGE_KEYS */
+        int64_t n_keys;   /* key limit of the next page, if more than STORE_PAGE_KEYS */
         void *page;       /* the pending read; outlives the watcher if that stops */
         LoopTimer retry;
-        unsigned n_failures; /* in a row */
+        unsigned n_failures; /* consecutive failures, for the back-off */
         uint64_t timeout_us; /* timeout of a page */
         uint64_t read_us;    /* loop_now_us() when the list's first page arrived */
         LoopDeferred restart;
-        ListNode node;             /* in the registry's list */
-        bool *is_alive;            /* points into the stack frame that is reporting a record;
+        ListNode node;       /* in the registry's list */
+        bool *is_alive;      /* points into the stack frame that is reporting a record;
                            registry_follow_stop() clears it */
-        int64_t n_records;         /* in the range of all parts, as listed and reported */
-        uint32_t page_bytes;       /* size of a page after the first */
+        int64_t n_records;   /* number of records in all parts, counted from lists and events */
+        uint32_t page_bytes; /* target size of each page after the first */
         RegistryFollowScope scope; /* of the current or last list */
-        bool keeps;                /* registry_follow_keep() */
-        bool is_mirror;            /* registry_follow_mirror() */
-        bool was_mirror;           /* so it has many records, although it has not counted them */
-        bool has_gap;              /* the watches must not resume */
-        bool has_reported;         /* a record, since the current or last list began */
+        bool keeps;                /* set by registry_follow_keep() */
+        bool is_mirror;            /* set by registry_follow_mirror() */
+        bool was_mirror;   /* `is_mirror` was once set: assume that there are many records */
+        bool has_gap;      /* changes may have been missed: the watches must not resume */
+        bool has_reported; /* a record was reported since the current or last list began */
         bool is_synced;
         bool is_paused; /* synced, but the watches are off until the store's history is checked */
         bool is_inherited; /* the list began on an earlier connection */
         bool was_outdated; /* the list has begun again because it took too long */
         bool is_denied;    /* the last watch was denied */
-        bool is_waiting;   /* for the store's history to be checked */
+        bool is_waiting;   /* waits for the store's history to be checked (restore-detect.c) */
 };
 
 /* A key to watch: all records whose keys begin with it. With `is_list_only`, they are listed at
@@ -91,8 +91,8 @@ struct RegistryFollow {
  * by others (own-writes.h). Keys with `is_long` come last; see registry_follow_keep(). */
 typedef struct RegistryFollowKey {
         RecordKey key;
-        /* Borrowed until the watcher stops, and sorted; or NULL. No page reaches across the key
-         * followed by one of these texts. This spares etcd the walk through all later keys. */
+        /* Sorted, and borrowed until the watcher stops; or NULL. Each text, appended to `key`, is a key
+         * at which a page must end. This spares etcd the walk through all later keys. */
         const StrList *splits;
         bool is_list_only;
         bool is_noticed;
@@ -109,26 +109,26 @@ int registry_follow_start(Registry *registry, RegistryFollow *follow, const Regi
  * also does this by itself after the store has reconnected (REGISTRY_REFRESH_US). */
 void registry_follow_restart(RegistryFollow *follow);
 
-/* The same, but the watches continue. This is for a watcher that has missed nothing, and spares
- * the store new watches that begin in the past. */
+/* List again like registry_follow_restart(), but keep the watches running. This is for a watcher that
+ * has missed nothing, and spares the store new watches that begin at an old revision. */
 void registry_follow_refresh(RegistryFollow *follow);
 
-/* Say whether the watcher keeps the records of its `is_long` keys. If so, later lists leave these out,
- * unless the registry polls; after a gap, the watcher must read them by other means. */
+/* Say whether the caller keeps its own copy of the `is_long` keys' records. If so, later lists skip
+ * them, unless the registry polls; after missed changes, the caller must read them by other means. */
 void registry_follow_keep(RegistryFollow *follow, bool keeps);
 
 /* Say whether another machine writes the `is_noticed` keys. If so, their records are reported in
  * full, like those of other keys. */
 void registry_follow_mirror(RegistryFollow *follow, bool is_mirror);
 
-/* A watch does not report its progress while nothing changes. So the first function adds a mark to
- * `write`, on this lease, for each `is_long` key; only that key's watch sees the mark. The second
- * function tells whether all these watches have reported everything up to `revision`, the revision
- * of that commit, apart from gaps. */
+/* A watch does not report its progress while nothing changes. So the first function adds to `write` a
+ * dummy key (a mark) on this lease for each `is_long` key; only that key's watch sees it. The second
+ * function returns whether all these watches have reached `revision`, the revision of that commit.
+ * Changes that were missed while a watch was restarted are not taken into account. */
 void registry_follow_put_marks(const RegistryFollow *follow, RegistryWrite *write, int64_t lease);
 bool registry_follow_has_reached(const RegistryFollow *follow, int64_t revision);
 
-/* What the current or last list has; valid from its on_reset() on. */
+/* Which keys the current or last list reads; valid from that list's on_reset() on. */
 static inline RegistryFollowScope registry_follow_scope(const RegistryFollow *follow) {
         return follow->scope;
 }
@@ -138,7 +138,7 @@ static inline bool registry_follow_is_empty(const RegistryFollow *follow) {
         return !follow->has_reported;
 }
 
-/* Let pages have about this size, but STORE_PAGE_KEYS keys at least. */
+/* Aim for pages of about `n_bytes`, but of at least STORE_PAGE_KEYS keys. */
 void registry_follow_limit_pages(RegistryFollow *follow, size_t n_bytes);
 
 /* Stop the watcher. No callback runs afterwards, and `follow` may be freed at once. */

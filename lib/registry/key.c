@@ -58,8 +58,8 @@ int registry_key_name(const Registry *registry, const RecordKey *key, char *ret_
         return r;
 }
 
-/* The first key after all those that begin with `prefix`. That ends in a slash, so its last byte can
- * always be incremented. */
+/* Appends the first key after all keys that begin with `prefix`. `prefix` ends in a slash, so its last
+ * byte can always be incremented. */
 static int append_end(const Buf *prefix, Buf *end) {
         const int r = buf_append(end, prefix->data, prefix->n_bytes);
 
@@ -209,13 +209,13 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
                 .text = kv->value.data,
                 .n_text_bytes = kv->value.n_bytes,
         };
-        /* A key that is too long to be ours is cut. */
+        /* A key that is too long to be one of fleet's is truncated. */
         const size_t n_key_bytes = MIN(kv->key.n_bytes, REGISTRY_KEY_MAX_BYTES - 1);
         char key[REGISTRY_KEY_MAX_BYTES];
         Diag diag;
         int r;
 
-        *diag.message = '\0'; /* zeroing all of it shows in a list of 450,000 records */
+        *diag.message = '\0'; /* zeroing all of `diag` slows a list of 450,000 records */
         memcpy(key, kv->key.data, n_key_bytes);
         key[n_key_bytes] = '\0';
         strings = strdup(key);
@@ -232,7 +232,7 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
         if (r == -ENOMEM)
                 return r;
         if (r < 0) {
-                /* The reason is kept behind the key, which is split again in its new place. */
+                /* Put the reason after the key in one new allocation, and split the key again. */
                 free(strings);
                 strings = text_format("%s%c%s", key, '\0', diag.message);
                 if (!strings)

@@ -28,15 +28,15 @@ enum {
         LEASE_TRY_MIN_US = 500 * US_PER_MS,
         LEASE_BACKOFF_MIN_US = 100 * US_PER_MS,
         LEASE_BACKOFF_MAX_US = 2 * US_PER_S,
-        LEASE_LAST_PAUSE_US = 500 * US_PER_MS, /* in the last third of a long lease */
+        LEASE_LAST_PAUSE_US = 500 * US_PER_MS, /* retry delay limit when a long lease is ending */
 };
 
 static uint64_t lease_third_us(const Lease *lease) {
         return (uint64_t)lease->ttl_s * US_PER_S / 3;
 }
 
-/* If the timeouts of a large cluster shrank with the time left, a store that is behind would get ever
- * more renewals. */
+/* The shortest timeout of a renewal. If timeouts kept shrinking with the time left, an overloaded store
+ * in a large cluster would get ever more renewals. */
 static uint64_t lease_least_timeout_us(const Lease *lease) {
         return STORE_KEEP_ALIVE_TIMEOUT_US + store_ttl_share_us(lease->ttl_s, STORE_SHARE_RENEWAL);
 }
@@ -60,7 +60,7 @@ static void lease_try_in(Lease *lease, uint64_t delay_us) {
         timer_set_in(lease->loop, &lease->timer, delay_us);
 }
 
-/* What a long lease adds to its pauses. While it can be saved, there must be time for several tries. */
+/* Extra pause between retries for a long lease; capped so that several fit in before it expires. */
 static uint64_t lease_spread_us(const Lease *lease) {
         const uint64_t now_us = loop_now_us(lease->loop), until_us = lease->valid_until_us;
         const uint64_t spread_us = store_ttl_share_us(lease->ttl_s, STORE_SHARE_RENEWAL_PAUSE);
@@ -163,8 +163,8 @@ static void on_renewed(StoreRequest *request, int status, const StoreReply *repl
                 return;
         }
 
-        /* A move of the store gives each machine a long lease. That TTL is meant to last only until
-         * the machine has followed, so it is not adopted. */
+        /* A migration of the store gives each machine a long lease. That TTL is only meant to last
+         * until the machine has switched to the new store, so it is not adopted. */
         if (!was_proven && lease->adopts_any_ttl)
                 lease->wanted_ttl_s = reply->lease_ttl_s == REGISTRY_MIGRATE_LEASE_S
                                               ? CLUSTER_TTL_MIN_S
@@ -244,7 +244,7 @@ void lease_set_ttl(Lease *lease, int64_t ttl_s) {
                 lease_try_in(lease, 0);
         lease->wanted_ttl_s = ttl_s;
         if (!lease->is_proven)
-                return; /* the next lease granted or adopted is compared with it */
+                return; /* the next lease that is granted or adopted is checked against it */
         lease->is_changing = true;
         lease->is_renewal_due = false;
         if (!store_request_is_pending(&lease->request))

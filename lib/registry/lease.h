@@ -34,16 +34,16 @@ struct Lease {
         int64_t asked_ttl_s;  /* TTL requested by the pending grant */
         int64_t ttl_s;        /* as granted by the store; before that, as wanted */
         uint64_t sent_us;     /* when the pending request was sent */
-        uint64_t offset_us; /* of the times at which a long lease is renewed; 0 until it is drawn */
+        uint64_t offset_us; /* random offset of a long lease's renewal times; 0 = not chosen yet */
         uint64_t valid_until_us; /* by our clock, the lease cannot have expired before this: the
                                     time the last answered request was sent, plus the TTL */
-        int64_t revision;        /* of the store in its last answer */
-        unsigned n_failures;     /* in a row */
+        int64_t revision;        /* the store's revision in its last answer */
+        unsigned n_failures;     /* consecutive failures, for the back-off */
         int status;              /* of the last failed attempt: a STORE_E_* or negative errno */
         bool is_proven;          /* the store has confirmed the lease */
         bool adopts_any_ttl;     /* the adopted lease is kept whatever its TTL */
         bool is_changing;    /* a lease with a different TTL is requested while this one is held */
-        bool is_renewal_due; /* the last such request failed: renew before the next one */
+        bool is_renewal_due; /* the last grant failed: renew the held lease before the next grant */
 };
 
 /* Get a lease and keep it renewed. `adopt` is the lease of an earlier run of this daemon. It is

@@ -29,10 +29,10 @@ typedef struct Migration {
         RegistryMigrateReport report;
         int64_t *leases; /* owned: those granted in the target */
         size_t n_leases;
-        int64_t base;       /* the source's own `origin`, added to its revision */
-        size_t n_history;   /* of the records copied, those of the history */
-        size_t n_lasting;   /* recheck of the source: the number of lasting records... */
-        int64_t last;       /* ...and the revision of their last change */
+        int64_t base;       /* the revision in the source's record `origin`, or 0 */
+        size_t n_history;   /* how many of the copied records belong to the event history */
+        size_t n_lasting;   /* recheck of the source: records without a lease, history excluded */
+        int64_t last;       /* recheck of the source: revision of the last change among them */
         size_t n_in_target; /* records counted in the target */
 } Migration;
 
@@ -46,8 +46,8 @@ static bool key_is(const BlockingStore *store, RecordKind kind, const StoreKv *k
                 !record_key_is_complete(&(RecordKey){ .kind = kind }));
 }
 
-/* The history is copied too. But it is written some time after the changes that it describes, so a
- * change in it is no reason to copy again. */
+/* The event history is copied too. But it is written some time after the changes that it describes, so
+ * a change in it is no reason to copy again. */
 static bool is_history(const BlockingStore *store, const StoreKv *kv) {
         return key_is(store, RECORD_BATCH, kv) || key_is(store, RECORD_HEAD, kv) ||
                key_is(store, RECORD_INDEX, kv);
@@ -63,7 +63,7 @@ static bool is_local(const BlockingStore *store, const StoreKv *kv) {
 
 /* Preparing the stores */
 
-/* Any store that has had a leader has a history. That alone does not keep it from being a target. */
+/* Ignores the event history: any store that has had a leader has one, and may still be a target. */
 static int has_records(BlockingStore *store, bool *ret_has, Diag *diag) {
         _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES),
                                 end = buf_make(REGISTRY_KEY_MAX_BYTES);
@@ -86,7 +86,6 @@ static int refuse_full(const BlockingStore *to, Diag *diag) {
                 to->name, to->why_closed);
 }
 
-/* Checks that the target may be written to. */
 static int check_target(Migration *copy, Diag *diag) {
         _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES),
                                 end = buf_make(REGISTRY_KEY_MAX_BYTES);
@@ -166,8 +165,7 @@ static int take_base(const Record *record, void *userdata) {
 static int read_source_revision(Migration *copy, Diag *diag) {
         int r = blocking_read(copy->from, RECORD_ORIGIN, take_base, copy, diag);
 
-        /* A closed store may still change without anyone noticing, so copy it as it
-         * was when closed. */
+        /* Copy a closed source as it was when it was closed: it may have changed unnoticed since. */
         copy->report.revision = copy->options->moves ? copy->from->closed_at : copy->from->revision;
         return r;
 }
@@ -259,7 +257,7 @@ static int take_changes(const StoreKv *kv, void *userdata) {
 /* Checks whether the source has changed since the copy. Returns 0, REGISTRY_MIGRATE_E_CHANGED or
  * a negative errno. */
 static int recheck_source(Migration *copy, Diag *diag) {
-        /* With values, because take_changes() needs the leases. */
+        /* List with values, not keys only, because take_changes() needs the leases. */
         int r = blocking_list(copy->from, 0, false, take_changes, NULL, copy, diag);
 
         if (r < 0)

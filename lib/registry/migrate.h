@@ -18,7 +18,7 @@ enum {
 
 /* What to copy, and how. */
 typedef struct RegistryMigrateOptions {
-        const char *copier; /* borrowed: who copies; tells an interrupted copy from another */
+        const char *copier; /* borrowed: who copies; goes into the reason in `closed` */
         bool moves;         /* the daemons will switch to the target: close the source, and copy the
                           machines' leases with the records attached to them */
         bool replaces; /* first remove the target's records; also proceed if an interrupted copy
@@ -27,7 +27,7 @@ typedef struct RegistryMigrateOptions {
 
 /* The result of a copy. */
 typedef struct RegistryMigrateReport {
-        int64_t revision;  /* of the source, as of which the records were copied */
+        int64_t revision;  /* the source's revision at which the records were copied */
         size_t n_records;  /* records without a lease */
         size_t n_machines; /* machines copied with their leases, and the unit states they report */
         size_t n_states;

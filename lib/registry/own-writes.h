@@ -8,14 +8,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { OWN_WRITES_MAX = 64 /* commits that a watch may still have to report */ };
+enum { OWN_WRITES_MAX = 64 /* most commits that a watch may still have to report */ };
 
 /* The latest commits. Zeroed is empty. */
 typedef struct OwnWrites {
         int64_t revisions[OWN_WRITES_MAX]; /* ring of our commits' revisions */
         size_t n_written;                  /* number of commits so far */
-        int64_t unclear; /* of a change reported while a commit was pending, which may be that
-                            commit; 0 = none */
+        /* The revision of a change that was reported while a commit was pending, and so may be that
+         * commit itself; 0 = none. */
+        int64_t unclear;
 } OwnWrites;
 
 /* A watch has reported a change at `revision`. `is_writing` is whether one of our commits is

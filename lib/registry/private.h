@@ -11,7 +11,7 @@ enum {
         REGISTRY_KEY_MAX_BYTES =
                 1024, /* longest key: prefix, two parts of up to 256 bytes, separators */
         REGISTRY_N_REPORTED = 128,             /* bad records remembered as reported */
-        REGISTRY_REPORTED_US = 600 * US_PER_S, /* for at most REGISTRY_N_REPORTED reports */
+        REGISTRY_REPORTED_US = 600 * US_PER_S, /* period that allows REGISTRY_N_REPORTED reports */
 };
 
 /* A bad record that was reported. */
@@ -22,7 +22,8 @@ typedef struct RegistryReported {
 
 typedef struct RestoreCheck RestoreCheck;
 
-/* What is known of the store's history; embedded in the registry. */
+/* State of the check that the store has not lost changes. The witness is the newest change that the
+ * store has reported; see restore-detect.c. */
 typedef struct RestoreDetector {
         enum {
                 HISTORY_KNOWN,    /* the store continues the known history */
@@ -30,16 +31,16 @@ typedef struct RestoreDetector {
                 HISTORY_DIVERGED, /* the store has a different history */
         } state;
         bool is_deletion;      /* the witness is a deletion */
-        bool is_recalled;      /* it is from an earlier run, perhaps of another store... */
-        int64_t recalled_base; /* ...which had this `origin` */
-        int64_t revision; /* of the witness, the newest change known; 0 = there is no witness */
-        Buf key;          /* of the witness */
-        int64_t seen;     /* newest revision reported by the store */
-        int64_t low;      /* revision at which the store was found to be below `seen`; 0 = never */
-        int64_t now;      /* revision of the store when its history was last checked */
-        int64_t lost;     /* if that is different: a revision it should have but does not */
+        bool is_recalled;      /* the witness is from an earlier run, perhaps of another store */
+        int64_t recalled_base; /* the `origin` of the store in that earlier run */
+        int64_t revision;      /* revision of the witness; 0 = there is no witness */
+        Buf key;               /* key of the witness */
+        int64_t seen;          /* newest revision reported by the store */
+        int64_t low;  /* revision at which the store was found to be below `seen`; 0 = never */
+        int64_t now;  /* revision of the store when its history was last checked */
+        int64_t lost; /* if the history has diverged: a revision that the store lacks */
         enum {
-                EPOCH_UNCHECKED, /* this registry does not care */
+                EPOCH_UNCHECKED, /* this registry does not check epochs */
                 EPOCH_GIVEN,     /* no store has been accepted yet */
                 EPOCH_ACCEPTED,
         } epoch_state;
@@ -53,18 +54,18 @@ struct Registry {
         Store *store; /* borrowed */
         Loop *loop;   /* borrowed */
         char *prefix; /* owned, ends in a slash */
-        void (*on_bad)(const char *key, const char *why, void *userdata); /* or NULL */
+        void (*on_bad)(const char *key, const char *why, void *userdata); /* may be NULL */
         void *on_bad_userdata;
-        RegistryReported *reported; /* owned; ring of REGISTRY_N_REPORTED; NULL until the first */
+        RegistryReported *reported; /* owned ring of REGISTRY_N_REPORTED; NULL until needed */
         size_t n_reported;          /* number reported so far */
         List follows;               /* RegistryFollow.node: active watchers */
-        StoreListener connection;   /* of the store */
+        StoreListener connection;   /* notified when the store connects or disconnects */
         LoopTimer refresh;          /* set for a while after the store has reconnected */
         bool was_connected;         /* has been connected at least once */
         uint64_t call_timeout_us;   /* timeout of ordinary reads and writes */
         uint64_t poll_us;           /* how often watchers list again; 0 = they watch */
-        RestoreDetector history;    /* of the store */
-        int64_t base;               /* registry_base() */
+        RestoreDetector history;    /* detects a store that has lost changes */
+        int64_t base;               /* set by registry_set_base() */
 };
 
 /* follow.c */
@@ -75,7 +76,8 @@ void registry_restart_follows(Registry *registry);
 /* The connection is new or lost: stop the watches until registry_resume_follows(). */
 void registry_pause_follows(Registry *registry);
 
-/* A while after a reconnection: list again, or start the watches of a long list again. */
+/* Called some time after a reconnection: watchers with few records list again, the others restart their
+ * watches. */
 void registry_refresh_follows(Registry *registry);
 
 /* Resume the watchers that were waiting for the store's history to be checked. */
@@ -83,10 +85,10 @@ void registry_resume_follows(Registry *registry);
 
 /* restore-detect.c */
 
-/* Start without a witness: the first store is trusted. */
+/* Initialise with no known change to check against, so the first store is trusted. */
 void restore_detect_init(Registry *registry);
 
-/* Free the contents. */
+/* Free the detector's memory, and cancel its pending check. */
 void restore_detect_done(Registry *registry);
 
 /* The store has connected or disconnected. After it reconnects, its history is checked. Watchers
@@ -101,14 +103,14 @@ bool restore_detect_is_trusted(const Registry *registry);
 void restore_detect_note_change(Registry *registry, StoreBytes key, int64_t revision,
                                 bool is_deletion);
 
-/* The store has answered with `revision`, although it had reported a newer one before the
- * request. From then on it is not trusted, unless a witness above `revision` is confirmed
- * after a reconnection. */
+/* The store has answered with `revision`, although it had reported a newer one before the request. It
+ * is then distrusted until, after a reconnection, it proves to have a known change newer than
+ * `revision`. */
 void restore_detect_found_low(Registry *registry, int64_t revision);
 
 /* key.c and registry.c */
 
-/* The slot of removed/ for a unit's name. Several names share a slot. */
+/* Hash a unit's name to its slot, the last part of the key removed/<slot>. Names can share a slot. */
 void removed_slot(const char *unit, char ret_slot[REMOVED_SLOT_BYTES]);
 
 /* Does the key name a single record? */
@@ -122,14 +124,14 @@ int record_key_encode(const Registry *registry, const RecordKey *key, Buf *out);
  * complete key. Returns errors as buf_append() does. */
 int record_key_range(const Registry *registry, const RecordKey *records, Buf *key, Buf *end);
 
-/* The same for all keys that begin with the registry's prefix and `word`, which ends in a slash or is
- * empty. */
+/* Like record_key_range(), for all keys that begin with the registry's prefix and `word`. `word` ends
+ * in a slash or is empty. */
 int record_word_range(const Registry *registry, const char *word, Buf *key, Buf *end);
 
 /* Append the first key that sorts after `key`. Returns errors as buf_append() does. */
 int record_key_append_next(Buf *out, StoreBytes key);
 
-/* Does the key, which is below the registry's prefix, go on with the word of this kind? */
+/* After the registry's prefix, does `key` continue with this kind's word, such as "unit/"? */
 bool record_key_has_word(const Registry *registry, StoreBytes key, RecordKind kind);
 
 /* A key as printable text, safe for terminals. The caller frees it. NULL = out of memory. */

@@ -25,9 +25,9 @@ enum {
         REGISTRY_E_TOO_LARGE,   /* too much for one transaction: nothing was written */
         REGISTRY_E_REFUSED,     /* the store denies the request: nothing was written; an operator
                                    has to intervene */
-        /* The store is full. The change may have been made: etcd makes the one that crosses its quota.
-         * No copy arrives later, so what a watch or a read shows is final. Keep leases and the lead,
-         * which could not be taken again. */
+        /* The store is full. The change may have been made: etcd applies the write that exceeds its
+         * quota. It cannot be applied later, so what a watch or a read shows is final. Callers should
+         * keep their leases and leadership, which they could not get again. */
         REGISTRY_E_FULL,
         _REGISTRY_E_MAX,
 };
@@ -53,9 +53,9 @@ int registry_new(Registry **ret_registry, Store *store, Loop *loop, const char *
 Registry *registry_free(Registry *registry);
 DEFINE_CLEANUP(Registry, registry_free)
 
-/* Set the timeout of later reads and writes; initially STORE_CALL_TIMEOUT_US. Unless a user waits
- * for one (`is_awaited`), it grows with the store's load (lib/store/load.h). Watchers allow their lists
- * as much time as they need, and leases have their own timeouts. */
+/* Set the timeout of later reads and writes; initially STORE_CALL_TIMEOUT_US. The timeout grows with
+ * the store's load (lib/store/load.h), except for requests that a user waits for (`is_awaited`). It
+ * does not apply to watchers' lists or to leases. */
 void registry_set_call_timeout(Registry *registry, uint64_t timeout_us);
 
 /* The timeout of a request that is sent now. */
@@ -68,14 +68,14 @@ uint64_t registry_retry_us(const Registry *registry, uint64_t first_us);
  * them watch. A change restarts them. */
 void registry_set_polling(Registry *registry, uint64_t interval_us);
 
-/* The interval set last. */
+/* Returns the interval last given to registry_set_polling(). */
 uint64_t registry_polling_us(const Registry *registry);
 
-/* Report a revision that the store sent in an answer outside the registry. A store below the newest
- * revision has been set back (RegistryFollowFns.on_set_back). */
+/* Report a revision that the store sent in an answer outside the registry. A store that later answers
+ * with a lower revision has lost changes (RegistryFollowFns.on_set_back). */
 void registry_note_revision(Registry *registry, int64_t revision);
 
-/* The newest revision that is known, by this or otherwise; 0 if there is none. */
+/* The newest revision that the store is known to have reached; 0 if none is known. */
 int64_t registry_newest_revision(const Registry *registry);
 
 /* The number to add to the store's revision to continue the revisions of the stores that held the
@@ -83,26 +83,26 @@ int64_t registry_newest_revision(const Registry *registry);
  * growing across a move, such as generations, are based on the sum. */
 int64_t registry_base(const Registry *registry);
 
-/* Set that number, after reading `origin`. */
+/* Set the number that registry_base() returns, after reading the record `origin`. */
 void registry_set_base(Registry *registry, int64_t base);
 
-/* Epochs (docs/backups.md). A restore raises the epoch to the time in seconds, and its store continues
- * from the base epoch * REGISTRY_EPOCH_REVISIONS. So each generation tells which epoch it is from. */
+/* Epochs (docs/backups.md). A restore sets the epoch to the time in seconds, and registry_base()
+ * becomes epoch * REGISTRY_EPOCH_REVISIONS. So a generation shows which epoch it is from. */
 enum { REGISTRY_EPOCH_REVISIONS = 100000 };
 
 /* From now on, trust a store only after its epoch has been read. A store with a lower epoch than
- * `known` counts as set back. So does a store with a higher epoch, unless it is the first that this
- * registry connects to. Call this before the loop runs. */
+ * `known` is treated as having lost changes. So is one with a higher epoch, unless it is the first
+ * store that this registry accepts. Call this before the loop runs. */
 void registry_check_epoch(Registry *registry, uint64_t known);
 
-/* The epoch that the registry has accepted, or was given; and the base of that epoch. */
+/* The epoch that the registry has accepted or was given; and that times REGISTRY_EPOCH_REVISIONS. */
 uint64_t registry_epoch(const Registry *registry);
 int64_t registry_epoch_base(const Registry *registry);
 
 /* The epoch of the store that was checked last. */
 uint64_t registry_store_epoch(const Registry *registry);
 
-/* Is the epoch still the one that was given, because no store has been accepted yet? */
+/* Is the epoch still the one given to registry_check_epoch(), with no store accepted yet? */
 bool registry_awaits_epoch(const Registry *registry);
 
 /* The newest change that the store has reported. A store that lacks it has lost changes. */
@@ -110,10 +110,10 @@ typedef struct RegistryWitness {
         int64_t base;     /* registry_base() at that time */
         int64_t revision; /* 0 = there is none */
         bool is_deletion;
-        const char *key; /* borrowed; whole, with the prefix */
+        const char *key; /* borrowed; the full key, with the prefix */
 } RegistryWitness;
 
-/* Get it; valid until control returns to the loop. */
+/* Returns the newest known change. Its key is valid until control returns to the loop. */
 RegistryWitness registry_witness(const Registry *registry);
 
 /* Trust a store only if it has the change `witness`, which an earlier run has seen, or if the
@@ -166,7 +166,7 @@ typedef struct RegistryRange {
 typedef struct RegistryPage {
         const Record *records; /* ordered by key; borrowed */
         size_t n_records;
-        int64_t revision;    /* as of which the records were read; use it for the next page */
+        int64_t revision;    /* the revision of the read; pass it when reading the next page */
         bool more;           /* the limit cut off some records */
         int64_t n_in_range;  /* keys that the range has, whatever the limit; 0 = not known */
         size_t n_foreign;    /* number of keys in the range that are not fleet's */
@@ -183,7 +183,7 @@ struct RegistryRead {
         RegistryReadDone done;
         char *end; /* owned: the end of the range if there is a limit; or NULL */
         size_t n_end_bytes;
-        char *foreign; /* owned; for the page */
+        char *foreign; /* owned; becomes RegistryPage.foreign */
         size_t n_foreign;
         int64_t revision; /* as requested, or that of the first part read */
         int64_t limit;

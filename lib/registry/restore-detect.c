@@ -53,10 +53,10 @@ typedef enum CheckStep {
         CHECK_NOW,    /* only learn the store's current revision */
 } CheckStep;
 
-/* The pending read. It outlives a registry that has been freed or has dropped it. */
+/* The pending read of a check. It stays allocated until its callback, even if the registry is gone. */
 struct RestoreCheck {
         StoreRequest request;
-        Registry *registry; /* borrowed, or NULL */
+        Registry *registry; /* borrowed; NULL once the check was dropped */
         CheckStep step;
 };
 
@@ -107,7 +107,6 @@ static void check_conclude(Registry *registry, CheckStep step, const StoreReply 
 
 static void on_answer(StoreRequest *request, int status, const StoreReply *reply);
 
-/* Sends the next read. */
 static void check_send(Registry *registry, CheckStep step) {
         _cleanup_(freep) RestoreCheck *check = calloc(1, sizeof(*check));
         _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES);
@@ -135,7 +134,7 @@ static void check_send(Registry *registry, CheckStep step) {
         history->check = TAKE(check);
 }
 
-/* Reads the epoch or the origin; 0 if there is no record. One that cannot be read changes nothing. */
+/* Reads the epoch or the origin into `*number`: 0 without a record, unchanged if the record is bad. */
 static int read_number(Registry *registry, const StoreReply *reply, uint64_t *number) {
         Record record;
         int r;
@@ -218,7 +217,7 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
         registry->history.check = NULL;
         if (status == -ECANCELED)
                 return; /* the store is closing */
-        /* Watchers wait for the check, and then need to know how far the store has come. */
+        /* Watchers wait for the check and then need a fresh revision, so postpone by starting over. */
         if (store_postpone(registry->store, &registry->history.retry))
                 return;
         if (status == 0)
@@ -253,7 +252,6 @@ static void on_retry(LoopTimer *timer) {
                 check_begin(registry);
 }
 
-/* Drops the pending check. */
 static void check_drop(RestoreDetector *history) {
         RestoreCheck *check = TAKE(history->check);
 
@@ -332,7 +330,7 @@ void registry_check_epoch(Registry *registry, uint64_t known) {
 
         history->epoch = history->store_epoch = known;
         history->epoch_state = EPOCH_GIVEN;
-        /* Now, since a client connects for its first request, and all others wait for this one. */
+        /* Check now: the client connects only for a request, and all others wait for this one. */
         restore_detect_on_connection(registry, true);
 }
 
@@ -341,7 +339,7 @@ uint64_t registry_epoch(const Registry *registry) {
 }
 
 int64_t registry_epoch_base(const Registry *registry) {
-        const uint64_t max = (UINT64_C(1) << 52) / REGISTRY_EPOCH_REVISIONS; /* as JSON can hold */
+        const uint64_t max = (UINT64_C(1) << 52) / REGISTRY_EPOCH_REVISIONS; /* must fit in JSON */
 
         return (int64_t)MIN(registry->history.epoch, max) * REGISTRY_EPOCH_REVISIONS;
 }

@@ -24,8 +24,8 @@ typedef struct Span {
 typedef struct WriteItem {
         bool is_compare;
         Span key;
-        Span end;   /* comparison of a range; otherwise empty */
-        Span value; /* put */
+        Span end;   /* end of the range of a comparison; otherwise empty */
+        Span value; /* only for STORE_OP_PUT */
         int64_t lease;
         int64_t revision;
         int target; /* STORE_COMPARE_CREATE, STORE_COMPARE_MOD */
@@ -126,7 +126,7 @@ void registry_write_if_unchanged_since(RegistryWrite *write, RecordKey key, cons
         item.key = write_key(write, &key);
         item.key.n_bytes += write_bytes(write, from, strlen(from)).n_bytes;
         item.end = write_key(write, &key);
-        /* With its NUL: the first key after `until`. */
+        /* Include the NUL, which makes this the first key after `until`. */
         item.end.n_bytes += write_bytes(write, until, strlen(until) + 1).n_bytes;
         write_add(write, item);
 }
@@ -198,8 +198,8 @@ static StoreBytes write_span(const RegistryWrite *write, Span span) {
         return (StoreBytes){ .data = write->bytes.data + span.offset, .n_bytes = span.n_bytes };
 }
 
-/* Uses the first record written as a witness of the store's history. A deletion is no witness,
- * because the record may not have existed. */
+/* Tells restore-detect.c about the first record written, so that it can check later that the store
+ * still has that change. A deletion would not do, because the record may not have existed. */
 static void write_note_change(const RegistryWrite *write, int64_t revision) {
         FOREACH_IN_ARRAY (const WriteItem, item, write->items, write->n_items)
                 if (!item->is_compare && item->kind == STORE_OP_PUT) {

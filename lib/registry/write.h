@@ -34,8 +34,8 @@ void registry_write_begin(RegistryWrite *write, Registry *registry);
 void registry_write_if_absent(RegistryWrite *write, RecordKey key);
 /* The record exists. */
 void registry_write_if_present(RegistryWrite *write, RecordKey key);
-/* The record was created by the commit `revision` and has existed since. With RECORD_LEADER, this
- * is an engine's fence. */
+/* The record was created by the commit `revision` and has existed since. With RECORD_LEADER, this makes
+ * an engine's write fail once it no longer leads. */
 void registry_write_if_created_at(RegistryWrite *write, RecordKey key, int64_t revision);
 /* The record was last changed by the commit `revision`; 0 = it does not exist. */
 void registry_write_if_modified_at(RegistryWrite *write, RecordKey key, int64_t revision);
@@ -50,24 +50,24 @@ void registry_write_if_unchanged_since(RegistryWrite *write, RecordKey key, cons
  * counts too: read again, as after every conflict. */
 void registry_write_if_not_removed_since(RegistryWrite *write, const char *unit, int64_t revision);
 
-/* The records are not being moved to or from another store (the record `closed`). Every write of
- * lasting records needs this comparison, because after a move the write would be lost. */
+/* The records are not being moved to or from another store (the record `closed` is absent). Every write
+ * of a record without a lease needs this comparison, or the write could be lost in a move. */
 void registry_write_if_open(RegistryWrite *write);
 
 /* Operations. Errors (-ENOMEM, -ENOBUFS for more bytes than any store accepts, -ERANGE for a number
  * that JSON cannot represent) are kept and returned by the commit. */
-/* Write a record. It takes the key, the lease (0 = none), and the member of the union that the kind
- * has, or the text of a file. */
+/* Write a record, from its key, its lease (0 = none), and its value: the union's member for that kind
+ * of record, or `text` for a file. */
 void registry_write_put(RegistryWrite *write, const Record *record);
-/* Write a key that is no record, without a value: see registry_follow_put_marks(). */
+/* Write a dummy key that is not a record and has no value: see registry_follow_put_marks(). */
 void registry_write_put_mark(RegistryWrite *write, StoreBytes key, int64_t lease);
 /* Write or delete both records of a lock, hold/ and held/. */
 void registry_write_put_lock(RegistryWrite *write, const char *unit, const LockRecord *lock);
 void registry_write_delete_lock(RegistryWrite *write, const char *unit, const char *machine);
 /* Delete one record. */
 void registry_write_delete(RegistryWrite *write, RecordKey key);
-/* Delete a unit, its records with RECORD_ENDS_WITH_UNIT, and note that one was removed
- * (removed/<slot>). The note comes first, so that a watcher knows it when it sees the deletion. */
+/* Delete a unit and its records with RECORD_ENDS_WITH_UNIT, and write `note` to removed/<slot>. The
+ * note comes first, so that a watcher already has it when it sees the deletion. */
 void registry_write_delete_unit(RegistryWrite *write, const char *unit, const RemovedRecord *note);
 
 /* Is there nothing to write? False after an error, which the commit then returns. */
@@ -85,7 +85,7 @@ size_t registry_write_bytes(const RegistryWrite *write);
  * building. After an error, nothing was started. */
 int registry_write_commit(RegistryWrite *write, RegistryWriteDone done);
 
-/* Give `write` the transaction that `from` has built, and zero that. Neither may be pending. */
+/* Move the transaction built in `from` to `write`, and zero `from`. Neither may be pending. */
 void registry_write_move(RegistryWrite *write, RegistryWrite *from);
 
 /* Cancel a write. Its callback runs with -ECANCELED, but the change may still be made. */
