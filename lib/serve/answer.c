@@ -72,8 +72,7 @@ static int compare_kvs(const void *left, const void *right, void *userdata) {
         return r != 0 ? r : store_bytes_compare(a->key, b->key);
 }
 
-/* Returns copies of the rows that match the request, in the requested order; `*ret_n`
- * is their number. */
+/* Returns copies of the `*ret_n` rows that match the request, in the requested order. */
 static StoreKv *range_select(Arena *arena, const Etcd__RangeRequest *request,
                              const SqliteRows *rows, size_t *ret_n) {
         StoreKv *kvs = serve_allocate(arena, rows->n_kvs, sizeof(*kvs));
@@ -167,7 +166,7 @@ static bool op_answer(Arena *arena, const Etcd__RequestOp *op, const StoreAnswer
         header->revision = answer->kind == STORE_COMMAND_TXN ? 0 : answer->revision;
         etcd__response_op__init(response);
         response->response_case = cases[answer->kind];
-        /* All kinds of request, and of response, share one member of a union. */
+        /* Both the request and the response are unions of pointers, so `range` serves for any kind. */
         response->range = (Etcd__RangeResponse *)serve_response(arena, &op->range->base, answer,
                                                                 header);
         return response->range;

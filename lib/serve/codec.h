@@ -23,8 +23,8 @@ int serve_command_of(const ProtobufCMessage *request, Arena *arena, StoreCommand
 /* Convert a key and its value to a message. */
 Etcd__KeyValue *serve_kv(Arena *arena, const StoreKv *kv);
 
-/* Convert the answer to that command to a message with this header. In a transaction's answer, the
- * header of each operation has only the revision, and that of a nested transaction is empty. */
+/* Convert the store's answer to `request` to a message with this header. In a transaction's answer,
+ * each operation's header has only the revision, and a nested transaction's header is empty. */
 ProtobufCMessage *serve_response(Arena *arena, const ProtobufCMessage *request,
                                  const StoreAnswer *answer, Etcd__Header *header);
 

@@ -34,8 +34,8 @@ static int command_of_range(const Etcd__RangeRequest *request, StoreCommand *ret
                 .key = etcd_bytes_of(request->key),
                 .end = etcd_bytes_of(request->range_end),
                 .revision = request->revision > 0 ? request->revision : 0,
-                /* With a target but no order, etcd sorts the rows it has read, which are one more
-                 * than the limit; see range_response() in answer.c. */
+                /* With a sort target but no order, etcd reads one row more than the limit and sorts
+                 * only those rows; see range_response() in answer.c. */
                 .limit = limit > 0 && limit < INT64_MAX && sorts ? limit + 1 : limit,
                 .keys_only = request->keys_only && !wants_values,
                 .counts_all = true,
@@ -65,7 +65,7 @@ static void command_of_delete(const Etcd__DeleteRangeRequest *request, StoreComm
         };
 }
 
-/* As in etcd, a number given for a different target counts as 0. */
+/* Returns the number to compare with. As in etcd, it is 0 if it was given for another target. */
 static int64_t compare_number(const Etcd__Compare *compare) {
         static const Etcd__Compare__TargetUnionCase cases[] = {
                 [ETCD__COMPARE__TARGET__VERSION] = ETCD__COMPARE__TARGET_UNION_VERSION,
@@ -74,7 +74,7 @@ static int64_t compare_number(const Etcd__Compare *compare) {
                 [ETCD__COMPARE__TARGET__LEASE] = ETCD__COMPARE__TARGET_UNION_LEASE,
         };
 
-        /* All numbers share one member of the union, whatever its name. */
+        /* All the numbers are in one union, so `version` reads whichever was set. */
         return compare->target != ETCD__COMPARE__TARGET__VALUE &&
                                compare->target_union_case == cases[compare->target]
                        ? compare->version

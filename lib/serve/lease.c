@@ -115,7 +115,7 @@ void serve_on_leases(GrpcServerCall *call, GrpcMessage *message, void *service) 
 /* ---- keep-alives: a stream of requests, answered in order */
 
 typedef struct Renewals {
-        GrpcServerCall *call; /* borrowed; NULL once it has ended */
+        GrpcServerCall *call; /* borrowed; NULL once the call has ended */
         unsigned n_pending;   /* requests in progress */
         bool is_finished;     /* the client sends no more */
 } Renewals;
@@ -190,7 +190,7 @@ void serve_on_keep_alive(GrpcServerCall *call, GrpcMessage *message, void *servi
 
         request = serve_request_new(service, call, message, &etcd__lease_request__descriptor, NULL);
         if (!request) {
-                renewals->call = NULL; /* serve_request_new() has ended it */
+                renewals->call = NULL; /* serve_request_new() has ended the call */
                 renewals_maybe_end(renewals);
                 return;
         }

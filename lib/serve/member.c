@@ -5,7 +5,7 @@
 
 #include "lib/serve/private.h"
 
-/* Clients compare the first part with the etcd version they need. */
+/* Clients compare the "3.4.0" with the etcd version that they need. */
 #define SERVED_VERSION "3.4.0" STORE_SERVED_MARK FLEET_VERSION
 #define SERVED_NAME    "fleet"
 
@@ -51,8 +51,7 @@ void serve_on_members(GrpcServerCall *call, GrpcMessage *message, void *service)
         serve_answer(call, &response.base);
 }
 
-/* There are never any alarms: trouble with the file is reported in the status and by each
- * request. */
+/* There are never any alarms: the status and each request report trouble with the database file. */
 void serve_on_alarm(GrpcServerCall *call, GrpcMessage *message, void *service) {
         _cleanup_(arena_done) Arena arena = { .max_bytes = serve_budget_bytes(message, 0) };
         const Etcd__Done response = ETCD__DONE__INIT;
@@ -73,7 +72,7 @@ void serve_on_alarm(GrpcServerCall *call, GrpcMessage *message, void *service) {
 /* ---- refused methods */
 
 static const struct {
-        const char *prefix; /* of the path */
+        const char *prefix; /* matched against the start of the gRPC method's path */
         ServeEnd end;
 } refusals[] = {
         { "/etcdserverpb.Auth/Authenticate",

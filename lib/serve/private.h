@@ -18,10 +18,10 @@ struct Serve {
         void *refusal_userdata;
         Loop *loop;                  /* borrowed */
         Builtin *builtin;            /* borrowed */
-        Store *watched;              /* owned: the store client that has the watches */
+        Store *watched;              /* owned: the store client on which the watches run */
         GrpcServer *grpc;            /* owned */
-        char address[ADDRESS_BYTES]; /* the first specific one that it listens on, or "" */
-        StrList urls;                /* under which clients reach it */
+        char address[ADDRESS_BYTES]; /* first non-wildcard listening address, or "" */
+        StrList urls;                /* the URLs under which clients reach the server */
         List requests;               /* ServeRequest.node */
         size_t n_request_bytes;
         size_t n_watches;
@@ -31,7 +31,7 @@ struct Serve {
         bool is_shut; /* all connections and the `watched` client have closed */
 };
 
-/* A status with its text, which is static. */
+/* A gRPC status code with its message, a static string. */
 typedef struct ServeEnd {
         GrpcCode code;
         const char *words;
@@ -54,10 +54,10 @@ struct ServeRequest {
         Arena arena;          /* the decoded message and the answer */
         ProtobufCMessage *message;
         ServeAnswerFn answer;
-        /* Or NULL: the call ends with the status. */
+        /* Ends the call if the request fails. If NULL, serve_end() is called with the status. */
         void (*failed)(ServeRequest *request, int status);
-        void *stream; /* borrowed; state of a call with several requests, whose `call` is NULL
-                         here */
+        /* Borrowed: for a request of a stream, the stream's state; `call` is then NULL. */
+        void *stream;
 };
 
 /* ---- request.c */
@@ -67,7 +67,7 @@ struct ServeRequest {
 ServeRequest *serve_request_new(Serve *serve, GrpcServerCall *call, GrpcMessage *message,
                                 const ProtobufCMessageDescriptor *type, ServeAnswerFn answer);
 
-/* Start a request in the store, or end it with this status. Both take over the request. */
+/* Start a request in the store, or end it with this status. Both take ownership of the request. */
 void serve_request_start(ServeRequest *request, SqliteTask task);
 void serve_request_end(ServeRequest *request, int status);
 
@@ -80,14 +80,13 @@ void serve_request_gone(GrpcServerCall *call, void *service);
 /* Send a message. Returns 0, or an error as grpc_server_call_add_message() does. */
 int serve_send(GrpcServerCall *call, const ProtobufCMessage *message);
 
-/* Send the answer to a call and end it. `message` NULL = there was no memory
- * for the answer. */
+/* Send the answer to a call and end it. A NULL `message` ends it with -ENOMEM. */
 void serve_answer(GrpcServerCall *call, const ProtobufCMessage *message);
 
 /* End a call with a nonzero outcome of lib/builtin/command.h or store.h, or a negative errno. */
 void serve_end(GrpcServerCall *call, int status);
 
-/* Can calls be answered at present? If the file cannot be used, ends the call and returns false. */
+/* Can the store's database file be used at present? If not, ends the call and returns false. */
 bool serve_is_usable(Serve *serve, GrpcServerCall *call);
 
 /* The header of an answer at this revision; 0 = the header has no revision. */
@@ -96,9 +95,9 @@ Etcd__Header serve_header(const Serve *serve, int64_t revision);
 /* A ServeAnswerFn that answers with only a header. */
 void serve_answer_done(ServeRequest *request, SqliteReply *reply);
 
-/* ---- the services: GrpcMethod.message and the other callbacks of their rows */
+/* ---- etcd's services: the callbacks of the GrpcMethod table in serve.c */
 
-/* kv.c. The userdata of a command's row is the descriptor of its request. */
+/* kv.c. For serve_on_command(), GrpcMethod.userdata is the protobuf descriptor of the request. */
 void serve_on_command(GrpcServerCall *call, GrpcMessage *message, void *service);
 void serve_on_compact(GrpcServerCall *call, GrpcMessage *message, void *service);
 

@@ -14,7 +14,7 @@
 #include "lib/serve/codec.h"
 #include "lib/serve/private.h"
 
-enum { TERM = 2 }; /* as in an etcd of one member after its election */
+enum { TERM = 2 }; /* the Raft term, as in a one-member etcd after its election */
 
 Etcd__Header serve_header(const Serve *serve, int64_t revision) {
         Etcd__Header header = ETCD__HEADER__INIT;

@@ -24,7 +24,7 @@ enum {
         WIRE_32_BITS = 5,
 };
 
-/* The rest of a message. */
+/* The unread part of a message. */
 typedef struct Wire {
         const uint8_t *at;
         const uint8_t *end;
@@ -108,7 +108,7 @@ static int count_entries(Wire txn, size_t *ret_n, size_t *n_entries) {
 
 static int scan_txn(Wire txn, size_t max_ops, size_t *n_entries);
 
-/* An operation may contain several requests. Only the last one counts, but all are decoded. */
+/* An operation may contain several requests. The last one wins, but all are decoded, so check all. */
 static int scan_op(Wire op, size_t max_ops, size_t *n_entries) {
         WireField field;
         int r = 0;

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Serves a Builtin of this process to others through etcd's v3 API over gRPC: KV, Watch, Lease, and
- * the parts of Maintenance and Cluster that clients use on their own. It answers as etcd 3.4 does,
- * down to the error texts; docs/configuration.md lists the differences.
- *
- * There are no users: every client that is admitted can read and write everything.
- */
+/* Serves this process's built-in store to others through etcd's v3 API over gRPC: KV, Watch, Lease, and
+ * the parts of Maintenance and Cluster that clients use on their own. It answers as etcd 3.4 does, down
+ * to the error texts; docs/configuration.md lists the differences. There are no user accounts: every
+ * client that is admitted can read and write everything. */
 
 #include "lib/base/address.h"
 #include "lib/base/collections/strlist.h"
@@ -36,8 +34,8 @@ typedef struct ServeOptions {
         const StreamTlsServer *tls; /* NULL = without TLS */
         const char *host;           /* for the member list when listening on all addresses;
                                        NULL = the loopback address */
-        bool admits_plain;          /* with `tls`: also clients without it, on the same ports */
-        /* As GrpcService.refusal; or NULL. Both are kept. */
+        bool admits_plain; /* with `tls`: also accept clients without TLS, on the same ports */
+        /* See GrpcService.refusal; may be NULL. The server keeps this pointer and `userdata`. */
         const char *(*refusal)(const char *fingerprint, void *userdata);
         void *userdata;
 } ServeOptions;

@@ -32,24 +32,22 @@ enum {
 
 typedef struct WatchStream WatchStream;
 
-/* A watch. */
 typedef struct ServeWatch {
         StoreWatch watch;
         WatchStream *stream; /* borrowed */
         ListNode node;       /* in its stream's watches */
         int64_t id;
         int64_t held_at;      /* the revision to resume from; 0 = the watch is active */
-        bool wants_puts;      /* filter */
-        bool wants_deletions; /* filter */
+        bool wants_puts;      /* false with the filter NOPUT */
+        bool wants_deletions; /* false with the filter NODELETE */
         bool wants_previous;
         bool wants_progress;
         bool takes_fragments;
         bool has_sent;  /* events were sent since the last progress notification */
-        StoreBytes key; /* in this allocation */
-        StoreBytes end; /* in this allocation */
+        StoreBytes key; /* points into the memory after this struct */
+        StoreBytes end; /* points into the memory after this struct */
 } ServeWatch;
 
-/* A Watch stream. */
 struct WatchStream {
         Serve *serve;         /* borrowed */
         GrpcServerCall *call; /* borrowed */
@@ -119,7 +117,7 @@ static void watch_stream_end(WatchStream *stream, int status) {
 /* The messages for a report. */
 typedef struct WatchEvents {
         Arena arena;
-        SqliteRows previous; /* the former contents, from which the messages borrow */
+        SqliteRows previous; /* the keys' previous values; the messages borrow from them */
         Etcd__Event **list;
         size_t n;
 } WatchEvents;
@@ -219,7 +217,7 @@ static int watch_end(ServeWatch *w, const char *why, int64_t compacted) {
                                    &response);
 }
 
-/* The same, but ends the stream if the report has no room. Returns false then. */
+/* Like watch_end(), but if the notice cannot be queued, ends the whole stream and returns false. */
 static bool watch_cancel(ServeWatch *w, const char *why, int64_t compacted) {
         WatchStream *stream = w->stream;
 
@@ -319,7 +317,7 @@ static void watch_stream_on_progress(LoopTimer *timer) {
         FOREACH_IN_LIST (ServeWatch, w, &stream->watches, node) {
                 Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
 
-                /* A stream that is full needs no notification. */
+                /* Errors are ignored: a stream that is full needs no notification. */
                 response.watch_id = w->id;
                 if (w->wants_progress && !w->has_sent && w->held_at == 0)
                         (void)watch_stream_send(stream, sqlite_watch_delivered(&w->watch),
@@ -471,7 +469,7 @@ void serve_on_watch(GrpcServerCall *call, GrpcMessage *message, void *service) {
         ProtobufCMessage *request;
         int r;
 
-        /* An existing stream continues once the file can be used again. */
+        /* Refuse only new streams: an existing one continues once the database file is usable again. */
         if (!stream && !serve_is_usable(service, call))
                 return;
         stream = stream ?: watch_stream_new(service, call);
