@@ -29,39 +29,38 @@ typedef struct StoreVtable {
         int (*members)(Store *store, StoreRequest *request, uint64_t timeout_us);
         /* NULL if the store compacts by itself. */
         int (*compact)(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us);
-        void (*push)(Store *store);            /* see store_push(); NULL if nothing is gathered */
+        void (*push)(Store *store); /* see store_push(); NULL if requests are not batched */
         void (*cancel)(StoreRequest *request); /* finish it with -ECANCELED, from the loop */
         int (*watch_start)(StoreWatch *watch, StoreBytes key,
-                           StoreBytes end);    /* from watch->next_revision */
+                           StoreBytes end);    /* starts at watch->next_revision */
         void (*watch_stop)(StoreWatch *watch); /* at once; no callback follows */
         void (*close)(Store *store); /* cancel everything, then call store_closed() from the loop */
         void (*free)(Store *store);
 } StoreVtable;
 
-/* What load.h knows. */
+/* The measurements of the store's load, for the functions of load.h. */
 typedef struct StoreLoad {
-        uint64_t since_us; /* when the connection was made or lost */
-        uint64_t took_us;  /* the time of the slowest request, less a quarter for each later one */
-        uint64_t
-                least_us; /* 1 + that of the quickest, which is the network's share; 0 = none yet */
-        uint64_t failed_us; /* requests from this time on are a new round; see `n_failures` */
+        uint64_t since_us;  /* when the connection was made or lost */
+        uint64_t took_us;   /* the slowest request's duration, less a quarter for each later one */
+        uint64_t least_us;  /* the quickest request's duration (network delay) plus 1; 0 = none */
+        uint64_t failed_us; /* only failures of requests started since then add to `n_failures` */
         /* Beginning and end of a series of writes and renewals that took a second or more. */
         uint64_t behind_from_us, behind_until_us;
         /* Time of the first failed renewal, plus 1 so that 0 means that renewals succeed. */
         uint64_t unrenewed_us;
         uint64_t rest_until_us; /* see store_postpone() */
-        uint64_t returned_us;   /* by then the others that have lost their leases are back, too */
-        int64_t lease_ttl_s;    /* of the lease that was granted or renewed last */
-        uint8_t n_failures[_STORE_KIND_MAX]; /* rounds of requests that have failed in a row */
+        uint64_t returned_us; /* by then, other machines that lost their leases have rejoined too */
+        int64_t lease_ttl_s;  /* TTL of the lease that was last granted or renewed */
+        uint8_t n_failures[_STORE_KIND_MAX]; /* consecutive failures; concurrent ones count once */
 } StoreLoad;
 
-/* The head of every backend's object. */
+/* The first member of every backend's struct. */
 struct Store {
         const StoreVtable *vtable;
         Loop *loop; /* borrowed */
         StoreStats stats;
         char address[ADDRESS_BYTES]; /* see store_address() */
-        StoreCause cause;            /* the backend sets it before it reports */
+        StoreCause cause;            /* the backend sets this before it notifies the listeners */
         bool is_connected;
         bool is_closing;
         List listeners; /* StoreListener.node */
@@ -69,28 +68,28 @@ struct Store {
         void *closed_userdata;
         struct {
                 StoreSpace known;
-                StoreRequest request;    /* of store_space_refresh() */
-                uint64_t asked_us;       /* when that was last started; 0 = never */
-                uint64_t denied_at;      /* 1 + stats.n_connections when it was denied; 0 = never */
-                const StoreRequest *put; /* in flight: if it succeeds, there is room again */
+                StoreRequest request;    /* the status request of store_space_refresh() */
+                uint64_t asked_us;       /* when `request` was last started; 0 = never */
+                uint64_t denied_at;      /* 1 + stats.n_connections at the last denial; 0 = none */
+                const StoreRequest *put; /* a write in flight; success clears `is_full` */
         } space;
         StoreLoad load;
 };
 
-/* For the front-end: the connection was made or lost; a request is ending. */
+/* Called by store.c: the first when the connection is made or lost, the second when a request ends. */
 void store_load_reset(Store *store);
 void store_load_note_end(Store *store, const StoreRequest *request, int status,
                          const StoreReply *reply);
 
-/* Do its keys and values together exceed STORE_REQUEST_MAX_BYTES? */
+/* Do the transaction's keys and values together exceed STORE_REQUEST_MAX_BYTES? */
 bool store_txn_is_too_large(const StoreTxn *txn);
 
 /* End a request; backends call this from the loop. The request is idle before its callback runs, so
  * that the callback can start it again. */
 void store_request_finish(StoreRequest *request, int status, const StoreReply *reply);
 
-/* Pass a report to a running watch. Events below watch->next_revision are dropped, and it advances
- * past the others. A report that ends the watch turns it off first. The callback may free the
+/* Pass a report to a running watch. Events below watch->next_revision are dropped, and next_revision
+ * advances past the others. A report that ends the watch stops it first. The callback may free the
  * watch. */
 void store_watch_report(StoreWatch *watch, const StoreWatchReport *report);
 

@@ -11,10 +11,10 @@ enum {
         QUICK_RETRY_MAX_US = 2 * US_PER_S,
         SMALL_TTL_S = 15,  /* the lease time of small clusters */
         SLOW_ANSWERS = 3,  /* a timeout allows for answers this many times as slow as the last */
-        TIMEOUTS_MAX = 4,  /* and grows to this many times its usual value */
-        SPREAD_SHARE = 16, /* of the additional time */
+        TIMEOUTS_MAX = 4,  /* a timeout grows to at most this many times its usual value */
+        SPREAD_SHARE = 16, /* store_spread_us() is a timeout's extra time divided by this */
 
-        BEHIND_US = US_PER_S, /* as in etcd's rule for renewals */
+        BEHIND_US = US_PER_S, /* etcd refuses renewals while it is this far behind with writes */
 
         /* A writer rests for up to this many times as long as a slow write took. */
         REST_ANSWERS = 4,
@@ -23,7 +23,7 @@ enum {
          * additional lease time: 30 times with a TTL of 60 s. */
         QUICK_WRITE_US = 50 * US_PER_MS,
         REST_TTL_US = 1500 * US_PER_MS,
-        REST_FAILURES = 2, /* after failed renewals: up to this many times as long as they failed */
+        REST_FAILURES = 2, /* after failed renewals, rest up to this multiple of the outage */
         FIRST_OPS = 8,
         DOUBLINGS_MAX = 4,
 };
@@ -40,7 +40,8 @@ static uint64_t load_ttl_us(const StoreLoad *load) {
         return (uint64_t)load->lease_ttl_s * US_PER_S;
 }
 
-/* An idle machine only renews, so one renewal in time does not end the series. */
+/* Has the store been behind within the last 3/4 of a lease time? One prompt renewal does not prove that
+ * it has caught up, and an idle machine sends nothing else. */
 static bool load_is_behind(const StoreLoad *load, uint64_t now_us) {
         return load->behind_until_us > 0 &&
                now_us - load->behind_until_us < load_ttl_us(load) * 3 / 4;
@@ -60,7 +61,7 @@ static void load_note_renewal(Store *store, const StoreRequest *request, int sta
 
         if (status != 0 && status != STORE_E_NO_LEASE) {
                 load->unrenewed_us = load->unrenewed_us ?: 1 + request->started_us;
-                /* By then the next try has ended, if there is one. */
+                /* Postpone other requests until the next renewal, if any, has ended. */
                 load->rest_until_us = now_us +
                                       store_ttl_share_us(load->lease_ttl_s, STORE_SHARE_LINK);
                 return;
@@ -87,7 +88,7 @@ void store_load_note_end(Store *store, const StoreRequest *request, int status,
         if (status == 0 && (request->kind == STORE_KIND_LEASE_GRANT ||
                             request->kind == STORE_KIND_LEASE_KEEP_ALIVE))
                 load->lease_ttl_s = reply->lease_ttl_s;
-        /* These take long for reasons of their own. */
+        /* Ignore these requests: their duration says nothing about the store's load. */
         if (status < 0 || !store->is_connected || request->started_us < load->since_us ||
             request->kind == STORE_KIND_STATUS || request->kind == STORE_KIND_COMPACT)
                 return;
@@ -103,7 +104,7 @@ void store_load_note_end(Store *store, const StoreRequest *request, int status,
                 load->least_us = MIN(load->least_us ?: UINT64_MAX,
                                      1 + now_us - request->started_us);
         load->took_us = MAX(now_us - request->started_us, load->took_us - load->took_us / 4);
-        /* A store that cannot write may still read, and renew leases. */
+        /* Count failures by kind: a store that cannot write may still read, and renew leases. */
         if (!has_failed)
                 load->n_failures[request->kind] = 0;
         /* Requests that were in flight together fail together, and count once. */
@@ -197,7 +198,8 @@ size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_waitin
 
 void store_pace_note(StorePace *pace, const Store *store, uint64_t took_us, bool has_more) {
         const bool is_far_behind = took_us >= (uint64_t)2 * BEHIND_US;
-        /* A rollout makes a thousand machines report at once, and then waits for their next reports. */
+        /* Rest longer only if more writes are waiting or the store is far behind. A rollout makes a
+         * thousand machines report at once, and then waits for their next reports. */
         const uint64_t more_ttl_us = has_more || is_far_behind
                                              ? store_ttl_share_us(store->load.lease_ttl_s,
                                                                   STORE_SHARE_TIMEOUT)

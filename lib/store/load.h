@@ -17,35 +17,35 @@ enum {
         STORE_RETRY_MAX_US = 8 * US_PER_S, /* the longest delay before a retry */
 };
 
-/* What grows with the lease time, and by which fraction of its excess over that of small clusters: 2 is
- * a half. The comments have the result for the longest lease time, 60 s. */
+/* Waits that grow with the lease time. Each value is a divisor: 2 adds half of the time by which the
+ * lease time exceeds that of small clusters. The comments give the result for the maximum, 60 s. */
 typedef enum StoreShare {
-        STORE_SHARE_REST = 1,           /* the longest rest after failed renewals: 45 s */
+        STORE_SHARE_REST = 1,           /* the longest pause after failed renewals: 45 s */
         STORE_SHARE_TIMEOUT = 2,        /* the usual timeout of a request: 22 s */
-        STORE_SHARE_LINK = 3,           /* the waits of a connection: 15 s */
+        STORE_SHARE_LINK = 3,           /* the timeouts of a connection: 15 s */
         STORE_SHARE_RENEWAL = 4,        /* the shortest timeout of a renewal: 11 s */
-        STORE_SHARE_RENEWAL_PAUSE = 24, /* the pause after one that has failed: 2 s */
+        STORE_SHARE_RENEWAL_PAUSE = 24, /* the pause after a failed renewal: 2 s */
 } StoreShare;
 
-/* What this lease time adds; 0 for that of small clusters, or a shorter one. */
+/* The time by which `ttl_s` exceeds the lease time of small clusters, divided by `share`; or 0. */
 uint64_t store_ttl_share_us(int64_t ttl_s, StoreShare share);
 
-/* How long recent requests have taken, if that is slow; otherwise 0. */
+/* How long recent requests have taken, if that is at least STORE_SLOW_US; otherwise 0. */
 uint64_t store_slowness_us(const Store *store);
 
 /* The timeout for a request that no user waits for: `timeout_us` while a small cluster's store answers
  * quickly or is not connected; otherwise more, up to STORE_LIST_TIMEOUT_US. */
 uint64_t store_timeout_us(const Store *store, uint64_t timeout_us);
 
-/* What a large cluster adds to a timeout, more while its store is slow. 0 in a small cluster, however
- * slow, and without a connection. */
+/* The extra time that a large cluster adds to a timeout, more while its store is slow. 0 in a small
+ * cluster, even if the store is slow, and while disconnected. */
 uint64_t store_allowance_us(const Store *store);
 
-/* The limit of a back-off: `usual_us`, which grows as a timeout does, up to STORE_RETRY_MAX_US. */
+/* The limit of a back-off: `usual_us`, raised by store_timeout_us(), up to STORE_RETRY_MAX_US. */
 uint64_t store_retry_max_us(const Store *store, uint64_t usual_us);
 
-/* The delay before a retry: at random between half of `first_us` and all of it, doubled for each
- * further round of requests that has failed in a row, up to store_retry_max_us() of 2 s. */
+/* The delay before a retry: a random time from half of `first_us` to all of it. It doubles with each
+ * further consecutive failure, up to store_retry_max_us(store, 2 s). */
 uint64_t store_retry_us(const Store *store, uint64_t first_us);
 
 /* Over how much time machines should spread a request that all of them make for the same event; 0 while
@@ -62,11 +62,11 @@ uint64_t store_overload_us(const Store *store);
  * returns true; ask again when the timer fires. */
 bool store_postpone(const Store *store, LoopTimer *timer);
 
-/* The longest such rest after a renewal has been answered; 0 in a small cluster. */
+/* The longest that store_postpone() delays requests after a renewal succeeds; 0 in a small cluster. */
 uint64_t store_rest_max_us(const Store *store);
 
-/* If this machine has lost its lease because renewals failed, returns the time until all other
- * machines that lost theirs have ended their rests. Otherwise returns 0. */
+/* If this machine has lost its lease because renewals failed, returns the time until store_postpone()
+ * no longer delays any other machine that lost its lease. Otherwise returns 0. */
 uint64_t store_until_returned_us(const Store *store);
 
 /* Paces a writer that runs on every machine. etcd refuses renewals while it is a second behind with
@@ -78,10 +78,10 @@ typedef struct StorePace {
         uint8_t n_doublings;
 } StorePace;
 
-/* The earliest time of the next write; store_postpone() applies, too. */
+/* The earliest time of the next write. This includes the delay of store_postpone(). */
 uint64_t store_pace_until_us(const StorePace *pace, const Store *store);
 
-/* How many operations the next write may have, if that many records wait: 1 to `n_max`. */
+/* How many operations the next write may have, if `n_waiting` records are waiting: 1 to `n_max`. */
 size_t store_pace_ops(const StorePace *pace, const Store *store, size_t n_waiting, size_t n_max);
 
 /* A write has ended, with or without an answer. `has_more` says that more operations were waiting

@@ -12,14 +12,14 @@
 /* Embed it and zero it before the first use. It owns no memory. */
 struct StoreScope {
         List requests;    /* StoreRequest.scope_node: those in flight */
-        size_t n_pending; /* these requests, and the references */
+        size_t n_pending; /* number of those requests, plus references (store_scope_ref()) */
         Loop *loop;       /* borrowed; NULL until store_scope_close() */
         void (*closed)(StoreScope *scope);
         LoopDeferred closing;
 };
 
 /* Bind an idle request to the scope, for all its later uses. For a RegistryRead or a RegistryWrite,
- * pass its member `request`. An idle request may be freed without further ado. */
+ * pass its member `request`. An idle request can be freed without unbinding it. */
 void store_scope_bind(StoreScope *scope, StoreRequest *request);
 
 /* Take and drop a reference for an operation that is not a store request, such as a call to systemd.

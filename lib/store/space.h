@@ -6,10 +6,10 @@
 
 #include "lib/store/store.h"
 
-/* What is known. The sizes are 0 before the first status, and if etcd reports it only to root. */
+/* The store's last known size. Sizes are 0 before the first status, or if etcd denies that request. */
 typedef struct StoreSpace {
         int64_t size_bytes;
-        int64_t quota_bytes; /* as store_status_quota() */
+        int64_t quota_bytes; /* as returned by store_status_quota() */
         bool is_full;        /* until a status says otherwise, or a put succeeds */
 } StoreSpace;
 
@@ -18,7 +18,7 @@ typedef struct StoreSpace {
  * is limited only by its disk, and gets 0. */
 int64_t store_status_quota(const StoreStatus *status);
 
-/* Read what is known. */
+/* Returns the last known figures, without asking the store. */
 StoreSpace store_space(const Store *store);
 
 /* Ask for a status in the background, unless that was done in the last `max_age_us`, or the store is

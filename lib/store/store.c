@@ -155,7 +155,7 @@ static int store_begin(Store *store, StoreRequest *request, StoreKind kind, Stor
         return 0;
 }
 
-/* Counts a request that the backend took, or makes it idle again. */
+/* Counts the request if the backend has started it (`r` >= 0); otherwise makes it idle again. */
 static int store_began(Store *store, StoreRequest *request, int r) {
         if (r < 0) {
                 request->store = NULL;

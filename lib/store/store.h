@@ -1,19 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The store seam: an ordered map from byte keys to byte values with etcd's semantics. Every commit
- * has one revision; a range can be read at a past revision; a transaction compares and then writes,
- * atomically; a watch (watch.h) reports every change from a revision on, or that the revision was
- * compacted away; when a lease ends, its keys are deleted.
+/* The interface to every store: an ordered map from byte keys to byte values with etcd's semantics.
+ * Every commit has one revision; a range can be read at a past revision; a transaction compares and
+ * then writes, atomically; a watch (watch.h) reports every change from a revision on, or that the
+ * revision was compacted away; when a lease ends, its keys are deleted.
  *
- * Requests follow the contract of lib/loop/loop.h. Each has a deadline and ends exactly once with
- * 0, a STORE_E_* or a negative errno: -ECANCELED (store_cancel() or the store is closing) and
- * -ENOMEM.
+ * Requests follow the contract of lib/loop/loop.h. Each has a deadline and ends exactly once with 0, a
+ * STORE_E_* or a negative errno: -ECANCELED (store_cancel() or the store is closing) and -ENOMEM.
  *
- * For writes, remember: STORE_E_UNKNOWN means that the change may have been made, or may yet be
- * made seconds later. So make every write a transaction whose comparison turns a late copy into a
- * no-op, and after STORE_E_UNKNOWN read again before you decide.
- */
+ * For writes, remember: STORE_E_UNKNOWN means that the change may have been made, or may yet be made
+ * seconds later. So make every write a transaction whose comparison turns a late copy into a no-op, and
+ * after STORE_E_UNKNOWN read again before you decide. */
 
 #include "lib/base/buf.h"
 #include "lib/base/collections/list.h"
@@ -48,7 +46,7 @@ const char *store_outcome_to_string(int status);
 enum {
         STORE_TXN_OPS_MAX =
                 128, /* comparisons, and operations, of one transaction (etcd --max-txn-ops) */
-        STORE_NESTED_OPS_MAX = 4096,           /* the most that store_txn() takes */
+        STORE_NESTED_OPS_MAX = 4096,           /* most operations that store_txn() accepts */
         STORE_REQUEST_MAX_BYTES = 1500000,     /* keys and values of one transaction together (etcd
                                                   --max-request-bytes is 1.5 MiB) */
         STORE_PAGE_KEYS = 5000,                /* a good page size for long lists (measured) */
@@ -78,16 +76,16 @@ typedef struct StoreStats {
         uint64_t n_failed[_STORE_KIND_MAX];          /* ended with any status but 0 */
         MetricsHistogram durations[_STORE_KIND_MAX]; /* of the requests that ended */
         uint64_t n_pending;                          /* in flight now */
-        uint64_t n_watches;                          /* on now */
+        uint64_t n_watches;                          /* active now */
         uint64_t n_connections;                      /* made so far */
 } StoreStats;
 
-enum { STORE_MEMBERS_MAX = 16 /* of store_members() */ };
+enum { STORE_MEMBERS_MAX = 16 /* most members that store_members() reports */ };
 
-/* One of etcd's members, and what it has answered by itself. */
+/* One of etcd's members, with the status that it reported about itself. */
 typedef struct StoreMember {
         const char *name;    /* "" if it has never started */
-        const char *url;     /* for clients or, if it has never started, for its peers */
+        const char *url;     /* its client URL; its peer URL if it has never started */
         const char *version; /* NULL = it does not answer */
         bool is_learner;
         bool is_leader;
@@ -127,28 +125,28 @@ static inline StoreBytes store_bytes_of(const Buf *buf) {
 typedef struct StoreKv {
         StoreBytes key;
         StoreBytes value;
-        int64_t create_revision; /* of the commit that created it; 0 in a deletion */
-        int64_t mod_revision;    /* of the commit that last changed it, or deleted it */
+        int64_t create_revision; /* revision that created the key; 0 in a deletion */
+        int64_t mod_revision;    /* revision that last changed or deleted the key */
         int64_t version;         /* how often it was put since its creation; 0 in a deletion */
         int64_t lease;           /* 0 = none */
 } StoreKv;
 
-/* The result of a request; borrowed until the callback returns. Only the members of its kind are
- * set. */
+/* The result of a request; borrowed until the callback returns. Only the members for that kind of
+ * request are set; the comments below name the kind. */
 typedef struct StoreReply {
         int64_t revision;   /* all: the store's revision when it answered; for a transaction that
                                wrote, the revision of its commit */
         const StoreKv *kvs; /* range: in byte order of the keys */
         size_t n_kvs;
         bool more; /* range: truncated by the limit; continue after the last key at the same revision */
-        int64_t n_in_range;   /* range: keys that it has, whatever the limit; 0 = not known */
+        int64_t n_in_range;   /* range: number of keys in it, whatever the limit; 0 = not known */
         bool succeeded;       /* txn: all comparisons held, the operations were made */
         int64_t lease;        /* lease_grant */
         int64_t lease_ttl_s;  /* lease_grant, lease_keep_alive, lease_query: the TTL that the store
                                  granted */
         int64_t lease_left_s; /* lease_query: the time left, rounded down */
-        StoreStatus status;   /* status */
-        const StoreMember *members; /* members; that reply has no revision */
+        StoreStatus status;   /* set by store_status() */
+        const StoreMember *members; /* set by store_members(), whose reply has no revision */
         size_t n_members;
 } StoreReply;
 
@@ -205,7 +203,7 @@ typedef struct StoreOp {
                 STORE_OP_DELETE,
         } kind;
         StoreBytes key;
-        StoreBytes value; /* put */
+        StoreBytes value; /* only for a put */
         StoreBytes end;   /* delete: empty = only `key`; else [key, end) */
         int64_t lease;    /* put: 0 = none */
 } StoreOp;
@@ -234,8 +232,8 @@ int store_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t
 int store_lease_grant(Store *store, StoreRequest *request, int64_t ttl_s, uint64_t timeout_us,
                       StoreDone done);
 
-/* Grant a lease with this number: a daemon that holds it from another store finds it again in this
- * one. STORE_E_INVALID if the number is taken. Returns as store_range(). */
+/* Grant a lease with the ID `lease`, so that a daemon can keep its lease when the cluster moves to this
+ * store. STORE_E_INVALID if the ID is taken. Returns as store_range(). */
 int store_lease_grant_as(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
                          uint64_t timeout_us, StoreDone done);
 
@@ -262,7 +260,8 @@ int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, Store
  * there is no connection. Returns as store_status(), or -EOPNOTSUPP. */
 int store_members(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
 
-/* Send this turn's requests now if possible, so that the store works while we do. */
+/* Send the batched requests now if possible, not at the end of this loop iteration, so that the store
+ * works on them meanwhile. */
 void store_push(Store *store);
 
 /* Cancel a request: its callback runs from the loop with -ECANCELED. Does nothing for an idle
@@ -282,16 +281,16 @@ typedef void (*StoreConnectionFn)(StoreListener *listener, bool is_connected, co
  * endpoint. Called once per endpoint and cause, not per attempt. */
 typedef void (*StoreTroubleFn)(StoreListener *listener, const char *why);
 
-/* The cause of a lost connection or of trouble, as far as a program acts on it. */
+/* The cause of a lost connection or of trouble. Only causes that a program reacts to have a value. */
 typedef enum StoreCause {
         STORE_CAUSE_OTHER,
         STORE_CAUSE_REVOKED, /* the store says that our key or certificate is revoked */
 } StoreCause;
 
-/* The cause of what a listener is being told. */
+/* For a listener's callback: the cause of the lost connection or trouble being reported. */
 StoreCause store_cause(const Store *store);
 
-/* Is notified when the connection is made or lost; embed it, zero it before the first use. */
+/* A listener is notified when the connection is made or lost. Embed it; zero it before first use. */
 struct StoreListener {
         StoreConnectionFn fn;
         StoreTroubleFn on_trouble; /* set it before store_listen(), or leave it NULL */
@@ -325,6 +324,6 @@ uint64_t store_answers(const Store *store);
  * runs from the loop, once, and the store may be freed. */
 void store_close(Store *store, void (*closed)(Store *store, void *userdata), void *userdata);
 
-/* Free a store that is closed or was never used. Takes NULL; returns NULL. */
+/* Free a store that is closed or was never used. Accepts NULL; returns NULL. */
 Store *store_free(Store *store);
 DEFINE_CLEANUP(Store, store_free)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Watches of the store seam (lib/store/store.h): they report every change of a range of keys from a
- * revision on, each exactly once, even if connections are lost. */
+/* Watches of the store (lib/store/store.h): they report every change of a range of keys from a revision
+ * on, each exactly once, even if connections are lost. */
 
 #include "lib/store/store.h"
 
@@ -14,7 +14,7 @@ typedef struct StoreEvent {
                 STORE_EVENT_PUT,
                 STORE_EVENT_DELETE,
         } kind;
-        StoreKv kv; /* of a deletion: only key and mod_revision */
+        StoreKv kv; /* in a deletion, only key and mod_revision are set */
 } StoreEvent;
 
 /* What a watch reports. */
@@ -28,7 +28,7 @@ typedef struct StoreWatchReport {
         const StoreEvent *events; /* borrowed until the callback returns; all events of one revision
                                      come in one report */
         size_t n_events;
-        int64_t revision; /* of the last event; or the one that the store was compacted to */
+        int64_t revision; /* the last event's revision, or the one the store was compacted to */
 } StoreWatchReport;
 
 /* Gets the reports, from the loop. It may stop the watch, start it again, and free it. */
@@ -41,8 +41,8 @@ struct StoreWatch {
         void *backend;         /* the backend's state of this watch */
         ListNode node;         /* for the backend */
         int64_t next_revision; /* where it resumes after a lost connection */
-        /* set it before the start if the watch may have a long history to report: other watches then do
-         * not wait for it */
+        /* Set this before starting a watch that may have a long history to report, so that other
+         * watches do not wait for it. */
         bool is_background;
 };
 
