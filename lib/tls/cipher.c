@@ -69,7 +69,7 @@ static int decrypt(const CipherJob *job, const Keyring *keyring, const char *pat
         return 0;
 }
 
-/* The message was zeroed. */
+/* Copies the input into the message and pads it. Relies on the message being zeroed. */
 static void pad(const CipherJob *job, Message *message) {
         uint8_t *value = message->bytes + CIPHER_NONCE_BYTES;
 

@@ -197,7 +197,7 @@ static void explain_own_refused(const TlsSubject *subject, const char *why, Diag
 /* What the peer's alerts and OpenSSL's own errors mean. */
 typedef struct Meaning {
         int reason;
-        bool is_about_ours; /* it concerns our certificate */
+        bool is_about_ours; /* the error concerns our own certificate */
         const char *text;
 } Meaning;
 

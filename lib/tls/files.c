@@ -141,7 +141,7 @@ static int read_certificates(const char *what, const char *path, TakeCertificate
 
 static int take_authority(X509 *certificate, int index, void *userdata) {
         (void)index;
-        /* Its key is of a kind that the library context lacks, such as SLH-DSA. */
+        /* If our reduced library context lacks the key's algorithm, such as SLH-DSA, retry with all. */
         if (!X509_get0_pubkey(certificate) && tls_library_complete())
                 return -ERESTART;
         return X509_STORE_add_cert(userdata, certificate) == 1 ? 0 : -ENOMEM;
@@ -224,7 +224,7 @@ static int use_key(SSL *ssl, const char *path, Diag *diag) {
                 return r;
 
         key = PEM_read_bio_PrivateKey(file.bio, NULL, refuse_passphrase, &was_asked);
-        /* OpenSSL does not get as far as asking if the library context lacks the file's cipher. */
+        /* If the library context lacks the file's cipher, OpenSSL fails before it calls back. */
         if (was_asked || (!key && strstr(file.text, "ENCRYPTED")))
                 return diag_set(
                         diag, -EINVAL,

@@ -2,16 +2,15 @@
 
 /* When OpenSSL is asked for one cipher, it makes and keeps the objects of all 130, a kilobyte each; and
  * so for every other operation. To avoid that, the context has a provider (provider-base(7)) that
- * offers a part of the default provider's tables. It implements nothing itself: the algorithms, and
- * the provider context that they are called with, are those of the default provider.
+ * offers a part of the default provider's tables. It implements nothing itself: the algorithms, and the
+ * provider context that they are called with, are those of the default provider.
  *
- * That one is unloaded again, or its whole tables would be read as well. A fetched algorithm holds a
- * reference to its provider, so one is kept to prevent the teardown.
+ * The default provider is unloaded again, or its whole tables would be read as well. A fetched
+ * algorithm holds a reference to its provider, so one algorithm is kept to prevent the teardown.
  *
  * OpenSSL does not promise that this works. So untested versions of OpenSSL get a context with the
- * default provider, which takes 0.2 MB more. That context is also used if a certificate authority
- * needs an algorithm that is not offered.
- */
+ * default provider, which takes 0.2 MB more. That context is also used if a certificate authority needs
+ * an algorithm that is not offered. */
 
 #include <openssl/core_dispatch.h>
 #include <openssl/core_names.h>
@@ -24,9 +23,9 @@
 #include "lib/base/macro.h"
 #include "lib/tls/private.h"
 
-/* The beginnings of names, each before a blank. The ciphers are those of OpenSSL's default cipher
- * suites. Of digests and keys, all but some obsolete or special ones stay:
- * certificates vary, and later versions of OpenSSL have new groups. */
+/* Lists of algorithm name prefixes, each followed by a blank. Only the ciphers of OpenSSL's default
+ * cipher suites are offered. All digests and key types are, except the obsolete or special ones in
+ * `unused`: certificates vary, and later versions of OpenSSL have new groups. */
 static const char ciphers[] =
         "AES-128-GCM: AES-256-GCM: ChaCha20-Poly1305 AES-128-CBC: AES-256-CBC: ";
 static const char derivations[] = "TLS1 HKDF: ";
@@ -34,29 +33,29 @@ static const char macs[] = "HMAC ";
 static const char generators[] = "HASH-DRBG SEED-SRC ";
 static const char unused[] =
         "BLAKE KECCAK SM2 SM3 RIPEMD MD5 NULL SHA2-512/ DHX SIPHASH POLY1305 CMAC SCRYPT HKDF TLS1-PRF SLH-DSA ";
-/* Keys that cannot sign, and so are in no certificate or key file of TLS. */
+/* Key types that cannot sign. No TLS certificate or key file has them, so they need no decoder. */
 static const char agreements[] = "DH: X25519 X448 ML-KEM ";
-/* Signatures with a fixed digest, and variants of EdDSA: TLS and X.509 ask for the plain algorithms. */
+/* Left out: fixed-digest signatures and variants of EdDSA. TLS and X.509 use the plain algorithms. */
 static const char variants[] = "RSA- DSA- ECDSA- ED25519p ED25519c ED448p ";
 
 /* The groups up to this number are the curves that RFC 8422 deprecates. libssl enables none of them
  * by default, but would keep an entry for each of their names in every context. */
 enum { GROUP_DEPRECATED_MAX = 22 };
 
-/* Who has asked for the groups. */
+/* libssl's callback, to which on_group() passes the groups that are kept. */
 typedef struct GroupReceiver {
         OSSL_CALLBACK *callback;
         void *userdata;
 } GroupReceiver;
 
 typedef struct Library {
-        OSSL_PROVIDER *source;                        /* the default provider */
-        EVP_KEM *reference;                           /* keeps `source` */
+        OSSL_PROVIDER *source; /* the default provider */
+        EVP_KEM *reference;    /* holds a reference to `source`, so that it is not torn down */
         OSSL_ALGORITHM *offers[OSSL_OP__HIGHEST + 1]; /* by operation; made on demand */
         OSSL_LIB_CTX *complete;                       /* after tls_library_complete() */
 } Library;
 
-static Library library; /* on_load() takes no argument of ours */
+static Library library; /* global because OpenSSL passes no userdata to on_load() */
 
 static bool is_listed(const char *list, const char *names) {
         for (size_t n; (n = strcspn(list, " ")) > 0; list += n + 1)
@@ -158,17 +157,17 @@ static bool load_providers(OSSL_LIB_CTX *context) {
         if (!library.source)
                 return false;
 
-        /* This operation has the fewest algorithms. */
+        /* Any algorithm keeps the provider alive; KEM is the operation with the fewest to load. */
         library.reference = EVP_KEM_fetch(context, "RSA", NULL);
         return OSSL_PROVIDER_unload(library.source) == 1 && library.reference &&
                OSSL_PROVIDER_add_builtin(context, "fleet", on_load) == 1 &&
                OSSL_PROVIDER_load(context, "fleet") &&
-               /* OpenSSL's three generators are a tenth of the size with a hash instead of AES. */
+               /* OpenSSL's three random generators are a tenth of the size with a hash, not AES. */
                RAND_set_DRBG_type(context, "HASH-DRBG", NULL, NULL, "SHA2-256") == 1;
 }
 
-/* The strength of a signature is looked up in a table of names that all contexts share. Each context
- * also copies the whole table. */
+/* Registers only these digests in OpenSSL's global table of names. OpenSSL looks up a signature's
+ * strength there, and each library context copies the whole table. */
 static bool name_digests(void) {
         return EVP_add_digest(EVP_sha1()) && EVP_add_digest(EVP_sha224()) &&
                EVP_add_digest(EVP_sha256()) && EVP_add_digest(EVP_sha384()) &&
@@ -177,7 +176,7 @@ static bool name_digests(void) {
                EVP_add_digest(EVP_sha3_512());
 }
 
-/* Those of Debian 12 and 13. */
+/* fleet is tested with the OpenSSL versions of Debian 12 and 13. */
 static bool is_tested(unsigned major, unsigned minor) {
         return major == 3 && (minor == 0 || minor == 5);
 }

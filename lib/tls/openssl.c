@@ -39,7 +39,7 @@ struct TlsSession {
 
 DEFINE_CLEANUP(SSL_CTX, SSL_CTX_free)
 
-static BIO_METHOD *bio_method; /* made once */
+static BIO_METHOD *bio_method; /* created once, by engine_set_up() */
 
 /* The BIO */
 
@@ -236,7 +236,7 @@ static int session_make(TlsSession *session, const TlsIdentity *identity, Diag *
         if (r < 0)
                 return r;
 
-        session->ssl = SSL_new(context); /* it keeps its own reference */
+        session->ssl = SSL_new(context); /* the SSL keeps its own reference to `context` */
         if (!session->ssl)
                 return -ENOMEM;
 
