@@ -4,7 +4,7 @@
 
 #include "lib/unit/unit-name.h"
 
-/* The types that start others, and the option that names the other. */
+/* The unit types that start other units, and the option that names the unit to start. */
 static const struct {
         const char *suffix;
         const char *section;

@@ -6,7 +6,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-file.h"
 
-/* `ret_other` = the name of the unit that the unit `name` with this file starts, or NULL if it
+/* Set `ret_other` to the name of the unit that the unit `name` with this file starts, or to NULL if it
  * starts none. For a socket with Accept=yes this is a template, of which each connection gets an
  * instance. The caller frees it. Returns 0 or -ENOMEM. */
 int unit_activates(const UnitFile *file, const char *name, char **ret_other);
@@ -14,6 +14,6 @@ int unit_activates(const UnitFile *file, const char *name, char **ret_other);
 /* Does unit_activates() read this option? */
 bool activation_reads(const UnitOption *option);
 
-/* Do their options let the unit `a` go to the machine of `b`, which it activates? */
+/* The unit `a` activates `b`. Do their [X-Fleet] options allow placing `a` on the machine of `b`? */
 bool activator_follows(const char *a, const Requirements *ra, const char *b,
                        const Requirements *rb);

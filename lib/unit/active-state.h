@@ -5,7 +5,7 @@
 
 #include "lib/base/macro.h"
 
-/* Has the unit started, and does it still run? "refreshing" is new in systemd 257. Takes NULL. */
+/* Has the unit started, and does it still run? "refreshing" is new in systemd 257. Accepts NULL. */
 static inline bool active_state_is_up(const char *state) {
         return STREQ_ANY(state, "active", "reloading", "refreshing");
 }

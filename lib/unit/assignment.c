@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Which assignments of an option are in force, for unit-file.h. By default an empty assignment resets
- * the option, and all later ones count. The table has the options that fleet reads and that systemd
- * treats otherwise. tests/functional/test_assignments.py compares the result with `systemctl show`. */
+ * the option, and all later ones apply. The table lists the options that fleet reads and for which
+ * systemd has other rules. tests/functional/test_assignments.py compares with `systemctl show`. */
 
 #include "lib/base/text.h"
 #include "lib/unit/options/exclusive.h"
@@ -13,15 +13,15 @@
 enum {
         /* The kinds of value that systemd accepts besides Rule.values. systemd ignores an
          * assignment of any other value. */
-        ANY = 1 << 0, /* except an empty one */
+        ANY = 1 << 0, /* any value that is not empty */
         BOOLEAN = 1 << 1,
         TIME = 1 << 2,
         SIZE = 1 << 3,
         UNIT = 1 << 4,
 
         RESET = 1 << 5,     /* an empty value drops the earlier assignments */
-        RESET_ALL = 1 << 6, /* it drops those of all options of the row */
-        FIRST = 1 << 7,     /* only the first assignment counts */
+        RESET_ALL = 1 << 6, /* an empty value resets every option in Rule.names */
+        FIRST = 1 << 7,     /* only the first assignment applies */
         LAST = 1 << 8,
 };
 
@@ -30,7 +30,7 @@ typedef struct Rule {
         char names[88];
         unsigned flags;
         char values[88];
-        char alias[24]; /* another option that assigns to these */
+        char alias[24]; /* another option name that sets the same options */
 } Rule;
 
 static const Rule rules[] = {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* option_change() knows the options whose change needs no restart. All others do. */
+/* option_change() lists the options that can change without a restart; any other needs a restart. */
 
 #include "lib/unit/change.h"
 
@@ -46,7 +46,7 @@ static const char *const cpuset_limits[] = {
         "StartupAllowedMemoryNodes",
 };
 
-/* The same, for each device. Their values are "DEVICE LIMIT". */
+/* Per-device limits, which a reload does not lift either. Their values are "DEVICE LIMIT". */
 static const char *const device_limits[] = {
         "IODeviceLatencyTargetSec", "IODeviceWeight", "IOReadBandwidthMax", "IOReadIOPSMax",
         "IOWriteBandwidthMax",      "IOWriteIOPSMax",
@@ -68,7 +68,7 @@ static UnitChange option_change(const UnitOption *option, const StrList *reload_
                                                            : UNIT_CHANGE_RESTART;
         if (secret_is_option(option))
                 return UNIT_CHANGE_RESTART;
-        /* A running unit knows nothing of fleet's own section, nor of what enables it. */
+        /* Neither fleet's own section nor [Install] affects a running unit. */
         if (STREQ_ANY(option->section, "X-Fleet", "Install"))
                 return UNIT_CHANGE_NOTHING;
         if (streq(option->section, "Unit") &&
@@ -83,12 +83,12 @@ static UnitChange option_change(const UnitOption *option, const StrList *reload_
 typedef struct Filter {
         bool (*counts)(const UnitOption *option, const struct Filter *filter);
         UnitChange least;         /* for costs_enough() */
-        StrList reload_on;        /* likewise */
-        const UnitFile *new_file; /* likewise */
+        StrList reload_on;        /* for costs_enough() */
+        const UnitFile *new_file; /* for costs_enough() */
 } Filter;
 
 static bool costs_enough(const UnitOption *option, const Filter *filter) {
-        /* Only the next pull needs a login. */
+        /* A registry login is used only by the next image pull, so changing it needs no restart. */
         if (secret_pins_login(filter->new_file, option))
                 return filter->least <= UNIT_CHANGE_RELOAD;
         return option_change(option, &filter->reload_on) >= filter->least;
@@ -99,7 +99,7 @@ static bool is_for_placement(const UnitOption *option, const Filter *filter) {
         return streq(option->section, "X-Fleet") && requirements_key_can_move(option->name);
 }
 
-/* The next option from number `*i` on that counts, or NULL. */
+/* Returns the next option from index `*i` on that the filter selects, or NULL. */
 static const UnitOption *next_option(const UnitFile *file, const Filter *filter, size_t *i) {
         while (*i < file->n_options) {
                 const UnitOption *option = &file->options[(*i)++];
@@ -110,7 +110,7 @@ static const UnitOption *next_option(const UnitFile *file, const Filter *filter,
         return NULL;
 }
 
-/* Do the files differ in the options that count? */
+/* Do the files differ in the options that the filter selects? */
 static bool differs(const UnitFile *a, const UnitFile *b, const Filter *filter) {
         size_t i = 0, j = 0;
 
@@ -162,7 +162,7 @@ UnitChange unit_file_change(const UnitFile *old_file, const UnitFile *new_file) 
         if (names_are_given(old_file) != names_are_given(new_file) ||
             names_need_address(old_file) != names_need_address(new_file))
                 return UNIT_CHANGE_RESTART;
-        /* A restart delivers any file. */
+        /* If ReloadOn= cannot be read, ignore it: a restart applies any changed file. */
         if (reload_on_read(new_file, &filter.reload_on, NULL) < 0)
                 strlist_done(&filter.reload_on);
         while (filter.least > UNIT_CHANGE_NOTHING && !differs(old_file, new_file, &filter))

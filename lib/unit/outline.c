@@ -6,7 +6,7 @@
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-file-parse.h"
 
-/* Name and value of the shortest option that fleet reads: an empty Pod=. */
+/* Length of name plus value of the shortest option that fleet reads: an empty Pod=. */
 enum { OPTION_MIN_BYTES = 3 };
 
 void unit_outline_done(UnitOutline *outline) {
@@ -56,7 +56,7 @@ static int add_as_line(UnitFile *file, const UnitOption *option, bool is_first) 
 
 static int scan(const char *text, size_t n_bytes, UnitOutline *outline, UnitOptionFn take,
                 Diag *diag) {
-        /* No line doubles in length: it gains at most its end and a blank, or "true" for "y". */
+        /* No line more than doubles: it gains at most a terminator and a blank, or "true" for "y". */
         outline->strings = outline->end = malloc(2 * n_bytes + 1);
         return outline->strings ? unit_file_scan(text, n_bytes, &outline->file, take, diag)
                                 : -ENOMEM;

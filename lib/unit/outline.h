@@ -9,15 +9,15 @@
 
 #include "lib/unit/unit-file.h"
 
-/* The options that can mean something to fleet. Zeroed is empty. */
+/* A unit file reduced to the options that can matter to fleet. All zero is empty. */
 typedef struct UnitOutline {
         UnitFile file; /* only to be read: it borrows its strings from `strings` */
         char *strings; /* owned */
         char *end;     /* the NUL of the last string */
 } UnitOutline;
 
-/* Fill an empty outline. It has every section, but lacks options that are shorter than any that fleet
- * reads. After an error, the caller still frees it. */
+/* Fill an empty outline. It gets every section, but omits options too short to be one that fleet reads.
+ * The caller must free the outline even after an error. */
 int unit_outline_parse(const char *text, size_t n_bytes, UnitOutline *outline, Diag *diag);
 
 /* Free everything; it is empty afterwards. */

@@ -6,10 +6,10 @@
 #include "lib/unit/options/comparison.h"
 #include "lib/unit/quadlet.h"
 
-/* What came after podman 4.9, the newest first. Keys are from the lists of supported keys in podman's
- * pkg/systemd/quadlet/quadlet.go at each tag up to v5.8.2, the rest from its RELEASE_NOTES.md. An
- * instance other than a container needs ServiceName=, which fleet adds (programs/quadlet/adapt.c). A
- * value is a glob. */
+/* The options added after podman 4.9, the newest first. Keys are from the lists of supported keys in
+ * podman's pkg/systemd/quadlet/quadlet.go at each tag up to v5.8.2, the rest from its RELEASE_NOTES.md.
+ * An instance other than a container needs ServiceName=, which fleet adds (programs/quadlet/adapt.c). A
+ * value after "=" is a glob that the option must match. */
 static const struct {
         char version[4], section[10], options[176];
 } features[] = {
@@ -62,7 +62,7 @@ PodmanNeed podman_need(const UnitFile *file) {
                                 return (PodmanNeed){ features[k].version, word };
         if (unit_file_has_section(file, "Pod"))
                 return (PodmanNeed){ "5.0", "[Pod]" };
-        /* podman 4 takes it for "false", so a container that is never healthy counts as started. */
+        /* podman 4 reads Notify=healthy as false, so an unhealthy container would count as started. */
         return quadlet_awaits_health(file) ? (PodmanNeed){ "5.0", "Notify=healthy" }
                                            : (PodmanNeed){ 0 };
 }

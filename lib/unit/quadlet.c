@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The tables hold no pointers, so they take none of a daemon's own memory. */
+/* The tables hold no pointers, so they need no relocation and take no private memory in a daemon. */
 
 #include "lib/unit/quadlet.h"
 
@@ -30,12 +30,12 @@ static const struct {
         { ".kube", "[Kube]", "write a .pod file, and a .container file for each container" },
 };
 
-/* An option that can name files. */
+/* An option whose value can refer to another Quadlet file. */
 typedef struct Naming {
         QuadletKind owner;
         char option[8];
-        unsigned named; /* a bit for each kind */
-        bool is_single; /* the last value counts */
+        unsigned named; /* bit mask of the QuadletKinds that it can refer to */
+        bool is_single; /* only the last assignment applies */
 } Naming;
 
 static const Naming namings[] = {
@@ -72,7 +72,7 @@ bool quadlet_is_resource(QuadletKind kind) {
         return kind == QUADLET_NETWORK || kind == QUADLET_VOLUME || kind == QUADLET_IMAGE;
 }
 
-/* Replaces the last `n_cut` bytes of the prefix by `infix`, and the suffix. */
+/* Builds a name in `room`: `infix` replaces the prefix's last `n_cut` bytes, `suffix` the suffix. */
 static const char *rename_unit(const UnitNameParts *parts, size_t n_cut, const char *infix,
                                const char *suffix, QuadletName *room) {
         const char *rest = parts->prefix + parts->prefix_bytes;
@@ -245,7 +245,7 @@ void quadlet_end_line(UnitFile *file, size_t i) {
 
 /* Values */
 
-/* Returns the length of what quadlet_get() copies. */
+/* Finds the value that quadlet_get() copies, without its quotes. Returns its length. */
 static size_t find_value(const UnitFile *file, const char *section, const char *name,
                          const char **ret_value) {
         const char *value = unit_file_get_last(file, section, name) ?: "";
@@ -291,7 +291,7 @@ bool quadlet_has_service_name(const UnitFile *file) {
         return false;
 }
 
-/* What a file names */
+/* References to other Quadlet files */
 
 bool quadlet_option_can_name(const UnitOption *option) {
         for (size_t i = 0; i < ELEMENTSOF(namings); i++)
@@ -381,7 +381,7 @@ static int check_options(const UnitFile *file, const char *name, Diag *diag) {
                                 section);
         if (quadlet_is_resource(kind) && unit_file_get(file, "X-Fleet", "File"))
                 return diag_set(diag, -EINVAL, "only containers and pods can have File=");
-        /* systemd takes no alias of another instance. */
+        /* systemd refuses an alias whose instance differs from the unit's. */
         if (alias &&
             (unit_name_check(alias, NULL) < 0 ||
              !streq_optional(strchr(alias, '@'), strchr(quadlet_service(name, &service), '@'))))
