@@ -217,13 +217,13 @@ static bool is_at(const Restarts *restarts, size_t i, const char *machine) {
 }
 
 static void drop_smallest(Restarts *restarts) {
-        Restart *smallest = restarts->entries, *last = &restarts->entries[--restarts->n_entries];
+        size_t smallest = 0;
 
-        for (Restart *entry = smallest; entry <= last; entry++)
-                if (entry->generation < smallest->generation)
-                        smallest = entry;
-        free_text(smallest->machine);
-        memmove(smallest, smallest + 1, (size_t)(last - smallest) * sizeof(Restart));
+        for (size_t i = 1; i < restarts->n_entries; i++)
+                if (restarts->entries[i].generation < restarts->entries[smallest].generation)
+                        smallest = i;
+        free_text(restarts->entries[smallest].machine);
+        ARRAY_REMOVE(restarts->entries, restarts->n_entries, smallest);
 }
 
 int restarts_set(Restarts *restarts, const char *machine, uint64_t generation) {
