@@ -12,7 +12,7 @@ const SandboxDirectory sandbox_directories[SANDBOX_DIRECTORIES] = {
         { "ConfigurationDirectory", "CONFIGURATION_DIRECTORY", 'E', "/etc" },
 };
 
-/* The number of bytes of `path` that the folder covers, plus one; 0 if it is not below it. */
+/* If `path` is in `folder` or equals it, returns the folder's length plus 1; otherwise 0. */
 static size_t cover(const char *folder, size_t n_bytes, const char *path) {
         while (n_bytes > 0 && folder[n_bytes - 1] == '/')
                 n_bytes--;
@@ -21,7 +21,7 @@ static size_t cover(const char *folder, size_t n_bytes, const char *path) {
                        : 0;
 }
 
-/* /bin, /sbin and /lib are links into /usr, and %t is /run. */
+/* The prefix that `word` leaves out: /bin, /sbin and /lib are links into /usr, and %t is /run. */
 static const char *implied_parent(const char *word) {
         if (begins_with(word, "/bin") || begins_with(word, "/sbin") || begins_with(word, "/lib"))
                 return "/usr";
@@ -40,7 +40,8 @@ static size_t cover_word(const char *word, const char *path) {
         return n > 0 ? n + strlen(above) : 0;
 }
 
-/* The same for the closest path in a setting. A bind mount is "SOURCE[:DESTINATION[:OPTIONS]]". */
+/* Like cover(), for the longest folder in the setting that contains `path`. For a bind mount,
+ * "SOURCE[:DESTINATION[:OPTIONS]]", the destination is used. */
 static size_t cover_setting(const UnitFile *file, const char *setting, const char *path) {
         _cleanup_(strlist_done) StrList words = { 0 };
         size_t n_most = 0;

@@ -6,35 +6,35 @@
 
 #include "lib/unit/unit-file.h"
 
-/* A setting that is in the way. */
+/* A sandbox setting that denies access to a path. */
 typedef struct SandboxRule {
         const char *setting;   /* such as "NoExecPaths" */
         const char *exception; /* the setting that lets a path through; NULL if there is none */
 } SandboxRule;
 
-/* The rule that keeps a command from reading this absolute path, or from executing it; static, or
- * NULL. */
+/* The rule that keeps a command from reading this absolute path or, if `executes`, from executing it.
+ * Static; NULL if there is none. */
 const SandboxRule *sandbox_forbids(const UnitFile *file, const char *path, bool executes);
 
 /* The name of the setting that gives the service a network of its own, or NULL. */
 const char *sandbox_own_network(const UnitFile *file);
 
-/* Does IPAddressDeny= drop all packets but, at most, those of the loopback? */
+/* Does IPAddressDeny= block all traffic, except perhaps that of localhost? */
 bool sandbox_denies_network(const UnitFile *file);
 
-/* Does systemd empty a file of standard output or error before each command ("truncate:")? */
+/* Is StandardOutput= or StandardError= a "truncate:" file, emptied before each command? */
 bool sandbox_truncates_output(const UnitFile *file);
 
-/* Could one more command after ExecStart= undo what the program has done? Before each command, systemd
- * resets the owners and modes of the service's directories, and empties a file of "truncate:". */
+/* Could running another command after ExecStart= undo the program's work? Before each command, systemd
+ * resets the owners and modes of the service's directories, and empties "truncate:" files. */
 bool sandbox_resets_files(const UnitFile *file);
 
 /* A kind of directory that systemd makes for a service. */
 typedef struct SandboxDirectory {
-        char setting[24];  /* such as "StateDirectory"; that of its mode adds "Mode" */
-        char variable[24]; /* in the environment */
-        char specifier;    /* of the parent */
-        char parent[12];   /* for the system's service manager */
+        char setting[24];  /* such as "StateDirectory"; with "Mode" appended, it sets the mode */
+        char variable[24]; /* environment variable that has the directory's path */
+        char specifier;    /* the letter that, after '%', stands for `parent` */
+        char parent[12];   /* where the system's service manager creates such directories */
 } SandboxDirectory;
 
 /* The number of kinds. */

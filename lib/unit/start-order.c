@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A template follows each of its instances, since any of them may be the only one that runs. The search
- * is breadth first, so it finds the shortest circle. It may visit a unit twice: by a path without
- * WaitFor=, and by one with it. */
+/* Finds circles in the start order of units. A template has an edge to each of its instances, since any
+ * of them may be the only one that runs. The search is breadth first, so it finds the shortest circle.
+ * It may visit a unit twice: by a path without WaitFor=, and by one with it. */
 
 #include "lib/base/buf.h"
 #include "lib/base/collections/array.h"
@@ -18,7 +18,7 @@ typedef enum Link {
         LINK_WAIT_FOR,
         LINK_NEEDS,
         LINK_AFTER,
-        LINK_BEFORE, /* from the unit that the option names */
+        LINK_BEFORE, /* reversed: the edge begins at the unit that Before= names */
         LINK_INSTANCE,
 } Link;
 
@@ -32,24 +32,24 @@ typedef struct Edge {
 /* How the search has reached a unit. */
 typedef struct Visit {
         Node *node;
-        const Node *origin; /* where that search began */
+        const Node *origin; /* the unit at which that search began */
         struct Visit *before, *next_queued;
         Link link;
 } Visit;
 
 struct Node {
-        HashNode node; /* first; in StartOrder.nodes, by service */
+        HashNode node; /* must be first; in StartOrder.nodes, keyed by service name */
         char *name;    /* owned; NULL until the unit is added */
         Edge *edges;   /* owned array */
         size_t n_edges;
-        Visit visits[2];      /* without WaitFor=, and with it */
-        const Node *named_by; /* the last unit that has named it, or NULL... */
-        Link named_as;        /* ...and how */
+        Visit visits[2];      /* by a path without WaitFor=, and by a path with it */
+        const Node *named_by; /* the last unit whose file has named this one, or NULL */
+        Link named_as;        /* the kind of option in which `named_by` has named it */
         bool is_new;
         bool has_file;
 };
 
-/* Where the names in an option get their edges. */
+/* For link_name(): the unit whose option is being read, and the kind of edge to add. */
 typedef struct Linker {
         StartOrder *order;
         Node *from;
@@ -88,7 +88,8 @@ static int add_edge(Node *from, Node *to, Link link) {
         return 0;
 }
 
-/* Targets are left to systemd: nearly every unit is After= one of the machine's own. */
+/* Does the name get an edge? Only WaitFor= links to templates and targets. Other orderings on targets
+ * are left to systemd: nearly every unit is After= one of the machine's own targets. */
 static bool counts(const char *name, Link link) {
         return unit_name_check(name, NULL) == 0 &&
                (link == LINK_WAIT_FOR ||
@@ -166,7 +167,7 @@ bool start_order_has(const StartOrder *order, const char *name) {
         return node && node->name;
 }
 
-/* Returns the visit that closes a circle through the node, or NULL. */
+/* Returns the last visit of a circle through `origin` that includes a WaitFor=, or NULL. */
 static Visit *search(Node *origin) {
         Visit *last = &origin->visits[0];
 

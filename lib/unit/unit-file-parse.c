@@ -32,7 +32,7 @@ typedef struct Cursor {
         unsigned joined_line; /* number of the first line in `joined` */
         Buf joined;           /* a line with those that continue it, and a blank at the end */
         char *section;        /* owned; the section that options belong to, NULL before the first */
-        bool has_option;      /* one has followed the section's header */
+        bool has_option;      /* an option has been read since the last section header */
         UnitFile *file;       /* borrowed; for `take` */
         UnitOptionFn take;
         Diag *diag; /* or NULL */
@@ -72,7 +72,7 @@ static bool is_comment(const char *line, size_t n_bytes) {
         return n_bytes > 0 && (*line == '#' || *line == ';');
 }
 
-/* Of two backslashes, the first one makes the second a character like any other. */
+/* Does the line end in an odd number of backslashes? A doubled backslash is a literal one. */
 static bool is_continued(const char *line, size_t n_bytes) {
         size_t n = 0;
 
@@ -81,7 +81,7 @@ static bool is_continued(const char *line, size_t n_bytes) {
         return n % 2 == 1;
 }
 
-/* Consumes a line with those that continue it. */
+/* Consumes a line and its continuation lines, and puts them into `joined`. */
 static int cursor_join_lines(Cursor *cursor) {
         static const char byte_order_mark[] = "\xef\xbb\xbf";
         bool continues = true;
@@ -117,7 +117,6 @@ static bool is_space(const char *c) {
         return *c == '\n' || (c[0] == '\\' && c[1] == '\n') || (*c && strchr(blanks, *c));
 }
 
-/* Removes white space from both ends, in place. */
 static char *trim(char *text) {
         size_t n;
 
@@ -179,10 +178,10 @@ static int cursor_read_joined(Cursor *cursor) {
                 *equals = '\0';
                 return cursor_read_option(cursor, text, equals + 1);
         }
-        /* systemd ignores this section, and a typo here would let the unit run anywhere. */
+        /* Be strict in [X-Fleet]: systemd ignores it, and a typo could let the unit run anywhere. */
         if (*text && cursor->section && streq(cursor->section, "X-Fleet"))
                 return cursor_fail(cursor, "an option needs a \"=\"");
-        /* A comment comes here if it follows the byte order mark. */
+        /* A comment gets this far only if it follows the byte order mark. */
         if (is_comment(text, strlen(text)))
                 return 0;
         if (*text && cursor->file->ignored_line == 0)
@@ -218,7 +217,7 @@ int unit_file_scan(const char *text, size_t n_bytes, UnitFile *file, UnitOptionF
 }
 
 static int add_option(UnitFile *file, const UnitOption *option, bool is_first) {
-        /* With the file's own string, unit_file_add() need not compare a long name again. */
+        /* Pass the file's own copy of the section name, so that unit_file_add() skips strcmp(). */
         const char *section = is_first ? option->section
                                        : file->options[file->n_options - 1].section;
         const int r = unit_file_add(file, section, option->name, option->value);

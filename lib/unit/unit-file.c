@@ -28,7 +28,7 @@
 /* One option's place in the canonical form. */
 typedef struct CanonicalEntry {
         uint32_t option; /* index in the file */
-        uint32_t first;  /* index of the first option of the same section, once known */
+        uint32_t first;  /* index of the first option of the same section, once it is known */
 } CanonicalEntry;
 
 int unit_file_new(UnitFile **ret_file) {

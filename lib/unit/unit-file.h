@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A unit file as fleet sees it: a list of options, each in a section. Parsing, the canonical form,
- * and the hash that identifies the content across the cluster (section 5 of tests/compatibility.md).
- */
+/* A unit file as fleet sees it: a list of options, each in a section. Parsing, the canonical form, and
+ * the hash that identifies the content in the cluster (section 5 of tests/compatibility.md). */
 
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
@@ -20,8 +19,8 @@ typedef struct UnitOption {
         char *section; /* name of the section, without brackets */
         char *name;    /* trimmed; empty if the line begins with '=' */
         char *value;   /* trimmed; a continued line keeps its backslash and newline; may be empty */
-        char *source;  /* for File=, in fleetctl: path of the file that it names; or NULL */
-        unsigned line; /* where it begins in the text that was parsed; 0 if it was not parsed */
+        char *source;  /* only in fleetctl: local path of the file that File= names; or NULL */
+        unsigned line; /* its first line in the parsed text; 0 if it was not parsed from text */
 } UnitOption;
 
 typedef struct UnitFile UnitFile;
@@ -38,33 +37,31 @@ struct UnitFile {
 /* Make a file without options. Returns 0 or -ENOMEM. */
 int unit_file_new(UnitFile **ret_file);
 
-/* Takes NULL; returns NULL. */
+/* Free the file, which may be NULL. Returns NULL. */
 UnitFile *unit_file_free(UnitFile *file);
 DEFINE_CLEANUP(UnitFile, unit_file_free)
 
 /* Append an option; the strings are copied. Returns 0 or -ENOMEM. */
 int unit_file_add(UnitFile *file, const char *section, const char *name, const char *value);
 
-/* Append a copy of an option, with its source, without its line. Returns 0 or -ENOMEM. */
+/* Append a copy of an option, including `source` but not `line`. Returns 0 or -ENOMEM. */
 int unit_file_add_option(UnitFile *file, const UnitOption *option);
 
-/* Copy a file, with its options' lines. Returns 0 or -ENOMEM. */
+/* Copy a file, including the line numbers of its options. Returns 0 or -ENOMEM. */
 int unit_file_copy(const UnitFile *file, UnitFile **ret_copy);
 
 /* The length of all names and values, for limits. */
 size_t unit_file_bytes(const UnitFile *file);
 
-/* Remove all options of this name in this section; NULL = the whole section. */
+/* Remove all options of this name in this section. A NULL `name` removes the whole section. */
 void unit_file_remove(UnitFile *file, const char *section, const char *name);
 
 /* Parse text as systemd does (rule 5.1 of tests/compatibility.md). Returns 0, -ENOMEM, -EFBIG (over
- * UNIT_FILE_MAX_BYTES) or -EBADMSG, for which `diag` (may be NULL) names the line and the fault:
- * "line 3: ...". These are the files that systemd refuses, too, and a line without '=' in
- * [X-Fleet]. */
+ * UNIT_FILE_MAX_BYTES) or -EBADMSG, for which `diag` (may be NULL) names the line and the fault: "line
+ * 3: ...". -EBADMSG is for files that systemd also refuses, and for an [X-Fleet] line without '='. */
 int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag);
 
-/* Append the canonical form (rule 5.4 of tests/compatibility.md) to `out`. Errors as
- * buf_append(). */
+/* Append the canonical form (tests/compatibility.md, 5.4) to `out`. Errors as buf_append(). */
 int unit_file_print(const UnitFile *file, Buf *out);
 
 /* The SHA-1 of the canonical form, as 40 lower-case hex digits (rule 5.4 of tests/compatibility.md).
@@ -83,20 +80,20 @@ static inline bool unit_option_is(const UnitOption *option, const char *section,
                (!section || streq(option->section, section));
 }
 
-/* The next such option after `option`, or the first if that is NULL. Returns NULL after the last. */
+/* The next option with this section and name after `option` (NULL = from the start), or NULL. */
 const UnitOption *unit_file_next(const UnitFile *file, const UnitOption *option,
                                  const char *section, const char *name);
 
-/* The same for the assignments that are in force, as systemd sees it (assignment.c). An assignment is
- * not in force if it is empty, if systemd cannot parse it, or if another one resets or overrides it.
- * Neither `section` nor `name` may be NULL. */
+/* Like unit_file_next(), but skips assignments that are not in force for systemd (assignment.c): those
+ * that are empty, that systemd cannot parse, or that another one resets or overrides. Neither `section`
+ * nor `name` may be NULL. */
 const UnitOption *unit_file_next_in_force(const UnitFile *file, const UnitOption *previous,
                                           const char *section, const char *name);
 
-/* Is this option of the file among them? Reads the whole file. */
+/* Would unit_file_next_in_force() return this option of the file? Reads the whole file. */
 bool unit_option_is_in_force(const UnitFile *file, const UnitOption *option);
 
-/* Loop over all such options, or over those that are in force. */
+/* Loop over all options with this section and name, or only over those that are in force. */
 #define FOREACH_OPTION(option, file, section, name) \
         for (const UnitOption *option = NULL;       \
              (option = unit_file_next(file, option, section, name));)
@@ -104,14 +101,14 @@ bool unit_option_is_in_force(const UnitFile *file, const UnitOption *option);
         for (const UnitOption *option = NULL;                \
              (option = unit_file_next_in_force(file, option, section, name));)
 
-/* The value of the first option of this name in this section, or NULL. Borrowed. It says only that the
- * file mentions the option: for what the option means, use the next function. */
+/* The value of the first option of this name in this section, or NULL. Borrowed. This only shows that
+ * the file mentions the option; unit_file_get_last() returns the value that takes effect. */
 const char *unit_file_get(const UnitFile *file, const char *section, const char *name);
 
 /* The value of the last assignment that is in force, borrowed. NULL means the option's default. */
 const char *unit_file_get_last(const UnitFile *file, const char *section, const char *name);
 
-/* Is that value a boolean, and true? */
+/* Is the value that unit_file_get_last() returns a true boolean? */
 bool unit_file_is_true(const UnitFile *file, const char *section, const char *name);
 
 /* Does the file have an option in this section? systemd enables a unit that has [Install]. */
@@ -121,7 +118,7 @@ bool unit_file_has_section(const UnitFile *file, const char *section);
  * orders, both files are sorted first; without memory for that, they count as different. */
 bool unit_file_equals(const UnitFile *a, const UnitFile *b);
 
-/* Units that do something once, as opposed to those that run or set up a state of the machine. */
+/* The following tell units that do something once from those that keep running or stay active. */
 
 /* Is it a service with RemainAfterExit=yes? */
 bool unit_remains_after_exit(const UnitFile *file);

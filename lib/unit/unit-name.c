@@ -37,8 +37,7 @@ static bool is_name_character(char c) {
                (c && strchr(":_.\\@-", c));
 }
 
-/* Reports the character at the start of `string`: as it is if it can be read, else by its
- * number. */
+/* Reports the first character of `string` as invalid; a control character is shown in hex. */
 static int report_character(const char *string, Diag *diag) {
         unsigned char first = (unsigned char)*string;
         int n = 1;
@@ -149,7 +148,7 @@ int unit_name_mangle(const char *word, char **ret_name) {
 
         memcpy(name, word + start, n_bytes);
         dot = strrchr(name, '.');
-        /* An empty word stays empty, so that unit_name_check() says so. */
+        /* An empty word stays empty, so that unit_name_check() reports an empty name. */
         if (n_bytes > 0 && !(dot && unit_suffix_is_valid(dot + 1)))
                 memcpy(name + n_bytes, default_suffix, sizeof(default_suffix));
 
@@ -174,7 +173,7 @@ static int append_specifier(const char *unit_name, const UnitNameParts *parts, c
         }
 }
 
-/* "%n" can stand for 256 bytes, so a value of 1 MiB could otherwise become one of 128 MiB. */
+/* Limits the expansion: "%n" can stand for 256 bytes, so 1 MiB could otherwise become 128 MiB. */
 enum { SPECIFIER_GROWTH_MAX_BYTES = 128 * 1024 };
 
 int specifier_expand(const char *value, const char *unit_name, char **ret_value) {

@@ -18,8 +18,7 @@ enum {
  * it can serve as a file name and as a component of a key. */
 int unit_name_check(const char *name, Diag *diag);
 
-/* The parts of a name, borrowed from it as pointer and length (rule 5.3 of
- * tests/compatibility.md). */
+/* The parts of a name (tests/compatibility.md, 5.3), as pointers into the name and lengths. */
 typedef struct UnitNameParts {
         const char *prefix;    /* before the first '@', or before the last dot when there is none */
         const char *instance;  /* between the first '@' and the last dot; NULL without '@' */
@@ -47,8 +46,7 @@ int unit_name_template(const char *name, char **ret_template);
  * -ENOMEM. The result need not be a valid name. */
 int unit_name_mangle(const char *word, char **ret_name);
 
-/* Is `suffix` (without the dot) a unit type that the API accepts (section 4.6 of
- * tests/compatibility.md)? */
+/* Is `suffix` (without the dot) a unit type that the API accepts (tests/compatibility.md, 4.6)? */
 bool unit_suffix_is_valid(const char *suffix);
 
 /* Does `pattern` match the whole of `string`? Patterns are those of Conflicts and Replaces (section

@@ -57,7 +57,7 @@ static bool begins_with_parts(const AttachedFile *file, const char *name, size_t
                (file->n_name_bytes == n_bytes || file->name[n_bytes] == '/');
 }
 
-/* A directory and one within it both have the files of the latter. */
+/* Do the names collide? The same file may occur twice if File= names nested directories. */
 static bool clash(const AttachedFile *a, const AttachedFile *b) {
         if (a->n_name_bytes == b->n_name_bytes && streq(a->hash, b->hash) &&
             memchr(a->name, '/', a->n_name_bytes))

@@ -57,7 +57,7 @@ const char *comparison_sign(const MetadataComparison *comparison) {
         return signs[comparison->kind];
 }
 
-/* Reads an integer, or the next part of a version, and moves `text` past it. At the end it is 0. */
+/* Reads an integer or the next part of a version, and moves `text` past it. "" is read as 0. */
 static bool take_number(const char **text, long long *ret_number) {
         const char *start = *text;
         char *end;

@@ -26,7 +26,7 @@ static const char *find_flag(const char *list, const char *word, const char *end
 }
 
 static bool is_read_only(const char *flags) {
-        /* With O, podman discards the changes. */
+        /* "O" is an overlay mount, whose changes podman discards. */
         static const char words[][16] = { "ro", "ro=true", "readonly", "readonly=true", "O" };
 
         for (size_t i = 0; i < ELEMENTSOF(words); i++)
@@ -35,7 +35,8 @@ static bool is_read_only(const char *flags) {
         return false;
 }
 
-/* Relative paths mean the unit's attached files, which are in /run. */
+/* Is the source a named volume, or a writable host path that survives a reboot? Relative paths mean the
+ * unit's attached files, which are in /run. */
 static bool source_holds_data(const char *source, const char *flags) {
         static const char passing[][16] = { "/dev",     "/proc", "/run", "/sys", "/tmp",
                                             "/var/run", "%t",    "%T",   "%d",   "." };
@@ -70,7 +71,7 @@ static bool rootfs_holds_data(const char *value) {
         return source_holds_data(value, colon ? colon + 1 : "");
 }
 
-/* Any flag that mounts something counts, whatever follows it. */
+/* Assumes that any podman flag that mounts something holds data, whatever its argument is. */
 static bool flags_hold_data(const char *value) {
         static const char flags[][16] = { "-v", "--volume", "--mount", "--rootfs" };
 
@@ -83,7 +84,7 @@ static bool flags_hold_data(const char *value) {
         return false;
 }
 
-/* An empty value resets the list. */
+/* Does `holds_data` accept any value of this option? An empty value resets the list. */
 static bool any_holds_data(const UnitFile *file, const char *name,
                            bool (*holds_data)(const char *value)) {
         bool is_found = false;

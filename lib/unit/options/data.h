@@ -7,8 +7,8 @@
 #include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"
 
-/* Would the unit lack its data on another machine? Without a valid Data=, it would if it has a named
- * volume, may write to a folder of the machine that outlasts a boot, or mounts anything by
+/* Would the unit lose its data if it moved? Data= decides. Without a valid Data=, it would if it has a
+ * named volume, may write to a folder of the machine that survives a reboot, or mounts anything by
  * PodmanArgs=. */
 bool unit_data_is_local(const UnitFile *file);
 

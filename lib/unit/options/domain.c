@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A domain ends up in the configuration of a proxy, and in the arguments of an ACME client. So it may
- * have only characters that mean nothing to either. */
+ * contain only characters that are special to neither. */
 
 #include "lib/unit/options/domain.h"
 
@@ -28,7 +28,7 @@ bool domain_is_used(const UnitFile *file) {
         return file && unit_file_get_last(file, "X-Fleet", "Domain");
 }
 
-/* Checks the labels, and puts them into lower case. A last label of digits would be an IP address. */
+/* Checks the labels, and puts them into lower case. Refuses a numeric last label: an IP address. */
 static bool normalize_host(char *host, size_t n_bytes) {
         char label[ENDPOINT_LABEL_BYTES] = "";
 
@@ -64,8 +64,8 @@ static const EndpointPort *choose_port(const EndpointPorts *ports) {
         return chosen;
 }
 
-/* A name that is made from the instance leads to that instance alone. In DNS, "_http" also stands for a
- * port without a name. */
+/* With `is_of_instance` (the domain was written with %i, %n or %N), the target is that instance alone.
+ * In DNS, "_http" also stands for a port without a name. */
 static int add_claim(DomainClaims *claims, const char *domain, bool is_of_instance,
                      const char *name, const EndpointPort *port, Diag *diag) {
         EndpointLabels labels;
@@ -129,7 +129,7 @@ int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *cla
         r = endpoint_ports_read(file, name, &ports, diag);
         if (r < 0)
                 return r;
-        /* A Port= with specifiers is not among the ports of a template. */
+        /* A template may seem to have no port, since a Port= with specifiers is skipped there. */
         port = choose_port(&ports);
         if (!port && (!endpoint_has_ports(file) || (name && !unit_name_is_template(name))))
                 return diag_set(
@@ -151,7 +151,7 @@ int domain_check(const UnitFile *file, const char *name, Diag *diag) {
         return domain_claims_read(file, name, &claims, diag);
 }
 
-/* Units with one name in DNS share their endpoints, and so their domains. */
+/* Units with the same DNS name share their endpoints, so they may also share a domain. */
 const DomainClaim *domain_find_rival(const DomainClaims *claims, const DomainClaim *claim) {
         EndpointLabels own, other;
 

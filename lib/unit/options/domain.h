@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Domain= in [X-Fleet]: the public names under which the entry (units/entry) serves a unit. */
+/* Domain= in [X-Fleet]: the public names under which the proxies (units/entry) serve a unit. */
 
 #include "lib/base/collections/strlist.h"
 #include "lib/unit/unit-file.h"
 
-/* One name of a unit. Strings are owned. */
+/* One domain that a unit asks for. Strings are owned. */
 typedef struct DomainClaim {
         const char
                 *domain; /* "shop.example.com" or "shop.example.com/api"; the host in lower case */
-        const char *target; /* the SRV name of its endpoints, before ".fleet.internal" */
+        const char *target; /* SRV name of the unit's endpoints, without ".fleet.internal" */
         const char *unit;
 } DomainClaim;
 
-/* A zeroed one is empty. */
+/* A list of claims. Zeroed means empty. */
 typedef struct DomainClaims {
         DomainClaim *items; /* owned array */
         size_t n_items;
@@ -30,8 +30,8 @@ bool domain_is_used(const UnitFile *file);
  * -EINVAL with the reason in `diag`, which may be NULL. */
 int domain_claims_read(const UnitFile *file, const char *name, DomainClaims *claims, Diag *diag);
 
-/* Only check it. If `name` is NULL, values with specifiers are not checked. */
+/* Like domain_claims_read(), but only checks. With a NULL `name`, skips values with specifiers. */
 int domain_check(const UnitFile *file, const char *name, Diag *diag);
 
-/* The first of `claims` that has the domain of `claim` for another service; or NULL. */
+/* The first of `claims` in which another service asks for the domain of `claim`; or NULL. */
 const DomainClaim *domain_find_rival(const DomainClaims *claims, const DomainClaim *claim);

@@ -101,7 +101,7 @@ static int add_port(EndpointPorts *ports, const char *word, Diag *diag) {
         return 0;
 }
 
-/* Does it have specifiers, and only those that fleet expands? */
+/* Does the word have specifiers, and only those that fleet expands? */
 static bool has_specifiers(const char *word) {
         const char *c = strchr(word, '%');
 
@@ -128,7 +128,8 @@ static int add_ports(EndpointPorts *ports, const char *value, const char *name, 
         return r;
 }
 
-/* A unit has one address, so a container publishes all of its ports there, or none. */
+/* Sets `place` and `address`. A unit has one address, so a container must publish all of its ports at
+ * the same address, or none. */
 static int place_ports(EndpointPorts *ports, const UnitFile *file, const char *name, Diag *diag) {
         for (size_t i = 0; i < ports->n_items; i++) {
                 char address[INET6_ADDRSTRLEN] = "";
@@ -161,7 +162,7 @@ static int read_ports(const UnitFile *file, const char *name, EndpointPorts *por
                         r = add_ports(ports, option->value, name, diag);
         if (r < 0 || !is_podmans || quadlet_says(file, section, "Network", "host"))
                 return r;
-        /* PublishPort= may have specifiers, too. */
+        /* Without a name, PublishPort= cannot be evaluated, since it may have specifiers too. */
         ports->place = ENDPOINT_IN_CONTAINER;
         return name ? place_ports(ports, file, name, diag) : 0;
 }

@@ -12,8 +12,8 @@
 #define ENDPOINT_DOMAIN   "fleet.internal"
 #define ENDPOINT_MACHINES "machine" /* HOST.machine.fleet.internal; no unit has this name */
 
-/* The beginning of the reason of a unit that cannot be reached. After a restart, the daemon
- * recognises such a reason by these words. */
+/* Prefix of the reason that is reported for a unit whose ports cannot be reached. After a restart, the
+ * daemon recognises such a reason by this prefix. */
 #define ENDPOINT_REASON "it is not announced"
 
 enum {
@@ -30,7 +30,7 @@ bool endpoint_label(const char *text, size_t n_bytes, char ret_label[ENDPOINT_LA
 /* The DNS labels of a unit. web.service, web.container and web@1.service all have the name "web". */
 typedef struct EndpointLabels {
         char name[ENDPOINT_LABEL_BYTES];     /* "web" for web@1.service */
-        char instance[ENDPOINT_LABEL_BYTES]; /* "1"; empty if there is none, or it makes no label */
+        char instance[ENDPOINT_LABEL_BYTES]; /* "1"; empty if absent, or not valid as a label */
 } EndpointLabels;
 
 /* Returns false if the unit cannot have a name in DNS. Takes any string. */
@@ -39,8 +39,8 @@ bool endpoint_labels(const char *unit, EndpointLabels *ret_labels);
 /* One Port=. */
 typedef struct EndpointPort {
         char name[ENDPOINT_PORT_NAME_BYTES]; /* in lower case; may be empty */
-        uint16_t number;                     /* at the announced address */
-        uint16_t inner; /* that the program listens on; differs if PublishPort= maps it */
+        uint16_t number;                     /* the port at the announced address */
+        uint16_t inner; /* the port that the program listens on; differs if PublishPort= maps it */
         bool is_udp;
 } EndpointPort;
 
@@ -56,7 +56,7 @@ typedef struct EndpointPorts {
         EndpointPort items[ENDPOINT_PORTS_MAX];
         size_t n_items;
         EndpointPlace place;
-        char address[INET6_ADDRSTRLEN]; /* the one that PublishPort= names, or empty */
+        char address[INET6_ADDRSTRLEN]; /* the address that PublishPort= names, or empty */
 } EndpointPorts;
 
 /* Read and check Port= of the unit `name`. For a template, or if `name` is NULL, values with

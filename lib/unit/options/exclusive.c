@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Computes how long systemd may take to stop a unit: the sum over the stages of a stop, each with a
- * timeout of its own. A table holds the options of the two unit types that run commands; a unit of
- * a type that runs nothing stops at once.
+ * timeout of its own. A table holds the options of the two unit types that run commands; a unit of a
+ * type that runs nothing stops at once.
  *
- * As in systemd, the last of several assignments counts, an empty one drops the commands before it,
- * and a time of 0 means no limit. Two rules err on the safe side, and stay because machines of all
- * versions must compute the same time: an assignment that is refused is refused even if a later one
- * overrides it, and any mention of an abort adds its stages.
- */
+ * As in systemd, the last of several assignments counts, an empty one drops the commands before it, and
+ * a time of 0 means no limit. Two rules err on the safe side, and must stay because all versions of
+ * fleet must compute the same time: a bad assignment is refused even if a later one overrides it, and
+ * the abort stages are added if any assignment asks for them, even an overridden one. */
 
 #include "lib/unit/options/exclusive.h"
 
@@ -18,15 +17,15 @@
 #include "lib/base/text.h"
 
 enum {
-        SIGNAL_STAGES = 4, /* SIGTERM and SIGKILL, and both again for what is left */
-        ABORT_STAGES = 2,  /* before each SIGKILL */
+        SIGNAL_STAGES = 4, /* SIGTERM and SIGKILL, and both again after ExecStopPost= */
+        ABORT_STAGES = 2,  /* a SIGABRT before each SIGKILL */
 };
 
 static const uint64_t second_us = 1000000;
 
 /* Time spans */
 
-/* Seconds come first, since the empty name, their default, also fills up the other rows. */
+/* Seconds must come first: unused names in the other rows are "", too, and "" means seconds. */
 static const struct {
         uint64_t us;
         char names[5][8];
@@ -42,7 +41,7 @@ static const struct {
         { 31557600000000, { "y", "year", "years" } },
 };
 
-/* Returns the microseconds of a unit, or 0 if there is none of this name. */
+/* Returns the microseconds in the time unit of this name, or 0 if there is no such unit. */
 static uint64_t unit_us(const char *name, size_t n_bytes) {
         for (size_t i = 0; i < ELEMENTSOF(units); i++)
                 for (size_t k = 0; k < ELEMENTSOF(units[i].names); k++)
@@ -52,7 +51,6 @@ static uint64_t unit_us(const char *name, size_t n_bytes) {
         return 0;
 }
 
-/* Reads one number with its unit, and moves `text` past it. */
 static int read_term(const char **text, double *ret_us) {
         static const char blanks[] = " \t";
         const char *number = *text, *name;
@@ -101,13 +99,13 @@ int timespan_parse(const char *text, uint64_t *ret_us) {
 
 /* The stages of a stop */
 
-enum { GENERATED_COMMANDS = 2 /* of a container or pod: ExecStop= and ExecStopPost= */ };
+enum { GENERATED_COMMANDS = 2 /* podman's generator adds an ExecStop= and an ExecStopPost= */ };
 
-/* The options of a unit type. */
+/* The names of the options that control the stop of one unit type. */
 typedef struct StopType {
         const char *section;
-        const char *stop;    /* with the commands */
-        const char *timeout; /* besides TimeoutSec=; the last one in the file counts */
+        const char *stop;    /* the option with the stop commands */
+        const char *timeout; /* the timeout option; it and TimeoutSec= override each other */
 } StopType;
 
 static const StopType types[] = {
@@ -115,7 +113,7 @@ static const StopType types[] = {
         { "Socket", "ExecStopPre", "TimeoutSec" },
 };
 
-/* Other unit types that run something, or end by other means. */
+/* Unit types without a bounded stop time: they run something, or end by other means. */
 static const char *const sections_without[] = { "Mount", "Automount", "Swap", "Scope" };
 
 /* What a section says about stopping. */
@@ -187,7 +185,7 @@ static int read_option(const StopType *type, const UnitOption *option, Stop *sto
         return check_kill(option, diag);
 }
 
-/* Does podman's generator make a service of it, with commands of its own for the stop? */
+/* Is it a container or pod? podman's generator makes it a service, and adds stop commands. */
 static bool is_generated(const StopType *type, const UnitFile *file) {
         return streq(type->section, "Service") &&
                (unit_file_has_section(file, "Container") || unit_file_has_section(file, "Pod"));
@@ -204,7 +202,7 @@ static int read_stop(const StopType *type, const UnitFile *file, Stop *ret_stop,
         return r;
 }
 
-/* A double holds any sum of the times that can be read. */
+/* Computes in double, which no sum of the timeouts can overflow. */
 static double stop_seconds(const Stop *stop) {
         uint64_t abort_us = stop->abort_us ? stop->abort_us : stop->timeout_us;
         size_t n_stages = stop->n_stop_commands + stop->n_post_commands + SIGNAL_STAGES;

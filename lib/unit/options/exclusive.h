@@ -13,9 +13,9 @@
 enum {
         EXCLUSIVE_STOP_MAX_S = 24 * 3600, /* longest time to stop that is accepted */
 
-        /* systemd's default stop timeout (systemd-system.conf(5), DefaultTimeoutStopSec=). If the
-         * file sets none, the host sets this one for Exclusive units, so that it also holds on a
-         * machine with another default. */
+        /* systemd's default stop timeout (systemd-system.conf(5), DefaultTimeoutStopSec=). If an
+         * Exclusive unit sets none, fleetd sets this one, so that it also holds on a machine with
+         * another default. */
         EXCLUSIVE_STOP_DEFAULT_S = 90,
 };
 

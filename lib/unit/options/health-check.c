@@ -85,7 +85,7 @@ static int read_settings(const UnitFile *file, HealthCheck *check, Diag *diag) {
         return 0;
 }
 
-/* Which units can have one */
+/* Which units can have a check */
 
 static bool is_service_or_container(const UnitFile *file, const char *name) {
         static const char others[][8] = { "Timer",   "Socket", "Path", "Mount",
@@ -118,8 +118,8 @@ static int check_unit(const UnitFile *file, const char *name, Diag *diag) {
 
 /* Commands */
 
-/* The command becomes an ExecStart= line. There a prefix such as "+" lifts the unit's restrictions,
- * and a ";" by itself begins another command, which could have one. */
+/* The command becomes an ExecStart= line. So refuse a prefix such as "+", which lifts the unit's
+ * restrictions, and a lone ";", which begins another command that could have such a prefix. */
 static int check_command(const char *command, Diag *diag) {
         char quote = '\0';
 
@@ -156,7 +156,7 @@ static int read_command(const char *command, HealthCheck *check, Diag *diag) {
 
 /* Ports */
 
-/* `word` is a name or number; NULL means the first. */
+/* Finds the TCP port with the name or number `word`; with NULL, the first TCP port. */
 static const EndpointPort *find_port(const EndpointPorts *ports, const char *word) {
         for (const EndpointPort *port = ports->items; port < ports->items + ports->n_items; port++)
                 if (!port->is_udp && (!word || strcasecmp(word, port->name) == 0 ||

@@ -8,16 +8,16 @@
 
 #include "lib/unit/unit-file.h"
 
-/* How the reason of a unit begins while its check fails. A daemon recognises that of its predecessor
- * by it. */
+/* Prefix of the reason that is reported for a unit while its check fails. After a restart, the daemon
+ * recognises such a reason by this prefix. */
 #define HEALTH_CHECK_REASON "its health check fails: "
 
 enum {
         HEALTH_CHECK_MAX_BYTES = 1000,     /* of the value of HealthCheck= */
-        HEALTH_CHECK_NAME_MAX_BYTES = 200, /* of a unit; leaves room for derived names */
+        HEALTH_CHECK_NAME_MAX_BYTES = 200, /* of a unit's name; leaves room for derived names */
 };
 
-/* What is checked. The numbers of this enum and the next are in files that outlive an upgrade. */
+/* What is checked. Do not renumber this enum or the next: files keep the values over an upgrade. */
 typedef enum HealthCheckKind {
         HEALTH_CHECK_NONE,
         HEALTH_CHECK_TCP,
@@ -28,7 +28,7 @@ typedef enum HealthCheckKind {
 /* Where a check connects to. */
 typedef enum HealthCheckPlace {
         HEALTH_CHECK_ANNOUNCED, /* the machine's address */
-        HEALTH_CHECK_LOCAL,     /* that, or else the loopback: the port is not announced */
+        HEALTH_CHECK_LOCAL,     /* for a port not in Port=: that address, or else the loopback */
         HEALTH_CHECK_CONTAINER, /* the container's own address */
 } HealthCheckPlace;
 
@@ -37,18 +37,18 @@ typedef struct HealthCheck {
         HealthCheckKind kind;
         HealthCheckPlace place;
         uint16_t port;
-        char address[INET6_ADDRSTRLEN]; /* in place of the machine's, by PublishPort=; or empty */
+        char address[INET6_ADDRSTRLEN]; /* from PublishPort=, replaces the machine's; or empty */
         const char *argument; /* owned; the path, or the command with specifiers; NULL for tcp */
         uint32_t interval_ms;
         uint32_t timeout_ms;
-        uint32_t n_failures; /* in a row, after which the check is failing */
+        uint32_t n_failures; /* failures in a row after which the check counts as failing */
         bool restarts;       /* HealthCheckAction=restart */
 } HealthCheck;
 
 /* Does the file have HealthCheck=, valid or not? */
 bool health_check_is_set(const UnitFile *file);
 
-/* Does it ask for a failing unit to be restarted? */
+/* Does the file ask for a restart of the unit when its check fails? */
 bool health_check_restarts(const UnitFile *file);
 
 /* Read and validate the check of the unit `name`; its kind is HEALTH_CHECK_NONE if there is none.
@@ -56,16 +56,16 @@ bool health_check_restarts(const UnitFile *file);
  * or -EINVAL with the reason in `diag` (may be NULL). Call health_check_done() in any case. */
 int health_check_read(const UnitFile *file, const char *name, HealthCheck *ret_check, Diag *diag);
 
-/* The same, only to validate. */
+/* Like health_check_read(), but only validates. */
 int health_check_validate(const UnitFile *file, const char *name, Diag *diag);
 
-/* Does the unit's sandbox seem to forbid its probes? Then `ret_hint` names the setting, and what to
- * do. */
+/* Does the unit's sandbox seem to keep the check from working? If so, `ret_hint` names the setting, and
+ * what to do. */
 bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, Diag *ret_hint);
 
 /* Free and zero. */
 void health_check_done(HealthCheck *check);
 
-/* Do the files differ in what is checked, or in what follows from a failure? Such a change needs a
- * restart, so that the new check gates it. The times and the count do not. */
+/* Do the files differ in what is checked, or in the action on failure? Such a change needs a restart,
+ * so that the unit must pass the new check. Changes of the times or of the failure count do not. */
 bool health_check_differs(const UnitFile *a, const UnitFile *b);

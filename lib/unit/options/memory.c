@@ -43,7 +43,7 @@ int memory_parse(const char *text, uint32_t *ret_mib) {
         for (; suffix > suffixes; suffix--)
                 number *= KIBI;
         mib = number / KIBI / KIBI;
-        /* Also refuses NaN, which hundreds of digits give. */
+        /* Also refuses NaN, which results from a number with hundreds of digits. */
         if (!(mib <= MEMORY_MAX_MIB))
                 return -EINVAL;
         *ret_mib = (uint32_t)mib + ((uint32_t)mib < mib);
@@ -80,7 +80,7 @@ int memory_check(const UnitFile *file, Diag *diag) {
         const char *value = unit_file_get_last(file, "X-Fleet", "Memory");
         uint32_t mib;
 
-        /* A bare number would be bytes, which nobody means: the metadata `memory` counts MiB. */
+        /* Refuse a bare number except 0: it means bytes, but the metadata `memory` suggests MiB. */
         if (!value || (memory_parse(value, &mib) == 0 &&
                        (mib == 0 || !strchr(digits, value[strlen(value) - 1]))))
                 return 0;

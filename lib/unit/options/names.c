@@ -17,14 +17,14 @@ NamesWish names_wish(const UnitFile *file) {
         return unit_file_get_last(file, fleet_section, "WaitFor") ? NAMES_IMPLIED : NAMES_UNSET;
 }
 
-/* NULL if it is neither a container nor a pod. */
+/* Returns "Container" or "Pod", or NULL if the unit is neither. */
 static const char *podman_section(const UnitFile *file) {
         if (unit_file_has_section(file, "Container"))
                 return "Container";
         return unit_file_has_section(file, "Pod") ? "Pod" : NULL;
 }
 
-/* Does a value of this list contain the text? */
+/* Does any value of this option that is in force contain the text? */
 static bool mentions(const UnitFile *file, const char *section, const char *name,
                      const char *text) {
         FOREACH_OPTION_IN_FORCE (option, file, section, name)
@@ -52,7 +52,7 @@ static const char *find_podman_obstacle(const UnitFile *file, const char *sectio
         return NULL;
 }
 
-/* Why the unit cannot have the names; NULL if it can. */
+/* Why the unit cannot use the resolver; NULL if it can. */
 static const char *find_obstacle(const UnitFile *file) {
         const char *section = podman_section(file);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* In doubt, a port does not count: a clash that is missed fails the start, as on a single machine,
- * but a false one keeps a unit from running at all. */
+/* In doubt, a port is left out: a clash that is missed only fails the start, as on a single machine,
+ * but a false clash keeps a unit from running at all. */
 
 #include "lib/unit/options/ports.h"
 
@@ -16,7 +16,7 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        RANGES_MAX = 256, /* of a unit; the engine compares each with each of another unit */
+        RANGES_MAX = 256, /* per unit; the engine compares two units' ranges pairwise */
         IPV4 = 1 << 0,
         IPV6 = 1 << 1,
         TCP = 1 << 0, /* in the order of protocols[] */
@@ -26,7 +26,7 @@ enum {
 static const char protocols[][5] = { "tcp", "udp", "sctp" };
 static const uint8_t any_address[16];
 
-/* "80" or "80-89". Port 0 stands for a random one. */
+/* Parses "80" or "80-89". Returns false for port 0, which stands for a random port. */
 static bool parse_numbers(const char *text, PortRange *range) {
         char *end;
         unsigned long first = strtoul(text, &end, 10);
@@ -90,7 +90,7 @@ static bool parse_listened(const UnitFile *file, const char *key, char *value, P
         return true;
 }
 
-/* May others use the ports of this socket, too? */
+/* Could another socket bind the same ports, because they are shared or isolated? */
 static bool socket_shares(const UnitFile *file) {
         const char *device = socket_value(file, "BindToDevice");
 
@@ -135,7 +135,7 @@ static int add_option(Ports *ports, const UnitFile *file, const UnitOption *opti
         return add_range(ports, &range);
 }
 
-/* Those that a container publishes are there already. */
+/* Adds the ports of Port= that are on the machine. add_bound() has added the published ones. */
 static int add_declared(Ports *ports, const UnitFile *file, const char *name) {
         EndpointPorts declared;
 
@@ -159,7 +159,7 @@ static int add_bound(Ports *ports, const UnitFile *file, const char *name) {
         size_t n_read = 0;
         int r = 0;
 
-        /* Backwards, up to an empty value. That of any Listen option resets all of them. */
+        /* Read backwards, up to an empty value. Any empty Listen option resets all of them. */
         for (size_t i = file->n_options; r == 0 && i > 0 && n_read < RANGES_MAX; i--) {
                 const UnitOption *option = &file->options[i - 1];
                 bool listens = streq(option->section, "Socket") &&
@@ -185,7 +185,8 @@ static bool is_loopback(const PortRange *range) {
                                        : memcmp(range->address, &in6addr_loopback, 16) == 0;
 }
 
-/* A container's Port= may name the inner side of a mapping, so there any range counts. */
+/* Is the port bound only to the loopback? A container's Port= may name the inner side of a mapping, so
+ * for a container a loopback range counts even if it lacks the port's number. */
 static bool is_only_on_loopback(const Ports *bound, const EndpointPort *port, bool is_container) {
         bool is_found = false;
 
@@ -233,7 +234,7 @@ bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hi
                        0;
 }
 
-/* `ret_inner` = the container's side. */
+/* Parses a PublishPort= into the host's side and the container's. False for a loopback address. */
 static bool parse_mapping(char *value, PortRange *ret_outer, PortRange *ret_inner) {
         char *inner = strrchr(value, ':');
 

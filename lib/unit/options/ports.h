@@ -12,9 +12,9 @@ enum { PORTS_TEXT_BYTES = 11 /* for "65535/sctp" */ };
 
 /* Consecutive ports. */
 typedef struct PortRange {
-        uint8_t address[16]; /* zeros = all of its families */
+        uint8_t address[16]; /* all zeros = any address of `families` */
         uint8_t families;    /* a bit each for IPv4 and IPv6 */
-        uint8_t protocols;   /* a bit for each */
+        uint8_t protocols;   /* a bit each for TCP, UDP and SCTP */
         uint16_t first;
         uint16_t last;
 } PortRange;
@@ -22,16 +22,16 @@ typedef struct PortRange {
 typedef struct Ports {
         PortRange *ranges; /* owned */
         uint32_t n_ranges;
-        bool is_declared; /* Port= has added some */
+        bool is_declared; /* some of the ranges come from Port= */
 } Ports;
 
-/* Add the ports of the unit `name`, with specifiers expanded unless that is NULL. Leaves out what
- * cannot clash or cannot be known, such as random ports and variables. Returns 0 or -ENOMEM. */
+/* Add the ports of the unit `name`, with specifiers expanded unless `name` is NULL. Leaves out ports
+ * that cannot clash or cannot be known, such as random ports and variables. Returns 0 or -ENOMEM. */
 int ports_read(Ports *ports, const UnitFile *file, const char *name);
 
-/* Does the container or pod `name` publish this port for other machines? Its number may be that of
- * either side. If so, sets both numbers, and `ret_address` if PublishPort= names one. Returns 1, 0 or
- * -ENOMEM. */
+/* Does the container or pod `name` publish this port for other machines? `port->number` may be the
+ * container's or the host's side. If so, sets `number` and `inner`, and `ret_address` if PublishPort=
+ * names an address. Returns 1, 0 or -ENOMEM. */
 int ports_find_published(const UnitFile *file, const char *name, EndpointPort *port,
                          char ret_address[INET6_ADDRSTRLEN]);
 
@@ -42,11 +42,11 @@ bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hi
 /* Free and zero. */
 void ports_done(Ports *ports);
 
-/* Does ports_read() need this option, unless it can name a Quadlet file? */
+/* Does ports_read() need this option? It also needs those of quadlet_option_can_name(). */
 bool ports_need_option(const UnitOption *option);
 
-/* Does the unit `name` get its ports from a socket that activates `activated` (may be NULL)? Then the
- * two do not clash: Port= in a service names the ports of its socket. */
+/* Is `name`, whose ports are `ports`, the service `activated` (may be NULL) of a socket unit, and does
+ * it have Port=? Then the two units do not clash, since that Port= names the socket's ports. */
 bool ports_come_from_socket(const Ports *ports, const char *name, const char *activated);
 
 /* Do the two have a port in common? If so, `ret_text` (may be NULL) names one: "80/tcp". */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A new content is renamed over the old one. So it reaches a service that opens the path again, but
- * not one that got a copy, a descriptor or a mount of the file when it was started. */
+/* Reads and checks ReloadOn=. An update renames the new file over the old one. So a service sees it if
+ * it opens the path again, but not if it got a copy, descriptor or mount of the file at its start. */
 
 #include <stdio.h>
 
@@ -11,20 +11,20 @@
 
 static const char blanks[] = " \t\n\\";
 
-/* Followed by a unit's name, the folder of its files. */
+/* This text, followed by a unit's name, is in the path of the folder with its attached files. */
 static const char files_folder[] = "fleet/files/";
 
 /* How an option uses a path. */
 typedef enum Use {
-        USE_PATH, /* it is only passed on */
+        USE_PATH, /* the path is only passed on to the program */
         USE_CREDENTIAL,
         USE_ENVIRONMENT,
         USE_DESCRIPTOR,
         USE_MOUNT,
-        USE_PRIVATE_MOUNT, /* of an overlay, or of a directory that podman gives to another user */
+        USE_PRIVATE_MOUNT, /* an overlay, or a directory whose owner podman changes */
 } Use;
 
-/* Why a reload does not deliver a file that is used in that way. */
+/* For each kind of use, why the service would not see a changed file after a reload. */
 static const char obstacles[][80] = {
         [USE_CREDENTIAL] =
                 "copies it only when the unit starts; let the service read the file itself",
@@ -54,7 +54,7 @@ static const struct {
 
 /* Reading */
 
-/* `word` is written as in File=. */
+/* Adds the name that a word of ReloadOn= has on the machine. `word` is a path, as in File=. */
 static int add_name(const UnitFile *file, const char *word, int n_bytes, StrList *names,
                     Diag *diag) {
         _cleanup_(freep) char *path = strndup(word, (size_t)n_bytes);
@@ -104,10 +104,9 @@ bool reload_on_covers(const StrList *names, const UnitOption *option) {
 
 /* Checking */
 
-/* The state of a check. */
 typedef struct Check {
         const UnitFile *file;
-        UnitFile attached; /* its File= options, borrowed: a search among all might take long */
+        UnitFile attached; /* only its File= options, borrowed, to keep searches short */
         StrList reloaded;  /* the names of the files that ReloadOn= covers */
         Diag *diag;
 } Check;
@@ -139,7 +138,8 @@ static Use use_of(const UnitOption *option) {
         return USE_PATH;
 }
 
-/* `used` is a file, a directory or a pattern in the unit's folder. */
+/* Refuses if `option` uses a file of ReloadOn= in a way that a reload does not update. `used` is a
+ * file, a directory or a pattern in the unit's folder. */
 static int check_use(const Check *check, const UnitOption *option, Use use, const char *used) {
         for (size_t i = 0; use != USE_PATH && i < check->reloaded.n_items; i++) {
                 const char *name = check->reloaded.items[i];
@@ -157,7 +157,7 @@ static int check_use(const Check *check, const UnitOption *option, Use use, cons
         return 0;
 }
 
-/* Checks the paths that name the unit's folder. In a command, SOURCE:/TARGET is a mount. */
+/* Checks the absolute paths into the unit's folder. In a command, SOURCE:/TARGET is a mount. */
 static int check_absolute(const Check *check, const UnitOption *option) {
         const Use use = use_of(option);
         const char *at = option->value;

@@ -38,18 +38,17 @@
 #include "lib/unit/unit-name.h"
 
 enum {
-        MACHINE_ID_SHORT_BYTES = 8, /* tests/compatibility.md 6: enough to stand for the whole ID */
+        MACHINE_ID_SHORT_BYTES = 8, /* a prefix of this length stands for the whole ID */
         MAX_VALUES = 256,           /* per key; many times more than unit files have */
 };
 
 static const char fleet_section[] = "X-Fleet";
 
-/* The state of reading the section. */
 typedef struct Reader {
         Requirements *requirements; /* borrowed */
         const char *unit_name;      /* borrowed; NULL = leave the specifiers as they are */
         int machine_id_rank;        /* rank of the MachineID found so far; INT32_MAX for none */
-        unsigned n_options;         /* number of the present option in the file, from 1 */
+        unsigned n_options;         /* position of the current option in the file, from 1 */
 } Reader;
 
 typedef struct Key Key;
@@ -67,7 +66,7 @@ struct Key {
         /* Stores one part of a value. Returns 0 or -ENOMEM. NULL if other code reads the option. */
         int (*read)(Reader *reader, const Key *key, const char *value);
         uint16_t member; /* offset in Requirements, for readers that serve several keys */
-        uint16_t rank;   /* for the spellings of MachineID: the lowest one present counts */
+        uint16_t rank;   /* for the spellings of MachineID: the lowest rank in the file wins */
         /* Validates the option in a file. Returns 0, or -EINVAL with a message. May be NULL. */
         int (*check)(const UnitFile *file, Diag *diag);
 };
@@ -116,26 +115,26 @@ static int add_words(StrList *words, const char *value, const char *separators) 
         return r;
 }
 
-/* A StrList with an item for each part. */
+/* Reads into a StrList, with one item for each part of the value. */
 static int read_list(Reader *reader, const Key *key, const char *value) {
         StrList *list = member_of(reader, key);
 
         return list->n_items <= MAX_VALUES ? strlist_add(list, value) : 0;
 }
 
-/* A StrList with an item for each word. */
+/* Reads into a StrList, with one item for each word. */
 static int read_words(Reader *reader, const Key *key, const char *value) {
         return add_words(member_of(reader, key), value, " \t\n\v\f\r");
 }
 
-/* The same with commas, too. An empty value resets the list, as in systemd's own options. */
+/* Like read_words(), but also splits at commas. An empty value resets the list, as in systemd. */
 static int read_comma_list(Reader *reader, const Key *key, const char *value) {
         if (!*value)
                 strlist_done(member_of(reader, key));
         return add_words(member_of(reader, key), value, ", \t\n");
 }
 
-/* A uint32_t of MiB; 0 if the value is not a size. */
+/* Reads a size into a uint32_t, in MiB; 0 if the value is not a size. */
 static int read_size(Reader *reader, const Key *key, const char *value) {
         uint32_t *mib = member_of(reader, key);
 
@@ -144,8 +143,8 @@ static int read_size(Reader *reader, const Key *key, const char *value) {
         return 0;
 }
 
-/* A bool. An invalid value is false, and is noted for requirements_check(). Empty is the default, which
- * is false. A specifier may become anything. */
+/* Reads into a bool. An invalid value gives false, and is noted for requirements_check(), unless it is
+ * empty (the default) or has a specifier, which may expand to a valid value. */
 static int read_boolean(Reader *reader, const Key *key, const char *value) {
         Requirements *requirements = reader->requirements;
         int r = boolean_parse(value);
@@ -223,8 +222,7 @@ static bool key_has_flag(const char *name, KeyFlags flag) {
         return key && (key->flags & flag);
 }
 
-/* Splits a quoted value into its parts, in place: drops the quotes, and splits at blanks outside
- * them. */
+/* Splits a quoted value in place, at blanks outside the quotes, and reads each part unquoted. */
 static int read_quoted(Reader *reader, const Key *key, char *value) {
         char *part = value, *end = value;
         bool is_quoted = false;
@@ -300,8 +298,8 @@ static int imply_podman(Requirements *requirements) {
         return wanted->key && wanted->value ? 0 : -ENOMEM;
 }
 
-/* A Quadlet file needs podman, and the pod or container that it joins. MachineOf cannot be combined
- * with Global or MachineID; then it is up to the author to have both in one place. */
+/* A Quadlet file needs podman, and the machine of the pod or container that it joins. MachineOf cannot
+ * be combined with Global or MachineID; with those, the author must keep the two units together. */
 static int imply_quadlet(Reader *reader, const UnitFile *file) {
         _cleanup_(strlist_done) StrList named = { 0 };
         Requirements *requirements = reader->requirements;
@@ -394,7 +392,7 @@ static int check_sizes(const Requirements *requirements, Diag *diag) {
         return r;
 }
 
-/* Refuses peers that match one of the globs; `what` names the option in the message. */
+/* Refuses units of MachineOf= that match one of the globs; `what` names the option in the message. */
 static int check_peers(const StrList *peers, const StrList *globs, const char *what, Diag *diag) {
         for (size_t i = 0; i < peers->n_items; i++)
                 for (size_t j = 0; j < globs->n_items; j++)
@@ -444,7 +442,7 @@ static int check_booleans(const Requirements *requirements, const UnitFile *file
         return option->line > 0 ? diag_wrap(diag, -EINVAL, "line %u", option->line) : -EINVAL;
 }
 
-/* A specifier may become anything. */
+/* Refuses ">=" and "<=" without a number, unless a specifier may expand to one. */
 static int check_comparisons(const Requirements *requirements, Diag *diag) {
         FOREACH_IN_ARRAY (const MetadataComparison, wanted, requirements->metadata,
                           requirements->n_metadata)

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What a unit requires of its machine: the [X-Fleet] section (rule 5.2 of
- * tests/compatibility.md). */
+/* What a unit requires of its machine: the [X-Fleet] section (tests/compatibility.md, 5.2). */
 
 #include <stdint.h>
 
@@ -17,7 +16,7 @@ enum { REQUIREMENTS_SPREAD_MAX = 3 /* keys of Spread: region, zone and rack, say
 
 typedef struct Requirements Requirements;
 
-/* The requirements of one unit, specifiers expanded. Never NULL strings inside lists. */
+/* The requirements of one unit, with specifiers expanded. The lists contain no NULL strings. */
 struct Requirements {
         char *machine_id;   /* MachineID, or NULL; full ID or its first 8 characters (section 6 of
                                tests/compatibility.md) */
@@ -25,42 +24,41 @@ struct Requirements {
         StrList conflicts;  /* globs of units that may not be on the same machine */
         StrList replaces;   /* globs of units that this one replaces */
         StrList spread;     /* metadata keys over which the instances of its template are spread */
-        Ports ports;        /* that it needs for itself while it is started */
+        Ports ports;        /* the ports that no other unit may use while this one is started */
         MetadataComparison *metadata; /* owned array: MachineMetadata; see metadata_unmet_key() */
-        size_t n_metadata;            /* how many */
-        uint32_t memory_mib;          /* Memory: set aside on its machine; 0 = none */
-        uint32_t memory_hint_mib; /* what it is expected to need: Memory, else memory_hint_mib() */
+        size_t n_metadata;
+        uint32_t memory_mib;      /* Memory=, which is reserved on its machine; 0 = none */
+        uint32_t memory_hint_mib; /* expected use: Memory= if set, else memory_hint_mib() */
         bool global;              /* runs on every machine that fits */
         bool exclusive;           /* never runs twice, whatever fails */
         bool try_elsewhere;       /* moves when systemd gives up on it */
-        unsigned unclear; /* number of the first option that should be a boolean and is not, from 1
-                              in the file; 0 if there is none */
+        /* Position in the file, from 1, of the first option with an invalid boolean; 0 = none. */
+        unsigned unclear;
 };
 
-/* Read the requirements of `file`. With `unit_name`, the specifiers %n %N %p %i are expanded for
- * it; NULL leaves them, as validation without a name does (section 4.6 of tests/compatibility.md).
- * The name of a Quadlet file adds what that implies: podman, and the machine of its pod.
- * Returns 0 or -ENOMEM. Unknown keys and malformed values are ignored, as in fleet 1.0;
- * requirements_check() and requirements_unknown_keys() report them. */
+/* Read the requirements of `file`. With `unit_name`, the specifiers %n %N %p %i are expanded for it;
+ * NULL leaves them, as validation without a name does (section 4.6 of tests/compatibility.md). If the
+ * name is that of a Quadlet file, the unit also requires podman, and the machine of its pod. Returns 0
+ * or -ENOMEM. Unknown keys and malformed values are ignored, as in fleet 1.0; requirements_check() and
+ * requirements_unknown_keys() report them. */
 int requirements_new(Requirements **ret_requirements, const UnitFile *file, const char *unit_name);
 
-/* Takes NULL; returns NULL. */
+/* Free the requirements, which may be NULL. Returns NULL. */
 Requirements *requirements_free(Requirements *requirements);
 DEFINE_CLEANUP(Requirements, requirements_free)
 
-/* Check the requirements, and report the first violation. First come booleans that are neither true
- * nor false, then comparisons that need an integer and have none, then the limits: at most 256 values
- * per key and 256 bytes per unit or glob; then the rules of section 4.6 of tests/compatibility.md, from
- * the second on, in their order; last, what Exclusive demands of the rest of the file. The first and
- * the last are not in fleet 1.0. `file` is what the requirements were read from. Returns 0, or -EINVAL
- * with the rule's message. */
+/* Check the requirements, which were read from `file`. Returns 0, or -EINVAL with a message about the
+ * first violation. The order is: invalid booleans; comparisons that lack a number; the checks of single
+ * options, such as Port=; the limits (256 values per key, 256 bytes per unit or glob); the rules of
+ * section 4.6 of tests/compatibility.md, from the second on; and what Exclusive demands of the rest of
+ * the file. fleet 1.0 checks neither the booleans nor Exclusive. */
 int requirements_check(const Requirements *requirements, const UnitFile *file, Diag *diag);
 
-/* Replace "y" by "true" in the booleans of [X-Fleet]: the 2.0.0 preview takes "y" for
- * false. For files that come from a user. Returns 0 or -ENOMEM. */
+/* Replace the value "y" by "true" in Global= and Exclusive=, because the 2.0.0 preview takes "y" for
+ * false. Call it for files that come from a user. Returns 0 or -ENOMEM. */
 int requirements_spell_out(UnitFile *file);
 
-/* The value that this gives an option: its own, or a static string. */
+/* The value that requirements_spell_out() gives an option: its own, or a static string. */
 const char *requirements_spelling(const UnitOption *option);
 
 /* Append to `ret_keys` the names of the options in [X-Fleet] that fleet does not know, for
@@ -70,7 +68,7 @@ int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys);
 /* Does this option of [X-Fleet] have one value, rather than a list? */
 bool requirements_key_is_single(const char *name);
 
-/* Can a change of this option of [X-Fleet] move a running unit? True if it is unknown. */
+/* Can a change of this option of [X-Fleet] move a running unit? True for an unknown option. */
 bool requirements_key_can_move(const char *name);
 
 /* The known option of [X-Fleet] with this number, from 0, or NULL after the last; for suggestions.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A value is a list of words, as for podman's generator; an empty one resets the list. Each word is a
- * name with settings, separated by commas. */
+/* The value of Secret= is a list of words, as for podman's generator; an empty value resets the list.
+ * Each word is a name with settings, separated by commas. */
 
 #include "lib/unit/options/secret.h"
 
@@ -23,11 +23,11 @@ static const char fleet_section[] = "X-Fleet", container_section[] = "Container"
 typedef struct Words {
         const UnitFile *file;
         const char *section;
-        const UnitOption *option; /* the present one; NULL before the first */
-        const char *begin;        /* of the present word, as it is written */
-        const char *rest;         /* its end */
+        const UnitOption *option; /* the current Secret=; NULL before the first */
+        const char *begin;        /* start of the current word in the option's value */
+        const char *rest;         /* end of the current word */
         char word[WORD_BYTES];    /* without quotes; cut off if it is longer than any valid one */
-        char name[SECRET_NAME_MAX_BYTES + 1]; /* in it; empty if that is not valid */
+        char name[SECRET_NAME_MAX_BYTES + 1]; /* the secret's name in `word`; empty if invalid */
 } Words;
 
 static bool consists_of(const char *text, const char *characters) {
@@ -122,7 +122,7 @@ static bool next_word(Words *words) {
         return true;
 }
 
-/* Stops after one name too many, which secret_check() refuses, so that the work is limited. */
+/* Stops at one name more than the maximum, to limit the work; secret_check() refuses that many. */
 static int add_names(const UnitFile *file, const char *section, StrList *names) {
         const size_t n_max = names->n_items + SECRET_USES_MAX + 1;
         int r = 0;
@@ -225,7 +225,7 @@ static bool read_number(const char *text, int base, uint32_t max, uint32_t *ret_
         return number <= max;
 }
 
-/* Returns what is wrong with it, or NULL. */
+/* Applies one KEY=VALUE to `use`. Returns what is wrong with the setting, or NULL. */
 static const char *read_setting(SecretUse *use, bool is_container, const char *key,
                                 const char *value) {
         if (streq(key, "source"))
@@ -300,7 +300,7 @@ static const char *read_use(const Words *words, SecretUse *use) {
         return fault ?: check_target(use);
 }
 
-/* Returns 1 if it is there already. */
+/* Returns 1 if `uses` has this use, 0 if not, or -EINVAL if another secret has the same target. */
 static int find_use(const SecretUses *uses, const SecretUse *use, Diag *diag) {
         FOREACH_IN_ARRAY (const SecretUse, other, uses->items, uses->n_items)
                 if (other->form == use->form && streq(other->target, use->target))
@@ -357,7 +357,7 @@ void secret_uses_done(SecretUses *uses) {
         *uses = (SecretUses){ 0 };
 }
 
-/* The forms in which the file uses this secret, or with NULL any: a bit for each. */
+/* A bit for each SecretForm in which the file uses this secret; with NULL, any secret. */
 static unsigned forms_of(const UnitFile *file, const char *name) {
         _cleanup_(secret_uses_done) SecretUses uses = { 0 };
         unsigned forms = 0;

@@ -6,8 +6,8 @@
  *   Secret=db-password                                a credential; a file in the container
  *   Secret=db-password,type=env,target=DB_PASSWORD    an environment variable
  *
- * In the cluster, the content also pins a version of each: `SecretVersion=db-password 7` in [X-Fleet].
- * So another value makes another unit file. A container's secret without a version is podman's. */
+ * The stored unit file also pins each secret's version: `SecretVersion=db-password 7` in [X-Fleet]. So
+ * a new value changes the unit file. A secret in [Container] that has no pin is one of podman's own. */
 
 #include <stdint.h>
 
@@ -38,17 +38,17 @@ typedef struct SecretUse {
         /* The name of the credential or variable, or the file's path, which may be relative. */
         char target[SECRET_TARGET_MAX_BYTES + 1];
         SecretForm form;
-        uint32_t uid, gid, mode; /* SECRET_CONTAINER_FILE */
+        uint32_t uid, gid, mode; /* only for SECRET_CONTAINER_FILE */
         uint64_t version;        /* 0 = not pinned */
 } SecretUse;
 
-/* All of a unit. Zeroed means empty. */
+/* All uses of secrets in a unit. Zeroed means empty. */
 typedef struct SecretUses {
         SecretUse *items; /* owned array */
         size_t n_items;
 } SecretUses;
 
-/* A version that a content pins. */
+/* One SecretVersion=: the version of a secret that a unit file uses. */
 typedef struct SecretPin {
         char name[SECRET_NAME_MAX_BYTES + 1];
         uint64_t version;
@@ -66,7 +66,7 @@ const char *secret_version_format(uint64_t version, char room[SECRET_VERSION_BYT
 /* Is this option a Secret= or SecretVersion= of [X-Fleet]? */
 bool secret_is_option(const UnitOption *option);
 
-/* Is it a SecretVersion=? */
+/* Is this option a SecretVersion= of [X-Fleet]? */
 bool secret_is_pin(const UnitOption *option);
 
 /* Parse the value of a SecretVersion=. False if it is malformed. */
@@ -81,7 +81,7 @@ uint64_t secret_pinned(const UnitFile *file, const char *name);
 /* Does the file have a Secret= or SecretVersion= in [X-Fleet]? */
 bool secret_is_used(const UnitFile *file);
 
-/* Has it a use as SECRET_LOGIN? */
+/* Does the file use a secret as registry login (SECRET_LOGIN)? */
 bool secret_has_login(const UnitFile *file);
 
 /* Is this option the pin of a secret that the file uses only as SECRET_LOGIN? */
@@ -97,7 +97,7 @@ int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata);
 /* Remove the pins. */
 void secret_unpin(UnitFile *file);
 
-/* Are the files equal but for their pins? Without memory, they count as different. */
+/* Are the files equal except for SecretVersion=? Returns false if memory runs out. */
 bool secret_equals_unpinned(const UnitFile *a, const UnitFile *b);
 
 /* Is there a secret of which the files pin different versions? */
@@ -117,7 +117,7 @@ void secret_uses_done(SecretUses *uses);
 /* Check the options, whether they are pinned or not. Returns as secret_uses_read(). */
 int secret_check(const UnitFile *file, Diag *diag);
 
-/* The same for content that is to be stored or run: each Secret= of [X-Fleet] must be pinned. */
+/* Like secret_check(), for a file to be stored or run: each Secret= of [X-Fleet] must be pinned. */
 int secret_check_pinned(const UnitFile *file, Diag *diag);
 
 /* Take the pinned secrets out of the Secret= of [Container], so that podman's own remain. Returns 0 or

@@ -12,10 +12,10 @@ enum {
         PARALLEL_MAX = 1000000,
         SYSTEMD_TIMEOUT_MS = 90 * 1000, /* DefaultTimeoutStartSec= and DefaultTimeoutStopSec= */
         PULL_MS = 30 * 60 * 1000,
-        MARGIN_MS = 60 * 1000, /* so that systemd's timeout comes first, and gives the reason */
+        MARGIN_MS = 60 * 1000, /* so that systemd times out first, and reports the reason */
 };
 
-/* One of systemd's timeouts. Without a limit, it says nothing about how long the unit needs. */
+/* The unit's timeout `name`, or systemd's default if it is unset, invalid or unlimited. */
 static uint64_t own_timeout_ms(const UnitFile *file, const char *name) {
         static const char sections[][8] = { "Service", "Socket", "Mount", "Swap" };
         const char *value = unit_file_get_last(file, sections[0], name);

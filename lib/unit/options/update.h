@@ -10,7 +10,7 @@
 #include "lib/unit/unit-file.h"
 
 enum {
-        UPDATE_HEALTHY_DEFAULT_MS = 2000, /* if the copy takes the place of one that runs */
+        UPDATE_HEALTHY_DEFAULT_MS = 2000, /* applies if the new copy replaces a running one */
         UPDATE_HEALTHY_MAX_MS = 24 * 60 * 60 * 1000,
         UPDATE_TIMEOUT_DEFAULT_MS = 10 * 60 * 1000,
 };
@@ -18,7 +18,7 @@ enum {
 /* The options, with their defaults filled in. */
 typedef struct UpdateOptions {
         uint32_t healthy_ms; /* at most UPDATE_HEALTHY_MAX_MS */
-        bool has_healthy;    /* the file sets it */
+        bool has_healthy;    /* the file sets HealthyFor= */
         uint32_t n_parallel; /* at least 1 */
         uint64_t timeout_ms; /* for one copy to come up; 0 = no limit */
         bool starts_first;   /* UpdateOrder=start-first */
