@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Which of its addresses others use to reach a machine.
+/* Chooses this machine's address. The interface of the default route is only a guess: behind the NAT of
+ * a virtual machine every machine has the same address there, and an isolated network has no default
+ * route. But every machine reaches the store, so the others can reach this one by the address that it
+ * uses towards the store.
  *
- * The interface of the default route is only a guess: behind the NAT of a virtual machine every
- * machine has the same address there, and an isolated network has no default route. But every
- * machine reaches the store, so they can reach this one by the address that it uses towards the
- * store.
- *
- * The kernel answers all of this at once, by the source address that it would choose. getifaddrs(3)
- * would wait while the network configuration is being changed, which takes minutes if a driver
- * hangs.
+ * All queries ask the kernel which source address it would choose, which never blocks. getifaddrs(3)
+ * would wait while the network configuration is being changed, which takes minutes if a driver hangs.
  */
 
 #include "machine/address.h"
@@ -29,7 +26,7 @@
 
 enum {
         ROUTES_MAX_BYTES = 1024 * 1024, /* about 8,000 routes */
-        ANY_PORT = 9,                   /* no datagram is sent there */
+        ANY_PORT = 9,                   /* for connect(2) only: no datagram is sent */
 };
 
 /* ---- the choice */
@@ -41,9 +38,9 @@ static OwnAddress make_address(const char *text, AddressOrigin origin) {
         return address;
 }
 
-/* Is the known address still the one towards the store, as far as we can tell? While the store's
- * network is down, the default route seems to lead there, so any other address takes precedence over
- * that of the default route. */
+/* Is the known address still the one towards the store? While the store's network is down, the default
+ * route seems to lead there. So a known address that equals the default route's is given up as soon as
+ * another address leads to the store. */
 static bool is_still_good(const AddressFacts *facts) {
         bool is_default = streq(facts->known.text, facts->default_route);
         bool has_other = *facts->to_store && !streq(facts->to_store, facts->default_route);
@@ -102,7 +99,7 @@ bool address_towards(const char *peer, char ret_address[static ADDRESS_BYTES]) {
         return find_source(peer, NULL, false, ret_address);
 }
 
-/* A machine sends to its own addresses from that same address, and can send from no other. */
+/* The kernel chooses the destination as the source only if it is one of this machine's addresses. */
 bool address_is_here(const char *text) {
         char source[ADDRESS_BYTES];
 
@@ -127,15 +124,13 @@ int address_watch(void) {
 
 /* ---- the default route */
 
-/* An entry of the routing table. */
 typedef struct Route {
         char interface[IF_NAMESIZE];
         unsigned flags, metric;
 } Route;
 
-/* These two return false unless the line is a default route.
- *
- * Iface Destination Gateway Flags RefCnt Use Metric Mask ...; the heading does not match. */
+/* This function and the next return false unless the line is a default route. The columns here:
+ * Iface Destination Gateway Flags RefCnt Use Metric Mask ...; the heading line does not parse. */
 static bool parse_route(const char *line, Route *ret_route) {
         unsigned destination, mask;
 
@@ -144,7 +139,7 @@ static bool parse_route(const char *line, Route *ret_route) {
                destination == 0 && mask == 0;
 }
 
-/* Destination Length Source Length Gateway Metric RefCnt Use Flags Iface */
+/* The columns: Destination Length Source Length Gateway Metric RefCnt Use Flags Iface */
 static bool parse_route_v6(const char *line, Route *ret_route) {
         unsigned length, source_length;
 
@@ -178,8 +173,7 @@ bool address_of_default_route(char ret_address[static ADDRESS_BYTES]) {
         static const struct {
                 const char *path;
                 int family;
-                /* reserved for documentation, so only the default route leads there: RFC 5737,
-                 * RFC 3849 */
+                /* A documentation address (RFC 5737, 3849): only the default route matches. */
                 const char *far;
         } tables[] = {
                 { "/proc/net/route", AF_INET, "192.0.2.1" },

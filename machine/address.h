@@ -8,7 +8,7 @@
 /* How an address was found, the most reliable last. */
 typedef enum AddressOrigin {
         ADDRESS_NONE,
-        ADDRESS_DEFAULT_ROUTE, /* others may reach it, or may all have the same one: behind NAT */
+        ADDRESS_DEFAULT_ROUTE, /* a guess: behind NAT, all machines may have the same address */
         ADDRESS_STORE,         /* used towards the store, which every machine reaches */
         ADDRESS_CONFIGURED,
 } AddressOrigin;
@@ -23,8 +23,8 @@ typedef struct OwnAddress {
 typedef struct AddressFacts {
         const char *configured;    /* public_ip */
         OwnAddress known;          /* the address in use so far */
-        bool has_known;            /* the machine still has it */
-        const char *to_store;      /* the one that this machine uses towards the store's network */
+        bool has_known;            /* the machine still has the address `known` */
+        const char *to_store;      /* this machine's source address on the route to the store */
         const char *default_route; /* see address_of_default_route() */
 } AddressFacts;
 
@@ -35,7 +35,7 @@ OwnAddress address_choose(const AddressFacts *facts);
 /* Does this machine have this address, so that others can reach it there? */
 bool address_is_here(const char *text);
 
-/* Is it an address that others can reach, and that this machine does not have? */
+/* Is this an address that other machines could reach, but that this machine does not have? */
 bool address_is_elsewhere(const char *text);
 
 /* The address from which this machine reaches `peer`, as the kernel chooses it; nothing is sent.
@@ -55,11 +55,11 @@ char *default_route_interface(char *routes, int family);
  * else with the IPv6 one. Returns false, and writes "", if there is none at the moment. */
 bool address_of_default_route(char ret_address[static ADDRESS_BYTES]);
 
-/* Listen at an address of the configuration, which the machine need not have yet. Returns the socket,
- * or a negative errno. */
+/* Listen at a configured address, even if the machine does not have it yet. Returns the socket, or a
+ * negative errno. */
 int address_listen_at(const char *listen);
 
-enum { API_URL_BYTES = 80 }; /* with the longest address, and NUL */
+enum { API_URL_BYTES = 80 }; /* enough for the longest address, and NUL */
 
 /* Write the URL at which others reach the API, given api_listen and this machine's address (or NULL).
  * Returns false if they cannot. */

@@ -23,7 +23,7 @@
 
 enum {
         DAY_S = 86400,
-        PREFIX_MAX_BYTES = 255, /* the registry allows 256, and adds a missing slash at the end */
+        PREFIX_MAX_BYTES = 255, /* the registry allows 256, and may append a slash */
 };
 
 static const double SECONDS_MIN = 0.1;
@@ -41,7 +41,6 @@ static int config_value_bool(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
-/* Reads a whole decimal number. */
 static int read_uint16(const char *text, int min, int max, uint16_t *target, Diag *diag) {
         char *end;
         const long number = strtol(text, &end, 10);
@@ -119,7 +118,7 @@ static int config_value_seconds(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
-/* Reads a duration from `least_us`, which `least` gives in words, to a day. */
+/* Reads a duration between `least_us` and a day. `least` is that minimum as text, for the message. */
 static int parse_duration(const char *text, uint64_t least_us, const char *least, uint64_t *ret_us,
                           Diag *diag) {
         uint64_t us;
@@ -219,14 +218,13 @@ static int config_value_prefix(const char *text, void *target, Diag *diag) {
         return config_value_string(text, target, diag);
 }
 
-/* Adds the items of a comma-separated list, without any of the characters in `around` at their
- * ends. */
+/* Adds the items of a comma-separated list, with the characters in `around` trimmed off each. */
 static int split_list(const char *text, const char *around, StrList *list) {
         for (;;) {
                 const char *end = strchrnul(text, ','), *start = text + strspn(text, around);
                 const char *last = end;
 
-                /* This never cuts an IPv6 address: a port follows its bracket. */
+                /* Trimming ']' never damages an IPv6 address, since a port follows it. */
                 while (last > start && strchr(around, last[-1]))
                         last--;
                 if (last > start && strlist_add_bytes(list, start, (size_t)(last - start)) < 0)
@@ -284,7 +282,7 @@ static int config_value_listen(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
-/* char *: one such address, or nothing. */
+/* char *: one address to listen on, or nothing. */
 static int config_value_listen_one(const char *text, void *target, Diag *diag) {
         ServeAddress address;
         int r = *text ? serve_address_parse(text, &address, diag) : 0;

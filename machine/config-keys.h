@@ -23,17 +23,17 @@ typedef enum ConfigKind {
 typedef struct ConfigKey {
         const char *name;
         ConfigValueFn parse;
-        ConfigKind kind;     /* of the member of Config that `parse` sets */
-        uint16_t offset;     /* of that member */
-        uint8_t n_bytes;     /* its size */
+        ConfigKind kind;     /* type of the member of Config that `parse` sets */
+        uint16_t offset;     /* offset of that member in Config */
+        uint8_t n_bytes;     /* size of that member */
         bool needs_restart;  /* a change takes effect only after a restart of the daemon */
         const char *initial; /* the default, as written in a file */
         const char *help;    /* one or more lines */
-        /* why it has no effect, or NULL if it has one; such keys are not shown */
+        /* Why the key has no effect, or NULL if it has one. The sample file omits unused keys. */
         const char *unused;
 } ConfigKey;
 
-/* In the order in which they are shown. */
+/* All keys, in the order in which --help and the sample file show them. */
 extern const ConfigKey config_keys[];
 extern const size_t config_n_keys;
 

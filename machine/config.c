@@ -71,7 +71,8 @@ static int key_apply(const ConfigKey *key, ConfigReader *reader, const char *whe
                           key->name, key->unused);
 }
 
-/* Only metadata can have a comment after it: a password may well contain " #". */
+/* Records a warning if the value looks like a mistake. A comment after the value is cut off only for
+ * metadata, since a password may well contain " #". */
 static int check_form(ConfigReader *reader, const ConfigKey *key, ConfigAssignment *assignment) {
         const bool is_metadata = key->kind == KIND_METADATA;
         const char *warning;
@@ -195,7 +196,7 @@ static int check_served(const Config *config, Diag *diag) {
         return 0;
 }
 
-/* The API is on the network with certificates of both sides, or not at all. */
+/* api_listen needs all three TLS files, and they need api_listen: the API has no plain TCP mode. */
 static int check_api(const Config *config, Diag *diag) {
         const struct {
                 const char *key, *path;
@@ -334,7 +335,7 @@ void config_done(Config *config) {
                 void *member = (char *)config + config_keys[i].offset;
 
                 if (config_keys[i].kind == KIND_STRING)
-                        free(TAKE(*(char **)member)); /* keys without effect share theirs */
+                        free(TAKE(*(char **)member)); /* unused keys share one member */
                 else if (config_keys[i].kind == KIND_LIST)
                         strlist_done(member);
                 else if (config_keys[i].kind == KIND_METADATA)

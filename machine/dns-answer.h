@@ -10,13 +10,13 @@
  *       ADDRESS INSTANCE PORTS LEASE UNIT MACHINE
  *       10.0.0.7 1 http:8080/tcp,:53/udp 694d77aa9e38260f web@1.service 0c1f...
  *
- * "-" stands for an empty field. The resolver reads the first three; the others let the next fleetd
- * continue. Since files hold all state, either program may restart at any time. */
+ * "-" stands for an empty field. The resolver reads the first three fields; fleetd reads the others
+ * after a restart. Since files hold all state, either program may restart at any time. */
 
 #include "lib/unit/options/endpoint.h"
 
-/* A file that the resolver makes once it has asked for the names of its previous run. Until then, a
- * missing file does not mean that a name has expired. */
+/* A file that the resolver creates once it has asked again for the names of its previous run. Until
+ * then, a missing /run/fleet-dns/KEY does not mean that the name has expired. */
 #define ANSWER_READY_FILE  ".ready"
 #define ANSWER_HOST_SUFFIX "." ENDPOINT_MACHINES
 
@@ -44,21 +44,21 @@ typedef struct AnswerEndpoint {
         uint8_t address[16];
 } AnswerEndpoint;
 
-/* A parsed answer; zeroed is one without endpoints. */
+/* A parsed answer. Zeroed, it has no endpoints. */
 typedef struct Answer {
         char *text;                /* owned */
         AnswerEndpoint *endpoints; /* owned; sorted by address */
         size_t n_endpoints;
 } Answer;
 
-/* Is this the name of one of the files? */
+/* Is this a valid KEY, as described at the top of this file? */
 bool answer_key_is_valid(const char *key);
 
 /* Is this valid key that of a machine? */
 bool answer_key_is_host(const char *key);
 
-/* Parse the text of an answer, which becomes the answer's in any case. Lines that cannot be read are
- * skipped. Returns 0 or -ENOMEM. */
+/* Parse the text of an answer. Takes ownership of `text`, even on failure. Lines that cannot be read
+ * are skipped. Returns 0 or -ENOMEM. */
 int answer_parse(char *text, Answer *ret_answer);
 
 /* Free the members, and zero it. */

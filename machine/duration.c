@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Parses durations with integers only, so that 0.1s is exactly 100000 microseconds. The sum is kept
- * in nanoseconds, the smallest unit that can be written.
- */
+/* Parses durations with integers only, so that 0.1s is exactly 100000 microseconds. The sum is kept in
+ * nanoseconds, the smallest unit that can be written. */
 
 #include <ctype.h>
 
@@ -30,9 +29,8 @@ static const DurationUnit *read_unit(const char **text) {
         return NULL;
 }
 
-/* Reads one number with its unit, and adds it to the sum. */
 static int read_term(const char **text, uint64_t *sum_ns) {
-        /* Further digits of a fraction are dropped. Even of an hour, 10^-9 is only 3.6 us. */
+        /* Digits after the ninth of a fraction are dropped: 10^-9 of an hour is only 3.6 us. */
         const uint64_t scale_max = 1000000000;
         uint64_t whole = 0, fraction = 0, scale = 1, ns;
         bool has_digits = isdigit((unsigned char)**text);
@@ -60,7 +58,7 @@ static int read_term(const char **text, uint64_t *sum_ns) {
         if (__builtin_mul_overflow(whole, unit->ns, &ns) ||
             __builtin_add_overflow(*sum_ns, ns, sum_ns))
                 return -ERANGE;
-        /* In two parts, since the product may need more than 64 bits. */
+        /* fraction * unit->ns / scale, in two parts, since the product may exceed 64 bits. */
         ns = fraction * (unit->ns / scale) + fraction * (unit->ns % scale) / scale;
         return __builtin_add_overflow(*sum_ns, ns, sum_ns) ? -ERANGE : 0;
 }

@@ -63,8 +63,8 @@ static int read_machine(const char *root, char *ret_machine, Diag *diag) {
         return 0;
 }
 
-/* The kernel's ID outlives a soft-reboot, so fleet-boot.service writes another one then. An ID that
- * cannot be read is no error. */
+/* The kernel's boot ID survives a soft-reboot, so fleet-boot.service then writes another one to
+ * /run/fleet/boot-id. An ID that cannot be read is no error. */
 static int read_boot_id(const char *root, Identity *identity) {
         _cleanup_(freep) char *text = NULL;
         int r = read_below(root, "/run/fleet/boot-id", &text);
@@ -80,7 +80,7 @@ static int read_boot_id(const char *root, Identity *identity) {
 }
 
 const char *facts_architecture(const char *machine) {
-        /* Where the two names differ. */
+        /* Only the architectures whose names differ between the kernel and systemd. */
         static const struct {
                 char kernel[12], systemd[12];
         } names[] = {
@@ -102,8 +102,8 @@ static int set_number(Metadata *facts, const char *key, long number) {
         return number > 0 ? metadata_set(facts, key, text) : 0;
 }
 
-/* A podman without the generator, before 4.4, is of no use. If only the version cannot be read, the
- * fact must stay: the machine would lose its containers. */
+/* A podman without the generator (before 4.4) counts as absent. If only the version cannot be read,
+ * `podman` must still be set: without that metadata, the machine would lose its containers. */
 static int set_podman(Metadata *facts) {
         const char *const argv[] = { podman_generator(), "-version", NULL };
         _cleanup_(buf_done) Buf version = buf_make(VERSION_MAX_BYTES);
@@ -133,8 +133,7 @@ int identity_renew_hostname(Identity *identity) {
         struct utsname names;
         char *copy;
 
-        /* An idle daemon asks, too, and glibc's wrapper would keep 64 kB more of the library
-         * resident. */
+        /* An idle daemon also calls this. glibc's uname() would keep 64 kB more of libc resident. */
         if (syscall(SYS_uname, &names) < 0 || !*names.nodename ||
             streq_optional(names.nodename, identity->hostname))
                 return 0;

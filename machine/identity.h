@@ -7,12 +7,12 @@
 
 enum { IDENTITY_MACHINE_BYTES = 33 /* 32 hexadecimal digits, NUL (machine-id(5)) */ };
 
-/* Strings are owned. */
+/* This machine's ID, and details about it. Strings are owned. */
 typedef struct Identity {
         char machine[IDENTITY_MACHINE_BYTES]; /* /etc/machine-id */
-        char *boot_id;  /* of the current boot or soft-reboot, or NULL if unknown */
-        char *hostname; /* or NULL */
-        Metadata facts; /* the metadata that it has without configuration: facts_read() */
+        char *boot_id;  /* ID of the current boot or soft-reboot, or NULL if unknown */
+        char *hostname; /* NULL if unknown */
+        Metadata facts; /* detected metadata, such as `arch`: see facts_read() */
 } Identity;
 
 /* Read the identity from the files below `root` ("" for this machine). Returns 0, -ENOMEM, or a
@@ -29,7 +29,7 @@ void identity_done(Identity *identity);
  * Static, or `machine` itself. */
 const char *facts_architecture(const char *machine);
 
-/* Add this machine's `arch`, `cores` (processors that are online), `memory` (MiB) and, if it has it,
- * `podman` (its version, for which this waits). What the kernel does not report is left out. Returns 0
- * or -ENOMEM. */
+/* Add this machine's `arch`, `cores` (processors that are online), `memory` (MiB) and, if podman is
+ * installed, `podman` (its version; this blocks while podman's generator runs). What the kernel does
+ * not report is left out. Returns 0 or -ENOMEM. */
 int facts_read(Metadata *facts);

@@ -14,7 +14,8 @@ bool state_has_witness(const StateFacts *facts) {
                facts->witness.epoch >= facts->epoch;
 }
 
-/* Older versions kept no witness, but their backups also show that there was a store. */
+/* Has the built-in store lost records? Older versions of fleet wrote no witness; without one, backups
+ * or a damaged witness show that a store existed. */
 static bool is_builtin_lost(const StateFacts *facts) {
         if (!facts->has_builtin)
                 return false;
@@ -93,9 +94,9 @@ StateJudgement state_judge(const StateFacts *facts) {
         "; if the other machine is gone for good, or only the ID has changed, run 'fleetd init --force'"
 
 static const struct Explanation {
-        const char *cause; /* one that begins with a blank follows the path of the file */
+        const char *cause; /* if it begins with a blank, the file's path is put before it */
         const char *remedy;
-        const char *with_authority; /* the remedy where the authorities are, if it differs */
+        const char *with_authority; /* another remedy for a machine with the authorities, or NULL */
 } explanations[VERDICT_SOUND + 1] = {
         [VERDICT_AUTHORITY_DAMAGED] = { DAMAGED,
                                         "run 'fleetd init' here, which takes it from the newest backup" },

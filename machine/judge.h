@@ -1,26 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Judges the state on disk: is it complete, and does it belong to this cluster, epoch, machine and
- * address? The daemon, the commands and doctor all take the cause and the remedy from here. Pure. */
+/* Judges the state on disk: is it complete, and does it belong to this cluster, machine and address,
+ * and to the store's epoch (which each restore raises)? The daemon, the commands and doctor all take
+ * the cause and the remedy from here. Pure. */
 
 #include "lib/base/system/state.h"
 #include "machine/witness.h"
 
-/* The answer. Of several causes, the first counts. */
+/* What is wrong with the state. If several causes apply, the first is reported. */
 typedef enum StateVerdict {
         VERDICT_NOT_JOINED,        /* the machine has no certificate of `fleetd init` or `join` */
-        VERDICT_OTHER_CLUSTER,     /* it has one of another cluster than the expected */
+        VERDICT_OTHER_CLUSTER,     /* its certificate is of another cluster than the expected one */
         VERDICT_AUTHORITY_DAMAGED, /* a file of the authorities is missing, damaged or foreign */
-        VERDICT_DAMAGED,           /* one of its own key and certificates is */
-        VERDICT_OTHER_MACHINE,     /* they are another machine's: it is a clone */
-        VERDICT_SHARED_KEY,        /* likewise, but an older version has let it become a member */
-        VERDICT_EXPIRED,           /* by this machine's clock */
-        VERDICT_CLOCK_BEHIND,      /* by that, its certificate is not valid yet */
+        VERDICT_DAMAGED,           /* its own key or a certificate is missing, damaged or foreign */
+        VERDICT_OTHER_MACHINE,     /* its key and certificate are another machine's: a clone */
+        VERDICT_SHARED_KEY,        /* a clone, but an older version has let it become a member */
+        VERDICT_EXPIRED,           /* its certificate has expired, by this machine's clock */
+        VERDICT_CLOCK_BEHIND,      /* by this machine's clock, its certificate is not valid yet */
         VERDICT_REMOVED,
-        VERDICT_REPLACED,   /* its store is of an earlier epoch */
+        VERDICT_REPLACED,   /* its store has a lower epoch: a restore has replaced that store */
         VERDICT_STORE_LOST, /* the store lacks what this machine has seen there */
-        VERDICT_ETCD_LOST,  /* likewise, and it is one that a restart of fleetd accepts as it is */
+        VERDICT_ETCD_LOST,  /* likewise, but a restart of fleetd accepts this etcd as it is */
         VERDICT_MEMBER_LOST,
         VERDICT_OTHER_ADDRESS,
         VERDICT_SECRETS_KEY_DAMAGED,
@@ -42,19 +43,19 @@ typedef uint64_t StateFiles;
 /* The facts to judge. Members that the caller has not looked at stay zero, which counts as sound.
  * All pointers are borrowed. */
 typedef struct StateFacts {
-        const char *machine; /* this one's ID */
+        const char *machine; /* this machine's ID */
         Witness witness;
         bool is_witness_damaged;
-        uint64_t epoch; /* in the copy of the record `cluster` */
+        uint64_t epoch; /* from the local copy of the record `cluster`; a restore raises it */
 
         /* The keys and certificates. */
         bool has_none;
         bool has_authority;
-        bool is_foreign;    /* they are not those of the expected cluster */
-        StateFiles damaged; /* missing, unreadable, or not matching the others */
-        const char *holder; /* the machine ID in its certificate */
-        bool has_schedule;  /* on disk, under `machine` */
-        bool has_original; /* another machine with its ID and key was found at its former address */
+        bool is_foreign;    /* they belong to another cluster than the expected one */
+        StateFiles damaged; /* files that are missing, unreadable, or do not match the others */
+        const char *holder; /* the machine ID in this machine's certificate */
+        bool has_schedule;  /* a schedule is saved on disk for the ID `machine` */
+        bool has_original;  /* a clone: its ID and key are in use at its former address */
         bool has_expired, is_premature;
 
         /* The built-in store on this machine. */
@@ -62,14 +63,14 @@ typedef struct StateFacts {
         bool has_backups;
         bool has_joined_other; /* the machine has joined another store, which its configuration does
                                   not name */
-        int64_t file, revision; /* as in Witness; 0 if it is missing or empty */
+        int64_t file, revision; /* as in Witness; 0 if the store is missing or empty */
 
         /* The member of the replicated store on this machine. */
         bool is_member_empty;
-        bool is_member_elsewhere; /* no interface has its address */
+        bool is_member_elsewhere; /* no interface has the member's address */
 
-        /* What commands have left. */
-        bool is_joining; /* it has the keys of a member, and the store has not listed it */
+        /* Commands that have not finished. */
+        bool is_joining; /* it has a store member's keys, but is not listed as a member */
         bool is_restoring, is_replacing;
 
         /* What the store and the authority have said. */
@@ -82,17 +83,17 @@ typedef struct StateFacts {
 /* A verdict, and what it is about. */
 typedef struct StateJudgement {
         StateVerdict verdict;
-        StateFile file; /* the damaged one */
+        StateFile file; /* the damaged file, if the verdict is about one */
         bool has_authority;
-        bool lacks_config; /* with VERDICT_STORE_LOST: it looks for the store in the wrong place */
+        bool lacks_config; /* with VERDICT_STORE_LOST: fleet.conf no longer names the store */
 } StateJudgement;
 
 enum { STATE_WHY_BYTES = 256 /* for state_explain() */ };
 
-/* Judge. */
+/* Find the first thing that is wrong; VERDICT_SOUND if nothing is. */
 StateJudgement state_judge(const StateFacts *facts);
 
-/* Is the witness this machine's, of this epoch? */
+/* Is there a witness (witness.h) that this machine wrote, in the present epoch or a later one? */
 bool state_has_witness(const StateFacts *facts);
 
 /* Write the cause to `ret_why`, and return the remedy, which is static. Both are in lower case,

@@ -38,7 +38,6 @@ static int flush_to(Notify *notify, int fd) {
         return 0;
 }
 
-/* Drops the waiting messages, and stops waiting for room. */
 static void drop(Notify *notify) {
         if (notify->room.event) {
                 loop_io_stop(&notify->room);

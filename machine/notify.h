@@ -18,17 +18,16 @@ typedef enum NotifyKind {
         _NOTIFY_KIND_MAX,
 } NotifyKind;
 
-/* The connection to the service manager; embed it, and zero it before the first use. The members
- * are private.
- */
+/* The connection to the service manager; embed it, and zero it before the first use. The members are
+ * private. */
 typedef struct Notify {
         Loop *loop;                      /* borrowed; NULL while off */
         char *waiting[_NOTIFY_KIND_MAX]; /* owned; NULL = none of this kind */
         LoopIo room;                     /* watches for room in the queue while messages wait */
         LoopHook hook;                   /* feeds the watchdog when something else wakes the loop */
-        LoopTimer timer;                 /* feeds it if nothing does */
+        LoopTimer timer;                 /* feeds the watchdog if nothing else wakes the loop */
         uint64_t interval_us;            /* WatchdogSec= */
-        uint64_t fed_us;                 /* when it was last fed */
+        uint64_t fed_us;                 /* when the watchdog was last fed */
 } Notify;
 
 /* Start, and feed the watchdog if the service manager asks for it (sd_watchdog_enabled(3)). */

@@ -9,7 +9,7 @@
 #include "lib/base/system/spawn.h"
 
 const char *podman_generator(void) {
-        /* Where podman installs it, or else by the link that systemd uses. */
+        /* First the places where podman installs it, then its links among systemd's generators. */
         static const char paths[][64] = {
                 "/usr/local/libexec/podman/quadlet",
                 "/usr/libexec/podman/quadlet",

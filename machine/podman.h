@@ -11,6 +11,6 @@ enum { PODMAN_OUTPUT_MAX_BYTES = 1024 * 1024 /* a limit for `out` */ };
 /* The path of podman's generator, static; NULL if the machine has none. */
 const char *podman_generator(void);
 
-/* Run a program from PATH, and append what it writes to `fd`, its standard output or error, to `out`,
- * which then is a string. Returns 0 if it succeeds, 1 if not, or a negative errno. */
+/* Run a program from PATH, and append to `out` what it writes to `fd` (STDOUT_FILENO or STDERR_FILENO).
+ * `out` is then NUL-terminated. Returns 0 if the program succeeds, 1 if not, or a negative errno. */
 int podman_run(const char *const *argv, int fd, Buf *out);

@@ -18,7 +18,7 @@
 
 static const struct {
         char name[12];
-        uint8_t offset; /* of its path */
+        uint8_t offset; /* offset in Runtime of the member with the file's path */
 } files[] = {
         { "lease", offsetof(Runtime, lease_path) },
         { "jobs", offsetof(Runtime, job_path) },

@@ -8,16 +8,16 @@
 
 /* The files in the directory, and its lock. */
 typedef struct Runtime {
-        char *lease_path;        /* owned; the file with the number of our lease */
-        char *requests_path;     /* owned; the folder with the request of each unit's content */
-        char *job_path;          /* owned; the file with the runs of global jobs */
-        char *reboot_path;       /* owned; the file that exists once this boot was asked to end */
-        char *guard_path;        /* owned; the file that the guard of Exclusive units reads */
-        char *socket_path;       /* owned; the link to the API's socket */
-        char *files_directory;   /* owned; of attached files */
-        char *quadlet_directory; /* owned; of Quadlet units */
-        char *names_directory;   /* owned; of the answers for the resolver */
-        char *checks_directory;  /* owned; of health checks */
+        char *lease_path;    /* owned; the file with the number of our lease */
+        char *requests_path; /* owned; the folder that notes which request each unit here serves */
+        char *job_path;      /* owned; the file with the runs of global jobs */
+        char *reboot_path;   /* owned; the file that exists once a reboot has been requested */
+        char *guard_path;    /* owned; the file that the guard of Exclusive units reads */
+        char *socket_path;   /* owned; the link to the API's socket */
+        char *files_directory;   /* owned; the folder of attached files */
+        char *quadlet_directory; /* owned; the folder of Quadlet units */
+        char *names_directory;   /* owned; the folder of the answers for the resolver */
+        char *checks_directory;  /* owned; the folder of health checks */
         int lock_fd;             /* owned; -1 = none */
 } Runtime;
 

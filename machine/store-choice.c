@@ -89,7 +89,6 @@ StoreChoice store_choose(const StoreFacts *facts) {
 
 /* ---- looking for a local etcd */
 
-/* Does anything accept a connection on this port? */
 static bool answers(uint16_t port) {
         const Address address = address_list_parse("127.0.0.1", port).items[0];
         struct pollfd ready = { .events = POLLOUT };

@@ -2,16 +2,13 @@
 #pragma once
 
 /* Decides which store this machine uses: from its configuration, or, when fleet first starts there,
- * from what it finds. The machine remembers what it found, because the records of one store are not
- * in the other: if an etcd appears beside a built-in store with records, or is late to start one
- * morning, the machine must not change what it runs.
- */
+ * from what it finds. The machine remembers what it found, because the two stores have different
+ * records: it must not switch stores if an etcd is installed later, or starts late after a boot. */
 
 #include "lib/etcd/client.h"
 #include "machine/config.h"
 
-/* The URLs at which fleet looks for etcd if none is configured (section 8 of
- * tests/compatibility.md). */
+/* Where fleet looks for etcd if none is configured (section 8 of tests/compatibility.md). */
 extern const StrList store_local_servers;
 
 /* The input of the decision. Strings are borrowed. */
@@ -32,19 +29,18 @@ typedef struct StoreChoice {
         bool is_builtin;
         /* the URL of etcd; NULL = the built-in store, or the configured servers */
         const char *server;
-        bool is_remembered;  /* must be remembered, since the configuration does not decide it */
+        bool is_remembered;  /* the caller must save the choice: the configuration leaves it open */
         const char *why;     /* the reason, for people */
-        const char *warning; /* a sentence about what this choice leaves behind, or NULL */
+        const char *warning; /* a warning about records that stay in the other store, or NULL */
 } StoreChoice;
 
-/* The facts that follow from the configuration; `answering` and `has_records` are left to the
- * caller. */
+/* The facts that follow from the configuration. The caller sets `answering` and `has_records`. */
 StoreFacts store_facts(const Config *config, const char *remembered);
 
 /* Does the configuration alone decide? */
 bool store_is_configured(const StoreFacts *facts);
 
-/* Decide. */
+/* Decide which store to use. */
 StoreChoice store_choose(const StoreFacts *facts);
 
 /* The first local URL that accepts a connection, or NULL. Waits up to 0.1 s for each, far longer

@@ -21,7 +21,7 @@ int witness_read(Witness *ret_witness) {
         *w = (Witness){ 0 };
         if (r == -ENOENT)
                 return r;
-        /* The newline shows that it is complete. */
+        /* Reading the final newline into `end` proves that the line is complete. */
         // NOLINTNEXTLINE(cert-err34-c): a number that overflows only makes a store seem older
         if (r == 0 &&
             sscanf(text, "%32s" NUMBERS "%1023[^\n]%c", w->machine, &w->cluster, &w->epoch,
