@@ -8,16 +8,17 @@
 
 typedef struct Setup Setup;
 
-/* `fleetd init`, `join`, `follow` and `restore`. These run in setup_main() instead (join/setup.h). */
+/* `fleetd init`, `join`, `follow` and `restore`. setup_main() (join/setup.h) calls these four. */
 int command_init(Setup *setup, Diag *diag);
 int command_join(Setup *setup, Diag *diag);
 int command_follow(Setup *setup, Diag *diag);
 int command_restore(Setup *setup, Diag *diag);
 
-/* secure: fleet-secure.service. Waits until all members have joined, and closes the open store. */
+/* secure, for fleet-secure.service: waits until all machines have joined, then makes the store require
+ * certificates. */
 int command_secure(int argc, char **argv, Diag *diag);
 
-/* members [--crl]: fleet-members.service (members/private.h), or only its first CRL. */
+/* members [--crl]: runs fleet-members.service (members/private.h), or only writes its first CRL. */
 int command_members(int argc, char **argv, Diag *diag);
 
 /* check ADDRESS, which fleetd runs: judges the state on disk, and repairs what a renewal of the
@@ -37,7 +38,7 @@ int command_renew(int argc, char **argv, Diag *diag);
 /* serve: the authority, on the socket that systemd passes. */
 int command_serve(int argc, char **argv, Diag *diag);
 
-/* replace-authorities [--finish [--force]], which fleetd passes on. */
+/* replace-authorities [--finish [--force]]: carries out `fleetd replace-authorities`. */
 int command_replace(int argc, char **argv, Diag *diag);
 
 enum { LOCATE_EXIT_REVOKED = 10 }; /* this machine was removed */
@@ -50,19 +51,18 @@ int command_locate(int argc, char **argv, Diag *diag);
 typedef enum BackupRole {
         BACKUP_ROLE_NONE,
         BACKUP_ROLE_COPIES, /* it keeps copies */
-        BACKUP_ROLE_MAKES,  /* it makes backups, but has no authority from which others could fetch
-                               them */
+        BACKUP_ROLE_MAKES,  /* it makes backups, but runs no authority to serve copies of them */
         BACKUP_ROLE_SHARES, /* it makes them, and others keep copies */
 } BackupRole;
 
-/* backup, which fleetd passes on: makes a generation now. */
+/* backup: carries out `fleetd backup`, which makes one of the automatic backups now. */
 int command_backup(int argc, char **argv, Diag *diag);
 
-/* backups SOCKET MACHINE GENERATIONS store|client, which fleetd runs (fleetd/jobs/backups.c): does
- * what is due. Whatever the outcome, it prints three numbers: the seconds until it is to run again,
- * or 0 for never; the BackupRole; and the time of the newest backup here, or 0.
+/* backups SOCKET MACHINE GENERATIONS store|client, which fleetd runs (fleetd/jobs/backups.c): makes or
+ * fetches the backups that are due. Whatever the outcome, it prints three numbers: the seconds until
+ * its next run, or 0 for never; the BackupRole; and the time of the newest backup here, or 0.
  *
- * backups delete: deletes the generations on this machine. */
+ * backups delete: deletes the automatic backups on this machine. */
 int command_backups(int argc, char **argv, Diag *diag);
 
 /* succession, which fleetd runs: close this machine's store if a restore has replaced it. Returns a
@@ -71,8 +71,8 @@ int command_succession(int argc, char **argv, Diag *diag);
 
 /* The exit status of `fleet-admin succession`; any other one is a failure. */
 typedef enum SuccessionStatus {
-        SUCCESSION_EXIT_NONE = 0,    /* no machine has a store of a higher epoch */
-        SUCCESSION_EXIT_SILENT = 10, /* none that answers, and one that is no member does not */
-        SUCCESSION_EXIT_CLOSED = 11, /* one has, and the store of this machine is closed now */
-        SUCCESSION_EXIT_UNSURE = 12, /* one may have: the store of this machine does not answer */
+        SUCCESSION_EXIT_NONE = 0,    /* no machine has a restored store (one of a higher epoch) */
+        SUCCESSION_EXIT_SILENT = 10, /* none was found, but a non-member did not answer */
+        SUCCESSION_EXIT_CLOSED = 11, /* one was found, and this machine's store is closed now */
+        SUCCESSION_EXIT_UNSURE = 12, /* unknown: this machine's store does not answer */
 } SuccessionStatus;

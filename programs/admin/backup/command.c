@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* One run on one machine. It looks at the folder and at the record `cluster`, and then:
+/* Does what is due for the automatic backups, by the backups folder and the record `cluster`:
  *
- *   has the built-in store, or is the chosen member   makes a backup if one is due, chooses the
- *                                                     machines for the copies, and writes both
- *                                                     into the record
- *   is named for a copy                               fetches the backups that it lacks
- *   is no longer named                                deletes its backups
+ *   this machine has the built-in store,    makes a backup if one is due, chooses the machines that
+ *   or is the store member chosen for it    keep copies, and writes both into the record
+ *   the record names it for copies          fetches the backups that it lacks
+ *   the record no longer names it           deletes its backups
  *
- * A cluster without units gets no automatic backup, so a store that has lost its records does not push
- * out the generations that have them. */
+ * A cluster without units gets no automatic backup, so that empty backups of a store that has lost its
+ * records do not displace the good ones. */
 
 #include <inttypes.h>
 #include <sys/stat.h>
@@ -30,21 +29,21 @@
 #include "programs/admin/state/facts.h"
 
 enum {
-        AGAIN_S = 60,      /* for the first unit, or for the store */
-        MACHINES_S = 300,  /* for machines that are lost */
-        CHECK_S = 60 * 60, /* for damage and new keys */
+        AGAIN_S = 60,      /* delay of the next run while there is no unit, or no store */
+        MACHINES_S = 300,  /* interval of the check for lost machines */
+        CHECK_S = 60 * 60, /* interval of the check for damaged backups and new keys */
 };
 
 typedef struct Run {
-        const char *machine; /* borrowed; "" if it has no certificate and was not told */
+        const char *machine; /* borrowed; this machine's ID, or "" if it is not known */
         size_t n_kept;       /* backup_generations */
-        bool has_store;      /* the built-in one */
+        bool has_store;      /* this machine has the built-in store */
         bool is_forced;
 
         int lock_fd;
         ClusterRecord cluster;
-        char path[PATH_MAX]; /* of the newest backup here... */
-        BackupHead head;     /* ...zeroed if there is none */
+        char path[PATH_MAX]; /* path of the newest backup on this machine */
+        BackupHead head;     /* head of that backup; zeroed if there is none */
         BackupRole role;
         uint64_t delay_s;
 } Run;
@@ -66,9 +65,9 @@ static int lock(Run *run, Diag *diag) {
         return run->lock_fd >= 0 ? 0 : backup_folder_lock(&run->lock_fd, diag);
 }
 
-/* ---- asking fleetd; -EAGAIN while that has no store */
+/* ---- asking fleetd; these return -EAGAIN while fleetd cannot reach the store */
 
-/* Fills zeroed lists. */
+/* Fills the lists of `machines`, which must be zeroed. */
 static int ask_machines(BackupMachines *machines, Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         _cleanup_(machine_walk_done) MachineWalk walk = { 0 };
@@ -98,7 +97,7 @@ static int get_page(const char *query, Buf *page, void *userdata, Diag *diag) {
         return r ?: backup_folder_check_room(page->n_bytes, diag);
 }
 
-/* The records alone are better than nothing; the head shows that the keys are missing. */
+/* Without a secrets key, a backup of the records alone is still useful; its head shows that. */
 static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
         int r = authority_is_here() ? backup_authority_write(writer, diag) : 0;
 
@@ -117,7 +116,8 @@ static int write_generation(Run *run, Diag *diag) {
 
         if (r < 0)
                 return r;
-        /* Backups in quick succession must not run ahead of the clock: only that is announced. */
+        /* Wait rather than name a backup after a future second: other machines recognise a new backup
+         * only by the time at which it was made. */
         backup_name_next(&names, env_system_wall_s(), name);
         backup_name_next(&(StrList){ 0 }, env_system_wall_s(), by_clock);
         if (!streq(name, by_clock) || after_s >= env_system_wall_s())
@@ -130,7 +130,7 @@ static int write_generation(Run *run, Diag *diag) {
 
 /* ---- making */
 
-/* The newest backup would then restore keys that are no longer valid, or need one that is gone. */
+/* Is a key newer than the newest backup? That backup would restore old keys, or need a lost one. */
 static bool have_keys_changed(const Run *run) {
         static const StateFile names[] = { STATE_AUTHORITY_MACHINES, STATE_AUTHORITY_PEERS,
                                            STATE_SECRETS_KEY };
@@ -146,8 +146,8 @@ static bool have_keys_changed(const Run *run) {
         return false;
 }
 
-/* A backup that is made because the store or its keys were replaced pushes out no older backup,
- * since the admin may have restored the wrong state, even several times. */
+/* A backup that is made because the store or its keys were replaced causes no older backup to be
+ * removed, since the admin may have restored the wrong state, even several times. */
 static int make_if_due(Run *run, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
         const uint64_t due_s = backup_due_in_s(run->head.at_s, env_system_wall_s());
@@ -178,7 +178,7 @@ static int make_if_due(Run *run, Diag *diag) {
 typedef struct Announcement {
         const Run *run;
         const BackupMachines *machines;
-        const char *failure; /* of this run, or NULL */
+        const char *failure; /* why this run has failed, or NULL */
 } Announcement;
 
 static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
@@ -189,7 +189,7 @@ static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
         int r = backup_choose_copies(cluster, run->machine, announcement->machines, &copies);
 
         (void)diag;
-        /* Until another machine has joined, there may be daemons that are too old for the record. */
+        /* Create the record only once another machine has joined: old daemons may not know it. */
         if (r < 0 || (copies.n_items == 0 && cluster->revision == 0))
                 return r;
         strlist_done(&backup->copies);
@@ -200,7 +200,7 @@ static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
         r = text_copy(run->machine, &backup->machine);
         if (!announcement->failure)
                 free_text(TAKE(backup->failure));
-        /* The first text stays: each change of the record makes every keeper run again. */
+        /* Keep an earlier failure's text: each change makes all machines with copies run again. */
         return r < 0 || backup->failure ? r : text_copy(announcement->failure, &backup->failure);
 }
 
@@ -221,7 +221,7 @@ static int make(Run *run, Diag *diag) {
         r = make_if_due(run, diag);
         if (!shares || run->head.at_s == 0)
                 return r;
-        /* A full disk here must not keep a lost machine from being replaced. */
+        /* Announce even after a failure, so that a lost machine with copies is still replaced. */
         if (r < 0) {
                 (void)announce(run, r == -EAGAIN ? NULL : diag->message, &(Diag){ 0 });
                 return r;
@@ -238,9 +238,9 @@ static int make(Run *run, Diag *diag) {
         return 0;
 }
 
-/* ---- the others */
+/* ---- machines that make no backups */
 
-/* Returns 1, 0, or an error. */
+/* Returns 1 if this machine makes the backups, 0 if not, or an error. */
 static int is_maker(Run *run, Diag *diag) {
         _cleanup_(backup_machines_done) BackupMachines machines = { 0 };
 
@@ -279,7 +279,7 @@ static int keep_copies(Run *run, Diag *diag) {
         (void)find_newest(run, NULL);
         if (r >= 0)
                 return 0;
-        /* This -EAGAIN is the authority's, and not to be waited for in silence. */
+        /* An -EAGAIN here is the authority's. Return -EIO, or command_backups() would hide it. */
         return diag_wrap(diag, r == -EAGAIN ? -EIO : r, "cannot fetch the copies");
 }
 
@@ -311,7 +311,8 @@ int command_backups(int argc, char **argv, Diag *diag) {
         r = do_what_is_due(&run, diag);
         (void)printf("%" PRIu64 " %d %" PRIu64 "\n", r == -EAGAIN ? AGAIN_S : run.delay_s,
                      (int)run.role, run.head.at_s);
-        /* An outage of the store is reported by others, and a long one makes the backup old. */
+        /* An outage of the store is no failure of this command: other code reports it. If it lasts, it
+         * shows as an old backup. */
         return r == -EAGAIN ? 0 : r;
 }
 
@@ -319,8 +320,8 @@ int command_backups(int argc, char **argv, Diag *diag) {
 
 enum { STORE_WAIT_S = 20, STORE_POLL_MS = 250 };
 
-/* The store is away for a moment when a member restarts, as after a removal. A backup that is written
- * already is only announced. */
+/* Retries, since the store is briefly unavailable when a member restarts, as after a removal. If the
+ * backup was already written, the retry only announces it. */
 static int make_with_retries(Run *run, Diag *diag) {
         const Retry retry = retry_for(STORE_WAIT_S * (uint64_t)US_PER_S, STORE_POLL_MS);
         int r;

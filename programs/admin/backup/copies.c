@@ -15,7 +15,7 @@
 
 enum { PIECE_BYTES = 128 * 1024, GENERATIONS_MAX = 100 };
 
-/* ---- the machine that has made them */
+/* ---- the machine that makes the backups */
 
 static int serve_list(PkiMessage *reply, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
@@ -83,7 +83,7 @@ static int read_authorities(const ClusterRecord *cluster, StrList *authorities, 
         if (r < 0 || !maker)
                 return r ?: cluster_record_authorities(cluster, authorities);
 
-        /* Of the members of a replicated store, no other has them to give. */
+        /* Of the members of a replicated store, ask only the one that makes the backups. */
         strlist_done(authorities);
         return cluster_record_add_member(&only, maker)
                        ?: cluster_record_authorities(&only, authorities);
@@ -132,7 +132,7 @@ int backup_copies_fetch(const ClusterRecord *cluster, size_t n_kept, Diag *diag)
         if (r == 0 && (names.n_items == 0 || names.n_items > GENERATIONS_MAX))
                 r = diag_set(diag, -EBADMSG, "the store's machine has no backup to copy");
 
-        /* The newest comes first. An older one that is damaged there does not hold up the others. */
+        /* The newest comes first. If an older one arrives damaged, go on with the others. */
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
                 const char *name = names.items[i];
                 char path[PATH_MAX];

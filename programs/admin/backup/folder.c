@@ -141,7 +141,7 @@ int backup_folder_prune(size_t n_kept, Diag *diag) {
                 const char *file = backup_folder_path(names.items[i - 1], path);
                 const int state = n_kept > 0 ? backup_read(file, NULL, NULL, NULL, NULL) : -EBADMSG;
 
-                /* One that cannot be judged stays, and does not count. */
+                /* A file that cannot be read, but may be sound, stays and is not counted. */
                 if (state == 0)
                         n_kept--;
                 else if (state == -EBADMSG || state == -ENOEXEC)

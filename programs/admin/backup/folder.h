@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The automatic backups on this machine: the folder "backups" in the state directory. A generation is
- * named 20260131T030000Z.backup, so the newest sorts last. Other files there are left alone. Functions
- * block, and return 0 or a negative errno with a message. */
+/* The automatic backups on this machine, called generations: the folder "backups" in the state
+ * directory. They have names like 20260131T030000Z.backup, so the newest sorts last. Other files there
+ * are left alone. Functions block, and return 0 or a negative errno with a message. */
 
 #include <limits.h>
 #include <stdint.h>
@@ -33,10 +33,10 @@ int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head, D
  * Closing the descriptor releases the lock. */
 int backup_folder_lock(int *ret_fd, Diag *diag);
 
-/* -ENOSPC unless the disk, which may be the store's, keeps a reserve after so many more bytes. */
+/* Returns -ENOSPC unless 8 MiB stay free after `n_bytes` more: the store may be on the same disk. */
 int backup_folder_check_room(size_t n_bytes, Diag *diag);
 
-/* Remove all generations but the newest `n_kept` sound ones. With 0, as when a machine leaves, all. */
+/* Remove all generations except the newest `n_kept` undamaged ones. With 0, remove all. */
 int backup_folder_prune(size_t n_kept, Diag *diag);
 
 /* The files of the folder "authority" in a generation (authority.c): the authorities' keys, and the

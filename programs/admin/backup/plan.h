@@ -9,20 +9,20 @@
 enum {
         BACKUP_COPIES = 2,
         BACKUP_INTERVAL_S = 24 * 60 * 60,
-        BACKUP_SKEW_S = 60 * 60, /* a backup from further in the future has no known age */
+        BACKUP_SKEW_S = 60 * 60, /* a backup dated further ahead than this counts as overdue */
 };
 
 /* The machines that have joined by token, by ID. */
 typedef struct BackupMachines {
         StrList admitted; /* have a key that is not revoked */
-        StrList present;  /* of these, those that are in the cluster and not leaving it; sorted */
+        StrList present;  /* admitted machines that are in the cluster and not leaving; sorted */
 } BackupMachines;
 
 /* Free the lists. */
 void backup_machines_done(BackupMachines *machines);
 
 /* Which member of a replicated store makes the backups: the same as before while it is present, else
- * preferably one with copies. NULL if none is present. Borrowed. */
+ * preferably one that keeps copies. Returns its ID, borrowed, or NULL if no member is present. */
 const char *backup_choose_maker(const ClusterRecord *cluster, const BackupMachines *machines);
 
 /* Fill an empty list with the machines that are to keep copies of the backups of `maker`. Machines that
@@ -36,5 +36,5 @@ int backup_choose_copies(const ClusterRecord *cluster, const char *maker,
  * restored store may be older. */
 bool backup_is_relieved(const ClusterBackup *backup, const char *machine, uint64_t at_s);
 
-/* Seconds until the next backup is due, if the newest is of `at_s`, or 0 for none. */
+/* Seconds until the next backup is due; 0 = now. `at_s` is the newest one's time, or 0 if none. */
 uint64_t backup_due_in_s(uint64_t at_s, uint64_t now_s);

@@ -80,7 +80,7 @@ void configure_copy_shared(Edit *to, const char *from, const Edit *own) {
         }
 }
 
-/* With NULL, all of these keys are unset. */
+/* Points the etcd_* keys to the store at `url`, with this machine's certificate. NULL unsets them. */
 static void set_etcd(Setup *setup, const char *url) {
         edit_set(&setup->edit, "etcd_servers", url);
         edit_set(&setup->edit, "etcd_username", NULL);
@@ -156,7 +156,7 @@ int configure_check(const Setup *setup, Diag *diag) {
         return r;
 }
 
-/* Keeps its mode and owner, since it may hold a password, and a link that leads to it. */
+/* Replaces fleet.conf. Keeps its mode and owner, as it may hold a password, and follows a symlink. */
 static int replace_file(const char *text, Diag *diag) {
         char path[PATH_MAX], *slash;
         struct stat st;

@@ -3,8 +3,7 @@
 
 /* Changes single keys in the text of a fleet.conf, and keeps all else, comments included. Pure. */
 
-/* A text that is being changed. After a failure further changes do nothing, so check only at the
- * end. */
+/* A text that is being changed. After a failure further changes do nothing: check `error` once. */
 typedef struct Edit {
         char *text; /* owned; NULL counts as empty */
         int error;  /* the first error: -ENOMEM, or -EINVAL for bad syntax or a value that no line
@@ -14,7 +13,7 @@ typedef struct Edit {
 /* Free the text. */
 void edit_done(Edit *edit);
 
-/* The value that counts for this key, which the caller frees; NULL if there is none, or on an error. */
+/* The last value of this key, which the caller frees; NULL if there is none, or on an error. */
 char *edit_get(const char *text, const char *key);
 
 /* Set the key to this value, unless it has it already. The key's former lines become comments, and
@@ -24,5 +23,5 @@ void edit_set(Edit *edit, const char *key, const char *value);
 /* Delete the lines of the key. */
 void edit_delete(Edit *edit, const char *key);
 
-/* Set the key as the text `other` does, if that has it. */
+/* Copy the key's value from the text `other`, if it is set there. */
 void edit_copy(Edit *edit, const char *other, const char *key);

@@ -11,7 +11,7 @@
 #include "machine/address.h"
 #include "programs/admin/pki/machine.h"
 
-/* fleet-etcd.service knows these. */
+/* fleet-etcd.service uses the same paths. */
 #define DATA_PATH        "/var/lib/fleet-etcd/member"
 #define FIRST_START_PATH "/run/fleet-etcd.env"
 
@@ -76,8 +76,8 @@ int etcd_set_aside(Setup *setup, Diag *diag) {
         return 0;
 }
 
-/* The cluster's ID follows from the token, so members of an earlier store at the same addresses are
- * not taken for those of this one. */
+/* Writes the settings for etcd's first start. etcd derives its cluster ID from the token, so a unique
+ * token keeps members of an earlier store at the same addresses from being taken for this store's. */
 static int write_first_start(const char *members, bool is_first, Diag *diag) {
         _cleanup_(freep) char *text = text_format(
                 "ETCD_INITIAL_CLUSTER=%s\nETCD_INITIAL_CLUSTER_STATE=%s\n"
@@ -138,7 +138,7 @@ static int add_entry(ClusterRecord *record, void *userdata, Diag *diag) {
         const ClusterMember *stored = cluster_record_member(record, entry->member.machine);
         int r;
 
-        /* Adding it again would undo a removal that is under way. */
+        /* Do not add a listed member again: that would undo a removal that is under way. */
         if (stored || (entry->is_first && record->n_members > 0))
                 return 0;
         entry->is_new = true;
@@ -155,7 +155,7 @@ int etcd_record(Setup *setup, bool is_first, Diag *diag) {
         if (!peer_own_host(host))
                 return diag_set(diag, -EBADMSG, "cannot read %s",
                                 state_path(STATE_ETCD_ENVIRONMENT).text);
-        (void)unlink(FIRST_START_PATH); /* of a run that was interrupted */
+        (void)unlink(FIRST_START_PATH); /* an interrupted run may have left it behind */
         url = etcd_url(host, ETCD_CLIENT_PORT);
         r = cluster_update(add_entry, &entry, setup->options.timeout_us, diag);
         if (r < 0)

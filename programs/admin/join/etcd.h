@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The replicated store in `fleetd init` and `fleetd join` (docs/replicated.md). Errors as in
- * setup.h. */
+/* The replicated store in `fleetd init` and `join` (docs/replicated.md). Errors as in setup.h. */
 
 #include "lib/model/record/cluster.h"
 #include "programs/admin/join/setup.h"
 #include "programs/admin/pki/authority.h"
 
-/* Runs the member. */
+/* The service that runs this machine's member of the store. */
 #define ETCD_UNIT "fleet-etcd.service"
 
 enum {
-        ETCD_CLIENT_PORT = 4379, /* as in that unit */
+        ETCD_CLIENT_PORT = 4379, /* as in fleet-etcd.service */
         ETCD_PEER_PORT = 4380,
         ETCD_URL_BYTES = CLUSTER_HOST_BYTES + 16,
 };
@@ -25,26 +24,27 @@ typedef struct EtcdUrl {
 } EtcdUrl;
 EtcdUrl etcd_url(const char *host, uint16_t port);
 
-/* Has it data? */
+/* Does this machine's member have data? */
 bool etcd_has_data(void);
 
 /* Refuse if etcd is missing or too old, or its ports are taken. */
 int etcd_check_machine(char ret_version[static PEER_VERSION_BYTES], Diag *diag);
 
-/* Write its name and URLs; from then on peer_is_here(). */
+/* Write the member's name and URLs to its environment file. Afterwards peer_is_here() is true. */
 int etcd_configure(const Setup *setup, const char *address, Diag *diag);
 
-/* Stop it, and rename its data, if there is any. */
+/* Stop the member, and rename its data directory, if there is one. */
 int etcd_set_aside(Setup *setup, Diag *diag);
 
-/* Start it without data, and wait until it has some. `members` is NAME=PEER_URL,.. of the store that
- * has added it; `is_first` makes a new store of them. */
+/* Start the member, which has no data yet, and wait until it has some. `members` lists all members as
+ * NAME=PEER_URL,... With `is_first` they form a new store; otherwise the member joins the existing
+ * store that has added it. */
 int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag);
 
-/* Stop and disable it, set its data aside, and remove its files. Does nothing on other machines. */
+/* Stop and disable the member, rename its data, and remove its files. Does nothing if there is none. */
 int etcd_retire(Setup *setup, Diag *diag);
 
-/* Add it to the record `cluster`; with `is_first`, only if that has no members. */
+/* Add the member to the record `cluster`; with `is_first`, only if the record has no members. */
 int etcd_record(Setup *setup, bool is_first, Diag *diag);
 
 /* ---- the first member (replicate.c) */
@@ -63,16 +63,17 @@ void replicate_suit_others(const Setup *setup, bool is_given, char address[stati
 /* Begin a new store at this address, before the machine's certificate is signed. */
 int replicate_begin(Setup *setup, const char *address, Diag *diag);
 
-/* Start the member, move the records of the present store there if `moves`, and have fleetd use it. */
+/* Start the member, move the records of the present store to it if `moves`, and switch fleetd to it. */
 int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag);
 
-/* Have the member run, and fleetd use it, after replicate_is_done(). */
+/* Make sure that the member runs, and that fleetd uses it. For when replicate_is_done() is true. */
 int replicate_resume(Setup *setup, const char *address, Diag *diag);
 
 /* ---- a new address (renumber.c) */
 
-/* Edit listeners whose address the machine has lost, and set `must_certify` if tokens are shown with
- * another address. -EAGAIN if `address` is a lost one from fleet.conf. */
+/* Put `address` into store_listen and api_listen where they name an address that the machine has lost.
+ * Set `must_certify` if the printed join command would name another address. Returns -EAGAIN if
+ * `address` comes from fleet.conf and the machine does not have it. */
 int renumber_prepare(Setup *setup, const char *address, Diag *diag);
 
 /* Like replicate_resume(), but first move the member to `address` if that was given by --address,
@@ -91,9 +92,8 @@ int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrLis
  * stop those units. */
 int learner_check_units(const Setup *setup, const char *host, Diag *diag);
 
-/* Make this member of the cluster a voting member of its store. */
+/* Make this machine, which has joined the cluster, a voting member of the replicated store. */
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag);
 
-/* The URL at which this machine reaches the store that it serves: the built-in one, or else its
- * member. */
+/* The URL at which this machine reaches its own built-in store, or else its own etcd member. */
 int etcd_own_url(const Config *config, EtcdUrl *ret_url, Diag *diag);

@@ -21,16 +21,15 @@ enum { JSON_MAX_BYTES = 64 * 1024 };
 
 /* The store that the cluster is to have. */
 typedef enum InitStore {
-        INIT_STORE_OWN,      /* the built-in one, which nobody else can have written to */
-        INIT_STORE_OPEN,     /* ...which is served in plain */
-        INIT_STORE_OPEN_TLS, /* ...which is served by TLS, to anybody */
+        INIT_STORE_OWN,      /* the built-in store, which nobody else can have written to */
+        INIT_STORE_OPEN,     /* the built-in store, served to anybody without TLS */
+        INIT_STORE_OPEN_TLS, /* the built-in store, served to anybody over TLS */
         INIT_STORE_ETCD,
-        INIT_STORE_MOVED,      /* a new replicated one, with the records of the present store */
-        INIT_STORE_NEW,        /* ...or without, since the machine leaves its cluster */
-        INIT_STORE_REPLICATED, /* it has a member here already */
+        INIT_STORE_MOVED,      /* a new replicated store, with the records of the present one */
+        INIT_STORE_NEW,        /* a new, empty replicated store: the machine leaves its cluster */
+        INIT_STORE_REPLICATED, /* a replicated store that already has a member on this machine */
 } InitStore;
 
-/* What was found. */
 typedef struct Init {
         InitStore store;
         char address[ADDRESS_BYTES];
@@ -43,7 +42,7 @@ static bool is_replicated(const Init *init) {
         return init->store >= INIT_STORE_MOVED;
 }
 
-/* ---- looking */
+/* ---- examining the machine */
 
 /* Returns 1 if a machine serves its built-in store at this URL, 0 for etcd, or -EAGAIN. */
 static int probe_store(const Config *config, const char *urls, Diag *diag) {
@@ -87,14 +86,15 @@ static InitStore judge_builtin(const Config *config) {
         if (*config->store_certfile)
                 return config->store_admit_plain ? INIT_STORE_OPEN : INIT_STORE_OPEN_TLS;
 
-        /* If fleet.conf was only overwritten, and fleetd has not read it, nobody is to lose a role. */
+        /* fleet.conf may have been overwritten while the running fleetd still requires TLS. Then the
+         * store was never open, and its roles must not be discarded. */
         if (state_has(STATE_MACHINE_CERTIFICATE) && !secure_is_pending() &&
             service_is_active("fleet.service") && !is_served_in_plain(config))
                 return INIT_STORE_OWN;
         return INIT_STORE_OPEN;
 }
 
-/* Also if a run that has begun to make authorities here was interrupted. */
+/* Does the machine use another's store? Also true if an interrupted init has made authorities here. */
 static bool uses_store_of_another(const Setup *setup) {
         return config_names_fleet_store(&setup->config) &&
                (!authority_is_here() || secure_is_pending());
@@ -107,7 +107,7 @@ static int choose_replicated(Setup *setup, Init *init, Diag *diag) {
 
         if (r < 0)
                 return r;
-        /* check_cluster() refuses that without --force. */
+        /* The machine leaves its cluster; check_cluster() refuses that without --force. */
         if (!uses_builtin && (uses_store_of_another(setup) ||
                               (peer_is_here() && config_names_fleet_store(&setup->config)))) {
                 init->store = INIT_STORE_NEW;
@@ -177,7 +177,7 @@ static int choose_address(const Setup *setup, Init *init, Diag *diag) {
         return r;
 }
 
-/* A second authority would split the cluster, and discard its roles. */
+/* Refuses if the cluster has authorities elsewhere: new ones would split it, and discard its roles. */
 static int check_first(const Setup *setup, Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         int r;
@@ -224,7 +224,8 @@ static void edit_config(Setup *setup, Init *init) {
                 init->store_port = listener.port;
                 configure_files(setup, "store", STATE_MACHINES_CA);
         }
-        /* A store on the loopback has no members to wait for, and must not be opened to the network. */
+        /* A store that is served only on the loopback has no other machines to wait for, and must not
+         * be opened to the network. */
         if (init->store == INIT_STORE_OPEN && find_listener(&setup->config, &listener))
                 edit_set(&setup->edit, "store_admit_plain", "true");
         else
@@ -271,7 +272,7 @@ static int make_authorities(Setup *setup, Init *init, Diag *diag) {
 
         if (is_new || init->store == INIT_STORE_OPEN || init->store == INIT_STORE_OPEN_TLS)
                 r = secure_begin(diag);
-        /* Another cluster has certified this machine's key, and may have revoked it. */
+        /* Start with a new key: another cluster has certified the old one, and may have revoked it. */
         if (r == 0 && is_new)
                 r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r == 0 && is_new)
@@ -316,7 +317,7 @@ static int make_keys(Setup *setup, Init *init, Diag *diag) {
         return r;
 }
 
-/* What `fleetd join` is told about the cluster. No password or key of etcd is among it. */
+/* Writes the settings that `fleetd join` receives. They include no password or key of etcd. */
 static int write_settings(const Setup *setup, const Init *init, Diag *diag) {
         _cleanup_(edit_done) Edit settings = { 0 };
         char port[8];
@@ -372,7 +373,7 @@ int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
         return r < 0 ? diag_wrap(diag, r, "cannot create a token") : 0;
 }
 
-/* Is it one of this cluster, with at least half of --token-ttl left? */
+/* Is this a token of this cluster, with at least half of --token-ttl left? */
 static bool is_good_token(const Setup *setup, const Init *init, const PkiToken *token) {
         _cleanup_(token_list_done) TokenList list = { 0 };
         char hash[PKI_DIGEST_BYTES];
@@ -401,7 +402,7 @@ static int keep_token_file(Setup *setup, const Init *init, Diag *diag) {
         struct stat st;
         int r;
 
-        /* It is replaced by a rename, which must not hit a device, or what was named by mistake. */
+        /* The rename below must not replace a device, or another file that was named by mistake. */
         if (lstat(path, &st) == 0 &&
             (!S_ISREG(st.st_mode) || file_read(path, JSON_MAX_BYTES, &former, NULL) < 0 ||
              (*former && pki_token_parse(former, &token, diag) < 0)))
@@ -464,7 +465,7 @@ static int conclude(Setup *setup, const Init *init, Diag *diag) {
 }
 
 static int start(Setup *setup, Init *init, Diag *diag) {
-        int r = etcd_retire(setup, diag); /* of a run that was interrupted before it had keys */
+        int r = etcd_retire(setup, diag); /* undoes an init --replicated that was interrupted */
 
         r = r ?: make_keys(setup, init, diag);
         r = r ?: write_settings(setup, init, diag);
@@ -472,7 +473,7 @@ static int start(Setup *setup, Init *init, Diag *diag) {
         return r ?: service_start_fleet(setup, diag);
 }
 
-/* Machines that join are sent to the new store only once it has the records. */
+/* Writes the settings last, so that joining machines get the new store only once it has the records. */
 static int start_replicated(Setup *setup, Init *init, Diag *diag) {
         const bool is_new = init->store != INIT_STORE_REPLICATED;
         int r = is_new ? replicate_begin(setup, init->address, diag) : 0;
@@ -511,7 +512,7 @@ int command_init(Setup *setup, Diag *diag) {
         Init init = { 0 };
         int r = repair_files(setup, diag) ?: set_up(setup, &init, diag);
 
-        /* Only a running fleetd can tell that the store is lost. */
+        /* -ENODATA: the store is lost, which shows only once fleetd runs. --force starts afresh. */
         if (r == -ENODATA && setup->options.is_forced) {
                 r = join_retire_authorities(setup, diag) ?: etcd_retire(setup, diag);
                 r = r ?: repair_begin_afresh(setup, diag);

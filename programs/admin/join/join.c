@@ -18,17 +18,17 @@
 
 enum { TOKEN_FILE_MAX_BYTES = 4096 };
 
-/* What the store that this machine uses now says about the token. */
+/* Is the token listed in the store that this machine uses now? */
 typedef enum Listed {
-        LISTED_UNKNOWN, /* it cannot be asked */
-        LISTED_YES,     /* so it is the token's cluster */
+        LISTED_UNKNOWN, /* the store cannot be asked */
+        LISTED_YES,     /* so the machine already uses the store of the token's cluster */
         LISTED_NO,
 } Listed;
 
 /* The state of a run. All is owned. */
 typedef struct Join {
         PkiToken token;
-        char *host; /* of the authority, as it was given */
+        char *host; /* the authority's host, as given on the command line */
         Credentials credentials;
         PkiCertificate certificate;
         Listed listed;
@@ -37,9 +37,9 @@ typedef struct Join {
         PkiGrant grant;
         Edit settings;
         bool has_new_settings;
-        char version[PEER_VERSION_BYTES]; /* of etcd, with --store */
-        bool has_member;                  /* of this cluster's store, or the beginnings of one */
-        ClusterRecord cluster;            /* as the authority has sent it */
+        char version[PEER_VERSION_BYTES]; /* the installed version of etcd; only with --store */
+        bool has_member;       /* it is, or has begun to become, a member of this cluster's store */
+        ClusterRecord cluster; /* as the authority has sent it */
 } Join;
 
 static void join_done(Join *join) {
@@ -51,7 +51,7 @@ static void join_done(Join *join) {
         cluster_record_done(&join->cluster);
 }
 
-/* ---- looking */
+/* ---- examining the machine */
 
 static int read_token(const SetupOptions *options, PkiToken *ret_token, Diag *diag) {
         char text[TOKEN_FILE_MAX_BYTES] = "";
@@ -101,7 +101,7 @@ static bool has_own_units(void) {
         return has;
 }
 
-/* What can be refused without using the token. */
+/* The checks that can refuse the join before the token is sent to the authority. */
 static int check_machine(const Setup *setup, const Join *join, Diag *diag) {
         if (setup->options.is_forced)
                 return 0;
@@ -140,7 +140,7 @@ static bool names_server(const Config *config, const char *scheme, const char *h
         return strlist_has(&config->etcd_servers, url);
 }
 
-/* What needs the authority's answer. */
+/* Refuses if this machine uses another cluster's store. Needs the authority's reply. */
 static int check_store(const Setup *setup, const Join *join, Diag *diag) {
         _cleanup_(freep) char *port = edit_get(join->settings.text, "store_port");
         const Config *config = &setup->config;
@@ -149,7 +149,8 @@ static int check_store(const Setup *setup, const Join *join, Diag *diag) {
 
         if (setup->options.is_forced || join->uses_builtin)
                 return 0;
-        /* Installing etcd-server starts an etcd, which fleetd would use, or has used for nothing. */
+        /* Do not refuse because of a local etcd that fleetd has not chosen yet, or that has no units:
+         * merely installing etcd-server starts one. */
         if (port &&
             (configure_has_no_store(setup) ||
              (config->etcd_servers.n_items == 0 && join->listed == LISTED_NO && !has_own_units())))
@@ -158,8 +159,8 @@ static int check_store(const Setup *setup, const Join *join, Diag *diag) {
                 r = configure_check_certificate(
                         setup, "etcd_certfile", config->etcd_certfile,
                         "this machine uses the certificate that it gets for the token", diag);
-        /* A configured store that does not answer may have locked this machine out by now, or may
-         * be an etcd that the machine has never used. So go by its address. */
+        /* A configured store that does not answer may have locked this machine out by now, or may be an
+         * etcd that the machine has never used. So compare its address with the cluster's. */
         if (!is_same && join->listed == LISTED_UNKNOWN)
                 is_same = !port || names_server(config, "http", join->host, port) ||
                           names_server(config, "http", join->grant.host, port) ||
@@ -182,7 +183,8 @@ static int send_request(const PkiRequest *request, Join *join, Diag *diag) {
                               : machine_request(*request, &join->grant, diag);
 }
 
-/* Completes the request. A token, and `fleetd follow`, wait for an authority that is not up yet. */
+/* Fills in the request and sends it. Retries until the authority is up if the request has a token, or
+ * comes from `fleetd follow`. */
 static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
         int r = strlist_add(&authorities, setup->options.authority);
@@ -228,7 +230,7 @@ static int check_members(const Setup *setup, Join *join, Diag *diag) {
         return r ?: learner_check(setup, &join->cluster, &addresses, diag);
 }
 
-/* Takes the settings of the grant. Returns 0 or -ENOMEM. */
+/* Replaces `join->settings` by those that the authority has sent. Returns 0 or -ENOMEM. */
 static int take_settings(Join *join) {
         edit_done(&join->settings);
         join->settings.text = strdup(join->grant.settings ?: "");
@@ -240,7 +242,8 @@ static int take_settings(Join *join) {
         return 0;
 }
 
-/* The address that was given may be the only one that leads to the store, or the only private one. */
+/* Warns if the store will be reached at another address than the given one, which may be the only
+ * address that works, or the only private one. */
 static void report_other_address(const Join *join) {
         _cleanup_(freep) char *port = edit_get(join->settings.text, "store_port");
         char host[CLUSTER_HOST_BYTES] = "";
@@ -261,7 +264,8 @@ static void report_other_address(const Join *join) {
                         join->host, join->grant.host, join->host, join->host);
 }
 
-/* A removed machine keeps its key, and with it the refusal, unless it is forced. */
+/* Exchanges the token for a certificate. Without --force a valid or expired certificate's key is
+ * reused, so a machine that was removed is refused again. */
 static int redeem(const Setup *setup, Join *join, Diag *diag) {
         const bool keeps_key = join->credentials >= CREDENTIALS_EXPIRED &&
                                !setup->options.is_forced;
@@ -311,7 +315,7 @@ static int inquire(const Setup *setup, Join *join, Diag *diag) {
         return 0;
 }
 
-/* ---- changing */
+/* ---- changing the machine */
 
 static void edit_store(Setup *setup, const Join *join, const char *host, const char *port) {
         const Config *config = &setup->config;
@@ -324,7 +328,7 @@ static void edit_store(Setup *setup, const Join *join, const char *host, const c
         }
         configure_no_serving(setup);
 
-        /* The way to etcd may differ from machine to machine, so one that was written for it stays. */
+        /* Keep an etcd_servers set for this cluster: the way to etcd may differ between machines. */
         if (config_names_fleet_store(config) && join->listed != LISTED_YES)
                 configure_no_etcd(setup);
         else if (config->etcd_servers.n_items > 0 &&
@@ -344,9 +348,9 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
                         diag, -EBADMSG,
                         "the settings of the cluster are damaged: give --force, with a valid token");
 
-        /* The store's settings are not always rewritten, because the admin may have moved the
-         * cluster to another store since the join. But a plain URL of the same store means that a
-         * former fleet.conf was put back. */
+        /* The store's settings are not always rewritten, because the admin may have moved the cluster
+         * to another store since the join. But an http:// URL of the same store means that an old
+         * fleet.conf was put back. */
         if (join->has_new_settings || join->uses_builtin ||
             (port && names_server(&setup->config, "http", host, port))) {
                 edit_store(setup, join, host, port);
@@ -358,13 +362,13 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
         return configure_check(setup, diag);
 }
 
-/* The keys are only set aside: the machines that stay behind may still need them. */
+/* The keys are renamed, not deleted: the machines that stay in the old cluster may still need them. */
 int join_retire_authorities(Setup *setup, Diag *diag) {
         return service_stop_authority(diag)
                        ?: setup_set_aside(setup, STATE_AUTHORITY, "authorities", diag);
 }
 
-/* With --store, learner.c decides by what etcd says. */
+/* Is this machine's etcd member kept? With --store it is, and learner.c decides by etcd's list. */
 static bool keeps_member(const Setup *setup, const Join *join) {
         const char *machine = setup->identity.machine;
 
@@ -386,10 +390,10 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         if (r == 0 && (join->credentials < CREDENTIALS_UNUSABLE ||
                        (join->key && setup->options.is_forced && !keeps_member(setup, join))))
                 r = state_remove(STATE_CLUSTER, diag);
-        /* With a token, the admin has chosen the store as it is now. */
+        /* Forget the last change seen: by giving a token, the admin accepts the store as it is. */
         if (r == 0 && join->key)
                 r = state_remove(STATE_WITNESS, diag);
-        /* Unless an interrupted run has set the former key aside already, and left an unused one. */
+        /* Set the old key aside, unless an interrupted run has done so and left an unused new one. */
         if (r == 0 && join->key &&
             (join->credentials > CREDENTIALS_UNUSABLE || !state_has(STATE_JOIN_NEW_SETTINGS)) &&
             !streq(join->grant.issued.fingerprint, join->certificate.fingerprint))
@@ -397,7 +401,8 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         r = r ?: service_note_restart(diag);
         r = r ?: state_write(STATE_JOIN_NEW_SETTINGS, join->settings.text, diag);
         r = r ?: machine_install(&join->grant, join->key, diag);
-        /* Nobody else gets a certificate for the address of a member. */
+        /* An authority leaves the addresses of store members out of the certificates that it grants. So
+         * a member, which has the authority's key, signs its own. */
         if (r == 0 && authority_is_here())
                 r = authority_certify_self(setup->identity.machine, own_address(setup), NULL, diag);
         if (r < 0)
@@ -407,7 +412,8 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         return 0;
 }
 
-/* On a user's etcd, a machine also becomes a member of the wrong cluster, and with a revoked key. */
+/* Checks that the store lists this machine's key as valid. Being connected does not prove that: a
+ * user's own etcd also admits a machine of another cluster, or one whose key was revoked. */
 static int check_key(const Setup *setup, const Join *join, Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         int r = local_get("keys", &key_list_schema, &keys, setup->options.timeout_us, diag);
@@ -441,7 +447,7 @@ static bool read_settings(Join *join, StateFile name) {
         return true;
 }
 
-/* The first member of a replicated store has never joined. */
+/* The first member of a replicated store never joined, so take the settings that it gives to others. */
 static void read_own_settings(Join *join) {
         if (state_read(STATE_AUTHORITY_JOIN_CONF, &join->settings.text, NULL) < 0)
                 return;
@@ -449,8 +455,8 @@ static void read_own_settings(Join *join) {
         edit_set(&join->settings, "pin", join->token.pin);
 }
 
-/* A restore makes a new authority of peers, so the keys of a former member that has not followed are of
- * no use. */
+/* Does this machine have valid keys for a member of the store? A restore creates a new authority for
+ * etcd's peers, so the keys of a member that is not listed since then are of no use. */
 static bool has_keys_of_store(const Setup *setup, const Join *join) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
 
@@ -476,14 +482,14 @@ static int obtain(Setup *setup, Join *join, Diag *diag) {
             (setup->options.wants_store && !has_keys_of_store(setup, join)))
                 return redeem(setup, join, diag);
 
-        /* A member in good standing stays as it is, even with --force. */
+        /* A machine whose key the store accepts stays as it is, even with --force. */
         if (setup->options.is_forced &&
             (join->listed == LISTED_UNKNOWN || check_key(setup, join, &(Diag){ 0 }) < 0))
                 return redeem(setup, join, diag);
         return join->listed == LISTED_UNKNOWN ? inquire(setup, join, diag) : 0;
 }
 
-/* A clone has the fleet.conf of its original. */
+/* On a clone, removes the public_ip that was copied from the original machine's fleet.conf. */
 static void drop_inherited_address(Setup *setup, const Join *join) {
         char *address = setup->config.public_ip;
 
@@ -530,7 +536,8 @@ static int join_store(Setup *setup, const Join *join, Diag *diag) {
         return r ?: learner_join(setup, address, join->version, diag);
 }
 
-/* Only `fleetd init` moves a member of the store. --force is for one that was removed meanwhile. */
+/* Refuses an --address that would move this machine's member of the store: only `fleetd init` does
+ * that. With --force it is allowed if the machine has been removed meanwhile. */
 static int check_member_address(const Setup *setup, const Join *join, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         char host[CLUSTER_HOST_BYTES];
@@ -554,7 +561,7 @@ static int prepare_store(const Setup *setup, Join *join, Diag *diag) {
                 return diag_set(
                         diag, -EINVAL,
                         "this is the first machine of the cluster: use 'fleetd init --replicated' here");
-        /* The store may have no quorum without it. */
+        /* Start this machine's member first: the store may have no quorum without it. */
         if (r == 0 && join->has_member && etcd_has_data())
                 r = service_do("start", ETCD_UNIT, diag);
         if (r == 0 && join->has_member)
@@ -608,7 +615,7 @@ int command_join(Setup *setup, Diag *diag) {
 
 /* ---- fleetd follow: as a join, with the machine's certificate in place of a token */
 
-/* Has the authority another address, or the store other members, than this machine knows? */
+/* Do the authority's address or the store's members differ from those that this machine knows? */
 static bool is_renumbered(const Join *join, const ClusterRecord *known, const char *settings) {
         _cleanup_(freep) char *host = edit_get(settings, "host");
 
@@ -637,7 +644,8 @@ static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
         return r;
 }
 
-/* The epoch on disk is raised last: until then, a further run does it all again. */
+/* Switches to the new store. The record with the new epoch is saved last, so that after an interruption
+ * the next run repeats every step. */
 static int follow_switch(Setup *setup, Join *join, Diag *diag) {
         _cleanup_(freep) char *json = NULL;
         int r = cluster_record_encode(&join->cluster, &json);
@@ -674,7 +682,7 @@ static int follow_store(Setup *setup, Join *join, Diag *diag) {
                         ", and this machine has followed a later restore, with the epoch %" PRIu64
                         ": run 'fleetd follow' there instead",
                         join->host, join->cluster.epoch, known.epoch);
-        /* A former member's fleetd may have found the restored store by itself. */
+        /* Also switch a former store member whose fleetd has found the restored store by itself. */
         return join->cluster.epoch > known.epoch || state_has(STATE_JOIN_NEW_SETTINGS) ||
                                (authority_is_here() &&
                                 !cluster_record_member(&join->cluster, setup->identity.machine))

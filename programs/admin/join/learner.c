@@ -21,28 +21,27 @@
 #include "programs/admin/join/ports.h"
 #include "programs/admin/members/private.h"
 
-/* It has a link for each unit on this machine (agent_link_write()). Names that begin with a dot, a plus
- * or an equals sign are further notes on these units. */
+/* This folder has a link for each unit on this machine (agent_link_write()). Names that begin with a
+ * dot, a plus or an equals sign are further notes on these units. */
 #define REQUESTS_PATH "/run/fleet/requests"
 
 enum {
         POLL_MS = 250,
-        QUIET_US = 10 * US_PER_S,     /* a longer wait is explained */
-        ABANDONED_US = 30 * US_PER_S, /* after which another's learner that is silent is removed */
+        QUIET_US = 10 * US_PER_S,     /* after this time, say what the command is waiting for */
+        ABANDONED_US = 30 * US_PER_S, /* another machine's silent learner is removed after this */
         MEMBERS_MAX_BYTES = 16 * 1024,
 };
 
-/* The state of a run. */
 typedef struct Learner {
         Setup *setup;
         const char *address, *version;
         EtcdUrl peer_url;
-        uint64_t other_id;       /* the learner of another machine... */
-        uint64_t other_since_us; /* ...and since when it has been silent */
+        uint64_t other_id;       /* etcd's ID of another machine's learner */
+        uint64_t other_since_us; /* since when that learner has not answered */
 
-        /* As of the last look: */
+        /* Set by look(): */
         ClusterRecord cluster;
-        const char *url, *voter; /* of a voter, and its name for people; borrowed from `cluster` */
+        const char *url, *voter; /* URL and display name of a voter; borrowed from `cluster` */
         AdminMembers members;
 } Learner;
 
@@ -73,7 +72,7 @@ int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrLis
         return 0;
 }
 
-/* ---- units that a forced new cluster lacks */
+/* ---- units that run here, but that the store does not assign to this machine */
 
 static int read_record(const Setup *setup, const char *url, const char *name, Buf *value) {
         const char *prefix = setup->config.etcd_key_prefix;
@@ -83,8 +82,9 @@ static int read_record(const Setup *setup, const char *url, const char *name, Bu
         return key ? admin_get(url, key, value, &(Diag){ 0 }) : -ENOMEM;
 }
 
-/* After a restore, units without an assignment keep running. A store that does not answer has revoked
- * this machine's key, or the join fails later. */
+/* Does the store have the epoch that this machine knows? If not, it was restored, and units without an
+ * assignment keep running. False if the store does not answer: then it has revoked this machine's key,
+ * or the join fails later. */
 static bool has_known_epoch(const Setup *setup, const char *url) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, stored = { 0 };
         _cleanup_(buf_done) Buf json = buf_make(LOCAL_BODY_MAX_BYTES);
@@ -130,9 +130,9 @@ int learner_check_units(const Setup *setup, const char *host, Diag *diag) {
                 setup->config.units_directory, setup->identity.machine);
 }
 
-/* ---- looking */
+/* ---- examining the store */
 
-/* Takes the first member that has a leader. */
+/* Reads the record `cluster`, and gets etcd's member list from the first member that has a leader. */
 static int look(Learner *learner, Diag *diag) {
         const ClusterRecord *cluster = &learner->cluster;
         int r;
@@ -164,7 +164,8 @@ static const AdminMember *find_self(const Learner *learner) {
                           learner->peer_url.text);
 }
 
-/* A run that continues an interrupted one may not have asked the authority about the version. */
+/* Checks that a member can be added. This includes etcd's version, which a run that continues an
+ * interrupted one may not have sent to the authority. */
 static int check_voters(const Learner *learner, Diag *diag) {
         _cleanup_(quorum_done) Quorum quorum = { 0 };
         const int64_t quota_bytes = service_number(ETCD_UNIT, "ETCD_QUOTA_BACKEND_BYTES=");
@@ -199,9 +200,10 @@ static int check_voters(const Learner *learner, Diag *diag) {
                        ?: peer_version_check(learner->version, &quorum, diag);
 }
 
-/* ---- the steps; each returns -EAGAIN unless this machine is a voter, or cannot become one */
+/* ---- the steps; -EAGAIN = call step() again, 0 = this machine is a voter, other errors are final */
 
-/* etcd takes one learner at a time, so one whose join was killed would block all others. */
+/* etcd allows one learner at a time, so one whose join was killed would block all others. Waits for the
+ * other learner, and removes it if it stays silent. */
 static int await_other(Learner *learner, const AdminMember *other, Diag *diag) {
         AdminStatus status;
 
@@ -251,7 +253,7 @@ static int add(Learner *learner, Diag *diag) {
         if (r < 0)
                 return r;
 
-        /* It also refuses if another machine has been faster. */
+        /* etcd also refuses if another machine has just added its learner. */
         if (admin_add_learner(learner->url, learner->peer_url.text, &learner->members, diag) < 0)
                 return diag_wrap(diag, -EAGAIN, "etcd adds no learner");
         self = find_self(learner);
@@ -280,7 +282,7 @@ static int promote(Learner *learner, const AdminMember *self, Diag *diag) {
                 return diag_wrap(
                         diag, -EAGAIN,
                         "open this machine's firewall, or give --address with an address at which the other members reach it");
-        /* etcd judges by the last index that it has heard of, even if the learner has died since. */
+        /* Ask only if it answers: etcd would promote a learner that has caught up and then died. */
         if (!answers || admin_promote(learner->url, self->id, diag) < 0)
                 return diag_set(diag, -EAGAIN,
                                 "this member has not caught up; see: journalctl -u " ETCD_UNIT);
@@ -337,7 +339,7 @@ static int become_voter(Learner *learner, Diag *diag) {
         }
 }
 
-/* After a failure the machine is an ordinary member again, if it is certain that it has no vote. */
+/* Undoes a failed join of the store, but only if it is certain that this machine has no vote. */
 static void withdraw(Learner *learner) {
         const AdminMember *self;
 
@@ -361,7 +363,7 @@ int learner_join(Setup *setup, const char *address, const char *version, Diag *d
         r = r ?: service_enable(setup, "fleet-authority.socket", diag);
         r = r ?: etcd_record(setup, false, diag);
 
-        /* Restart fleetd: it asks whether the store was restored elsewhere only if the authorities
-         * are there when it starts. */
+        /* Restart fleetd: it checks whether the store was restored elsewhere only if this machine has
+         * the authorities when fleetd starts. */
         return r < 0 ? r : service_start_fleet(setup, diag);
 }

@@ -77,7 +77,7 @@ static int read_path(const char *text, void *field, Diag *diag) {
 #define AT(member) offsetof(SetupOptions, member)
 
 static const struct {
-        const char *command; /* one or more; NULL = all */
+        const char *command; /* the subcommands that have the flag; NULL = all */
         Option option;
 } flags[] = {
         { NULL,
@@ -160,7 +160,7 @@ void setup_options_help(const char *command) {
         (void)puts("\nIt is safe to repeat. fleetd(8) has the details and the exit statuses.");
 }
 
-/* Returns how many further arguments it has used. */
+/* Returns 1 if the flag has used `next` as its value, 0 if not, or an error. */
 static int parse_flag(SetupOptions *options, const char *command, const char *word,
                       const char *next, Diag *diag) {
         const size_t n = strcspn(word, "=");

@@ -8,7 +8,7 @@
 #include "lib/base/diag.h"
 #include "lib/pki/token.h"
 
-/* What they say. Pointers are borrowed from the arguments, and NULL if not given. */
+/* The parsed options. Pointers are borrowed from the arguments, and NULL if not given. */
 typedef struct SetupOptions {
         char address[ADDRESS_BYTES]; /* "" = not given */
         const char *metadata;
@@ -16,7 +16,7 @@ typedef struct SetupOptions {
         uint64_t timeout_us;
         bool is_forced;
         bool wants_help;
-        bool wants_store; /* init --replicated, or join --store */
+        bool wants_store; /* --replicated of init and restore, or --store of join */
 
         /* init */
         StrList names;        /* owned */
@@ -44,5 +44,5 @@ int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *
 /* Free the members. */
 void setup_options_done(SetupOptions *options);
 
-/* Print the help for one of them. */
+/* Print the help for this subcommand. */
 void setup_options_help(const char *command);

@@ -21,14 +21,14 @@ static const char remedy[] =
 
 /* A machine, and the ports that it must have open. */
 typedef struct Target {
-        const char *name; /* or NULL */
+        const char *name; /* its host name, or NULL */
         char host[CLUSTER_HOST_BYTES];
         size_t n_ports;
         uint16_t ports[PORTS_MAX];
-        int errors[PORTS_MAX]; /* positive; 0 = it is open */
+        int errors[PORTS_MAX]; /* a positive errno for each port; 0 = it is open */
 } Target;
 
-/* Tries those that have not been found open, all at once. */
+/* Connects in parallel to all ports of the target that have not been found open yet. */
 static void try_address(Target *target, const struct addrinfo *found) {
         const Retry retry = retry_for(WAIT_US, POLL_MS);
         int fds[PORTS_MAX];
@@ -145,13 +145,13 @@ bool ports_has_dead_connection(void) {
         return has_connection("/proc/net/tcp6", is_from_lost_address);
 }
 
-/* From which address says nothing, since NAT may have changed that. */
+/* Accepts any inbound connection. The source address proves nothing, since NAT may have changed it. */
 static bool is_from_other(const char *local, bool is_inbound) {
         (void)local;
         return is_inbound;
 }
 
-/* Each member keeps connections to all others, and tries again ten times a second. */
+/* A short wait is enough: each etcd member connects to all others, and retries ten times a second. */
 int ports_check_inbound(const Setup *setup, const char *other, Diag *diag) {
         const Retry retry = retry_for(WAIT_US, 10 * POLL_MS);
         char own[CLUSTER_HOST_BYTES] = "";

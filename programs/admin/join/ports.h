@@ -19,6 +19,6 @@ int ports_check_inbound(const Setup *setup, const char *other, Diag *diag);
  * longer has? Does not block. */
 bool ports_has_dead_connection(void);
 
-/* Print to standard error a message for each machine with ports that this one needs and cannot reach,
- * each after `prefix`. */
+/* For each machine with ports that this machine needs and cannot reach, print `prefix` and a message to
+ * standard error. */
 void ports_print_closed(const Setup *setup, const char *prefix);

@@ -19,7 +19,7 @@
 
 enum { POLL_MS = 250, LISTEN_MAX_BYTES = 4096 };
 
-/* Put `address` in place of the host of the first listener for other machines, if that is gone. */
+/* Replaces the host of the first non-loopback listener by `address`, if the machine has lost it. */
 static int move_listener(Setup *setup, const char *key, char *const *items, size_t n_items,
                          const char *address) {
         _cleanup_(buf_done) Buf text = buf_make(LISTEN_MAX_BYTES);
@@ -45,7 +45,8 @@ static int move_listener(Setup *setup, const char *key, char *const *items, size
         return r;
 }
 
-/* Tokens are shown with the certificate's first host. A name that the admin gave stays first. */
+/* Is the certificate's first host, which the printed join command names, still right? It is if it
+ * equals `address`, or if the admin has given names with --name. */
 static bool shows_address(const char *address) {
         _cleanup_(authority_done) Authority authority = { 0 };
         _cleanup_(strlist_done) StrList hosts = { 0 };
@@ -69,7 +70,7 @@ int renumber_prepare(Setup *setup, const char *address, Diag *diag) {
         if (*setup->options.address)
                 return 0;
 
-        /* Another address might be on a network that the admin has kept the store from. */
+        /* Do not pick another address: it may be on a network where the store must not be exposed. */
         if ((peer_is_here() && !peer_is_behind_nat()) || !streq(address, config->public_ip))
                 return diag_set(
                         diag, -EAGAIN,
@@ -120,7 +121,7 @@ static int replace_url(ClusterRecord *record, void *userdata, Diag *diag) {
 
 static int move_member(Setup *setup, const char *former, const char *address, ClusterMember *own,
                        Diag *diag) {
-        /* With that file, only etcd_servers says that the data counts, and it is about to change. */
+        /* While this file exists, replicate_is_done() relies on etcd_servers, which changes below. */
         int r = state_remove(STATE_ETCD_UNUSED, diag);
 
         r = r ?: authority_certify_self(own->machine, address, NULL, diag);
@@ -128,7 +129,8 @@ static int move_member(Setup *setup, const char *former, const char *address, Cl
         r = r ?: update_peer_url(setup, former, address, diag);
         r = r ?: etcd_configure(setup, address, diag);
         r = r ?: service_do("restart", ETCD_UNIT, diag);
-        /* The authority gives no other machine an address that this certificate has. */
+        /* Sign again, without the former address: the authority gives no other machine an address that
+         * this certificate has. */
         r = r ?: authority_certify_self(own->machine, address, NULL, diag);
         edit_set(&setup->edit, "etcd_servers", own->url);
         r = r ?: service_note_restart(diag);

@@ -19,7 +19,7 @@
 #include "programs/admin/join/etcd.h"
 #include "programs/store/place.h"
 
-/* fleetd has the file open, so a store that is not shared is served here while it is copied. */
+/* A built-in store that is not served yet is served here for the copy, as fleetd has its file open. */
 #define LOCAL_LISTEN "127.0.0.1:4378"
 
 enum { POLL_MS = 200 };
@@ -115,7 +115,8 @@ int etcd_own_url(const Config *config, EtcdUrl *ret_url, Diag *diag) {
         return r;
 }
 
-/* Does not wait for the API: an interrupted run may have left the store closed. */
+/* Has fleetd serve the built-in store. Does not wait for the API, as an interrupted run may have left
+ * the store closed. */
 static int serve_builtin(Setup *setup, EtcdUrl *ret_url, Diag *diag) {
         int r;
 
@@ -127,7 +128,7 @@ static int serve_builtin(Setup *setup, EtcdUrl *ret_url, Diag *diag) {
         return r ?: etcd_own_url(&setup->config, ret_url, diag);
 }
 
-/* `ret_url` is "" if there is no store yet. */
+/* Sets `ret_url` to the store from which the records are copied, or "" if there is none yet. */
 static int find_source(Setup *setup, EtcdUrl *ret_url, Diag *diag) {
         _cleanup_(freep) char *found = found_etcd(&setup->config);
 
@@ -139,11 +140,11 @@ static int find_source(Setup *setup, EtcdUrl *ret_url, Diag *diag) {
 
 /* ---- the move */
 
-/* `loop` is that of the other store, or NULL. */
+/* Opens the store at `url`. `loop` is the event loop of a store that is already open, or NULL. */
 static int open_place(const Setup *setup, Loop *loop, const char *url, StorePlace *place,
                       Diag *diag) {
         const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
-        Config config = setup->config; /* borrowed */
+        Config config = setup->config; /* a shallow copy; not to be freed */
         const StorePlaceOptions options = { url, config.etcd_key_prefix,
                                             begins_with(url, "https:") ? NULL : &config,
                                             .loop = loop };
@@ -182,7 +183,7 @@ static int switch_over(Setup *setup, BlockingStore *from, BlockingStore *to, con
         return r ?: etcd_record(setup, true, diag);
 }
 
-/* The cluster accepts no changes meanwhile, so a lost terminal must not end this halfway. */
+/* Ignores signals during switch_over(): if it ended halfway, the cluster would accept no changes. */
 static int switch_undisturbed(Setup *setup, BlockingStore *from, BlockingStore *to,
                               const char *address, Diag *diag) {
         static const int signals[] = { SIGHUP, SIGINT, SIGTERM };

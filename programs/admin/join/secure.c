@@ -18,7 +18,7 @@
 enum {
         NAMES_BYTES = 300,
         LIST_MAX_BYTES = 64 * 1024,
-        ADMITTED_MAX = 64, /* a further token displaces the oldest */
+        ADMITTED_MAX = 64, /* tokens in the list; a further one displaces the oldest */
         SHOWN_MAX = 8,
         ID_MAX_BYTES = 32,
         LOOK_MS = 1000,
@@ -155,7 +155,7 @@ int secure_check_members(const Setup *setup, Diag *diag) {
                 feature_release(FEATURE_ACCESS), names);
 }
 
-/* Writes who is missing; "" if nobody is. */
+/* Writes the names of the machines that have not joined yet; "" if all have. */
 static int find_missing(const Setup *setup, char ret_names[static NAMES_BYTES], Diag *diag) {
         _cleanup_(strlist_done) StrList awaited = { 0 };
         _cleanup_(key_list_done) KeyList keys = { 0 };
@@ -250,7 +250,7 @@ int secure_await(Setup *setup, Diag *diag) {
 
 /* ---- fleet-secure.service */
 
-/* Sets `news` to what the log should say. */
+/* Secures the store if all machines have joined. Sets `news` to what the log should say. */
 static void look(Diag *news) {
         Setup setup = { .options.timeout_us = WATCHER_TIMEOUT_US, .lock_fd = -1 };
         char missing[NAMES_BYTES] = "";

@@ -13,24 +13,24 @@
 enum {
         CALL_US = 10 * US_PER_S,
         POLL_MS = 100,
-        QUIET_US = 10 * US_PER_S, /* a longer wait is explained */
-        SYSTEMCTL_MAX_S = 600,    /* a machine that leaves hands its units over first */
+        QUIET_US = 10 * US_PER_S, /* after this time, say what the command is waiting for */
+        SYSTEMCTL_MAX_S = 600,    /* long, since a stop of fleetd first moves its units away */
         PROPERTY_MAX_BYTES = 64 * 1024,
 };
 
 static const char fleet[] = "fleet.service";
 
-/* A boot restarts fleetd, too, so this need not outlive one. */
+/* Exists while fleetd needs a restart. It is in /run, since a reboot also restarts fleetd. */
 static const char restart_path[] = "/run/fleet-setup.restart";
 
-/* Returns whether it succeeded. It writes its errors to our standard error. */
+/* Returns whether systemctl succeeded. It writes its errors to our standard error. */
 static bool systemctl(const char *option, const char *verb, const char *unit, Buf *out) {
         const char *argv[] = { "systemctl", "--no-ask-password", option, verb, unit, NULL };
 
         return spawn_run((char *const *)argv, NULL, out, (uint64_t)SYSTEMCTL_MAX_S * US_PER_S) == 0;
 }
 
-/* Borrowed from `out`, and empty if it is not known. */
+/* The value of a unit's property, borrowed from `out`; empty if it is not known. */
 static const char *property(const char *unit, const char *option, Buf *out) {
         char *equals;
 
@@ -155,7 +155,7 @@ int service_start_fleet(Setup *setup, Diag *diag) {
         return r;
 }
 
-/* What fleetd has told systemd (fleetd/status/status.c). */
+/* The errno that fleetd has last reported to systemd (fleetd/status/status.c). */
 static long status_errno(void) {
         _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
 
@@ -201,7 +201,7 @@ int service_await_member(const Setup *setup, Diag *diag) {
         return 0;
 }
 
-/* A request to the socket would start fleetd, and with it units. */
+/* Check this before a request: socket activation would start fleetd, and with it the units. */
 static int check_active(Diag *diag) {
         return service_is_active(fleet) ? 0 : diag_set(diag, -EAGAIN, "fleetd does not run");
 }
