@@ -13,6 +13,7 @@
 
 #include <ctype.h>
 
+#include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
 
@@ -20,8 +21,6 @@ enum {
         SIGNAL_STAGES = 4, /* SIGTERM and SIGKILL, and both again after ExecStopPost= */
         ABORT_STAGES = 2,  /* a SIGABRT before each SIGKILL */
 };
-
-static const uint64_t second_us = 1000000;
 
 /* Time spans */
 
@@ -194,7 +193,7 @@ static bool is_generated(const StopType *type, const UnitFile *file) {
 static int read_stop(const StopType *type, const UnitFile *file, Stop *ret_stop, Diag *diag) {
         int r = 0;
 
-        *ret_stop = (Stop){ .timeout_us = EXCLUSIVE_STOP_DEFAULT_S * second_us };
+        *ret_stop = (Stop){ .timeout_us = EXCLUSIVE_STOP_DEFAULT_S * (uint64_t)US_PER_S };
         FOREACH_OPTION (option, file, type->section, NULL)
                 if (r == 0)
                         r = read_option(type, option, ret_stop, diag);
@@ -208,7 +207,7 @@ static double stop_seconds(const Stop *stop) {
         size_t n_stages = stop->n_stop_commands + stop->n_post_commands + SIGNAL_STAGES;
         double us = (double)n_stages * (double)stop->timeout_us;
 
-        return (us + (stop->aborts ? ABORT_STAGES * (double)abort_us : 0)) / (double)second_us;
+        return (us + (stop->aborts ? ABORT_STAGES * (double)abort_us : 0)) / (double)US_PER_S;
 }
 
 int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag) {

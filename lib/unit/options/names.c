@@ -4,6 +4,7 @@
 
 #include "lib/base/text.h"
 #include "lib/unit/options/endpoint.h"
+#include "lib/unit/options/health-check.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/sandbox.h"
 
@@ -82,9 +83,7 @@ bool names_are_given(const UnitFile *file) {
 bool names_need_address(const UnitFile *file) {
         const char *section = podman_section(file);
 
-        return section &&
-               (endpoint_has_ports(file) ||
-                unit_file_get_last(file, fleet_section, "HealthCheck")) &&
+        return section && (endpoint_has_ports(file) || health_check_is_set(file)) &&
                !quadlet_says(file, section, "Network", "host") && !unit_runs_once(file);
 }
 
