@@ -17,7 +17,7 @@
 
 enum {
         CONFIG_MAX_BYTES = 1024 * 1024,
-        /* fleet-secure.service takes the lock, too, whatever --timeout says. */
+        /* Extra time to wait, even with a short --timeout: fleet-secure.service may hold the lock. */
         LOCK_GRACE_US = 60 * US_PER_S,
 };
 
@@ -72,7 +72,7 @@ static int exit_status(int error) {
         switch (error) {
         case -EINVAL:
                 return 2;
-        case -EALREADY: /* this machine refuses */
+        case -EALREADY: /* the command refuses because of this machine's state */
         case -ENODATA:
                 return 3;
         case -EKEYREJECTED:
@@ -100,7 +100,7 @@ static int open_and_run(Setup *setup, int (*run)(Setup *setup, Diag *diag), Diag
                         diag, -EIO,
                         "systemd does not run here; in an image, run this at the first boot");
 
-        /* fleet.service will not see what the caller has set. */
+        /* Use the same state directory as fleet.service, which does not get the caller's variables. */
         (void)unsetenv("STATE_DIRECTORY");
         r = service_check_environment(diag);
         r = r ?: setup_open(setup, diag);

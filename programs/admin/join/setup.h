@@ -21,23 +21,23 @@
 #include "programs/admin/join/options.h"
 #include "programs/admin/pki/local.h"
 
-/* Whoever changes the state on disk, other than fleetd and its renewals, has an flock() on it. */
+/* Every program that changes the state directory locks this file, except fleetd and its renewals. */
 #define SETUP_LOCK_PATH "/run/fleet-setup.lock"
 
-/* Unless fleet.conf has others. */
+/* The ports that are used unless fleet.conf sets others. */
 enum { SETUP_API_PORT = 4443, SETUP_STORE_PORT = 2379 };
 
-/* A run. All is owned. */
+/* The state of one run of a command. It owns all its members. */
 typedef struct Setup {
         SetupOptions options;
         Identity identity;
-        Config config; /* as it is on disk */
-        Edit edit;     /* its text, with the changes that are yet to be written */
+        Config config; /* fleet.conf as it is on disk */
+        Edit edit;     /* the text of fleet.conf, with the changes that are yet to be written */
         int lock_fd;
         char joined_by
-                [ADDRESS_BYTES]; /* its address towards the store that it had joined at first; or "" */
+                [ADDRESS_BYTES]; /* own address on the route to the store in fleet.conf; or "" */
         bool has_changed;
-        bool must_certify; /* sign its certificate again: it may lack the names that a store needs */
+        bool must_certify; /* renew this machine's certificate: it may lack the store's names */
 } Setup;
 
 /* Parse the command line, call `run` with the lock held, and report its error. Returns the exit
@@ -47,7 +47,7 @@ int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag));
 /* Wait for other runs to end; read the identity and the configuration. `lock_fd` must be -1. */
 int setup_open(Setup *setup, Diag *diag);
 
-/* Undo that; the options stay. */
+/* Release the lock, and free what setup_open() has read. The options are kept. */
 void setup_close(Setup *setup);
 
 /* Print a line "Changed: ...". */
@@ -56,36 +56,37 @@ void setup_report(Setup *setup, const char *format, ...) __attribute__((format(p
 /* The state of this machine's certificate. */
 typedef enum Credentials {
         CREDENTIALS_NONE,
-        CREDENTIALS_FOREIGN,  /* of another authority */
+        CREDENTIALS_FOREIGN,  /* it was signed by another authority */
         CREDENTIALS_UNUSABLE, /* damaged, incomplete, or for another machine ID */
         CREDENTIALS_EXPIRED,
         CREDENTIALS_VALID,
 } Credentials;
 
-/* Judge it for the authority with this pin. `ret_certificate` is set if it is expired or valid. */
+/* Check this machine's certificate against the authority whose key has the fingerprint `pin`.
+ * `ret_certificate` is set if the certificate is expired or valid. */
 Credentials setup_credentials(const Setup *setup, const char *pin, PkiCertificate *ret_certificate);
 
-/* For `fleetd restore`: do what `fleetd init` does, and print nothing but the changes. `ret_token` has
- * PKI_TOKEN_BYTES, or is NULL for no token. */
+/* For `fleetd restore`: do what `fleetd init` does, but print only the changes. `ret_token` gets a join
+ * token and must have room for PKI_TOKEN_BYTES; pass NULL to create none. */
 int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
                   Diag *diag);
 
-/* For `fleetd replace-authorities`. The first function records this machine's key. The second creates a
- * token for machines, which the authority accepts even while it accepts no other tokens. */
+/* For `fleetd replace-authorities`. init_record_key() records this machine's key. init_create_token()
+ * creates a join token, which the authority accepts even while it refuses all other tokens. */
 int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag *diag);
 int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
                       char ret_text[static PKI_TOKEN_BYTES], Diag *diag);
 
-/* Choose the address at which other machines reach this one. It is the first that exists of:
- * `given`; public_ip; the address towards the store that the machine has joined; that of the
- * default route; any address. Without any, it is "". */
+/* Choose the address at which other machines reach this one: the first that exists of `given`,
+ * public_ip, Setup.joined_by, the address of the default route, and any other address. If the machine
+ * has no address, the result is "". */
 int setup_own_address(const Setup *setup, const char *given, char ret_address[static ADDRESS_BYTES],
                       Diag *diag);
 
-/* Set a file or folder aside, if it exists, and report that. `what` names it for people. */
+/* If the file or folder exists, move it aside and report that. The report calls it `what`. */
 int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag);
 
-/* Repair what the survey finds on a machine with the authorities, or refuse (state/repair.c). */
+/* On a machine with the authorities, repair damaged state files, or refuse (state/repair.c). */
 int repair_files(Setup *setup, Diag *diag);
 
 /* Set aside the store and the backups, so that `fleetd init` begins a new cluster. */
@@ -96,7 +97,7 @@ int join_retire_authorities(Setup *setup, Diag *diag);
 
 /* ---- the configuration (configure.c) */
 
-/* Refuse, unless forced, if this value of `key` is a certificate that was installed by hand. */
+/* Refuse, unless --force is given, if `value` of `key` names a certificate installed by hand. */
 int configure_check_certificate(const Setup *setup, const char *key, const char *value,
                                 const char *effect, Diag *diag);
 
@@ -104,27 +105,27 @@ int configure_check_certificate(const Setup *setup, const char *key, const char 
  * PREFIX_cafile to the file `authority`. If `authority` is _STATE_FILE_MAX, unset all three. */
 void configure_files(Setup *setup, const char *prefix, StateFile authority);
 
-/* Edit: the key becomes this port on all addresses, of IPv4 and IPv6. */
+/* In the edited configuration, set `key` to this port on all IPv4 and IPv6 addresses. */
 void configure_listen(Setup *setup, const char *key, uint16_t port);
 
-/* Edit: the API over TLS, --address and --metadata. */
+/* In the edited configuration, set up the API over TLS, keep_schedule, --address and --metadata. */
 void configure_machine(Setup *setup);
 
-/* Edit: the machine serves no store; it uses no etcd. */
+/* In the edited configuration, remove the settings for serving a store, or for using etcd. */
 void configure_no_serving(Setup *setup);
 void configure_no_etcd(Setup *setup);
 
-/* Edit: the machine serves no store, and uses the one at this URL with its own certificate. */
+/* In the edited configuration, serve no store; use the one at `url`, with the machine's certificate. */
 void configure_use_store(Setup *setup, const char *url);
 
-/* Copy the settings that a cluster's machines share from the text `from`, except those that
- * `own` has, which may be `to`. Both may be NULL. */
+/* Copy the settings that all machines of a cluster share from the text `from` to `to`. Skip those that
+ * are set in `own`, which may be the same as `to`. `from` and `own` may be NULL. */
 void configure_copy_shared(Edit *to, const char *from, const Edit *own);
 
 /* Does the configuration on disk select the built-in store? */
 bool configure_uses_builtin(const Setup *setup);
 
-/* Does it name no store, and has fleetd never chosen one here? */
+/* Does the configuration on disk name no store, and has fleetd never chosen one on this machine? */
 bool configure_has_no_store(const Setup *setup);
 
 /* Would fleetd start with the edited text, and find its new ports free? */
@@ -147,23 +148,23 @@ bool service_is_active(const char *unit);
 /* Refuse if fleet.service has variables that would override what is written to fleet.conf. */
 int service_check_environment(Diag *diag);
 
-/* The number that Environment= gives a variable of the unit, drop-ins included; 0 if there is none.
- * `assignment` is its name and "=". */
+/* Return the number that Environment= assigns to a variable, in the unit or its drop-ins; 0 if it is
+ * not set. `assignment` is the variable's name followed by "=". */
 int64_t service_number(const char *unit, const char *assignment);
 
 /* Stop and disable the authority. */
 int service_stop_authority(Diag *diag);
 
-/* Enable and start a unit, unless it is both. */
+/* Enable and start a unit, unless it is already enabled and running. */
 int service_enable(Setup *setup, const char *unit, Diag *diag);
 
-/* Have the next service_start_fleet() restart fleetd, also that of a later run. */
+/* Make the next service_start_fleet() restart fleetd, even if only a later run calls it. */
 int service_note_restart(Diag *diag);
 
 /* Enable fleet, and start or restart it if needed. */
 int service_restart_fleet(Setup *setup, Diag *diag);
 
-/* The same; then wait as service_await_member(). */
+/* Call service_restart_fleet(), then wait as service_await_member() does. */
 int service_start_fleet(Setup *setup, Diag *diag);
 
 /* Wait until the API answers, which shows that this machine has become a member. Returns -ENOTUNIQ
@@ -173,16 +174,16 @@ int service_await_member(const Setup *setup, Diag *diag);
 /* Does fleetd say that its built-in store has lost its records? */
 bool service_has_lost_store(void);
 
-/* local_get() and a walk over the machines, with one attempt, and without starting fleetd. */
+/* Like local_get() and a MachineWalk, but with only one attempt, and without starting fleetd. */
 int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);
 MachineWalk service_walk_machines(Diag *diag);
 
 /* ---- securing an open store (secure.c) */
 
-/* Is an open store being secured? */
+/* Is an open store, which anybody can write without TLS, in the middle of being secured? */
 bool secure_is_pending(void);
 
-/* Is `fleetd replace-authorities` under way? It has STATE_AUTHORITY_ONLY_TOKENS, too. */
+/* Is `fleetd replace-authorities` under way? That command also uses STATE_AUTHORITY_ONLY_TOKENS. */
 bool secure_is_replacing(void);
 
 /* Refuse if a member's fleetd is too old to join. */
@@ -197,13 +198,13 @@ int secure_begin(Diag *diag);
  * close it later. */
 int secure_continue(Setup *setup, Diag *diag);
 
-/* Would the authority accept this token, as far as that file says? */
+/* Is the token listed in STATE_AUTHORITY_ONLY_TOKENS? Also true if that file does not exist. */
 bool secure_admits(const char *id, const char *hash);
 
-/* Add the token to that file, if it exists. */
+/* Add the token to STATE_AUTHORITY_ONLY_TOKENS, if that file exists. */
 int secure_admit(const char *id, const char *hash, Diag *diag);
 
-/* Give up the lock, and wait until the plain port is closed. */
+/* Release the setup lock, and wait until the store's port without TLS is closed. */
 int secure_await(Setup *setup, Diag *diag);
 
 /* The list of the members of an open cluster that have yet to switch to TLS. A member that disappears
@@ -215,5 +216,5 @@ enum { AWAITED_MAX = 400 }; /* more than the built-in store accepts */
  * that it has a key and serves the API over TLS. Returns 0 or -ENOMEM. */
 int awaited_note(StrList *awaited, const Machine *machine, const KeyList *keys);
 
-/* Write the first of them for people: "m2 (10.0.0.2), m3 (10.0.0.3) and 7 more". */
+/* Format the start of the list for a message: "m2 (10.0.0.2), m3 (10.0.0.3) and 7 more". */
 void awaited_format(const StrList *awaited, char *ret_text, size_t n_bytes);

@@ -23,7 +23,7 @@ enum {
 };
 enum { ALARM_DEACTIVATE = 2, ALARM_NOSPACE = 1 };
 
-/* One call, on a loop of its own. */
+/* One gRPC call, with its own connection and event loop. */
 typedef struct Exchange {
         const char *url; /* borrowed, like `diag` */
         Diag *diag;
@@ -67,7 +67,7 @@ static int exchange_connect(Exchange *exchange) {
         if (!cluster_url_parse(exchange->url, host, &port))
                 return diag_set(exchange->diag, -EINVAL, "%.200s is not https://HOST:PORT",
                                 exchange->url);
-        /* Behind NAT, the address of this machine's member need not lead back to it. */
+        /* Behind NAT, our own member may be unreachable at its public address: use the loopback. */
         is_hidden = peer_own_host(own) && streq(own, host) && !address_is_here(own);
         exchange->addresses = address_list_parse(is_hidden ? "127.0.0.1" : host, port);
         r = loop_new(&exchange->loop, env_system());
@@ -91,7 +91,7 @@ static void on_ended(GrpcCall *call, const GrpcStatus *status) {
         loop_exit(exchange->loop, 0);
 }
 
-/* etcd gives lasting and passing refusals the same code, so only their texts tell them apart. */
+/* etcd gives permanent and temporary refusals the same code, so they are recognised by their text. */
 static bool says(const Exchange *exchange, const char *text) {
         return exchange->code != GRPC_OK && strstr(exchange->message, text);
 }
@@ -134,13 +134,13 @@ static int exchange_decoded(const Exchange *exchange, int r) {
                      : 0;
 }
 
-/* The refusal `already`, unless it is NULL, means that the change had been made. */
+/* An error whose text contains `already` (may be NULL) is a success: the change was made before. */
 static int change(const char *url, const char *path, const ProtobufCMessage *request,
                   const char *already, Diag *diag) {
         _cleanup_(exchange_done) Exchange exchange = { .url = url, .diag = diag };
         int r = exchange_run(&exchange, path, request, CHANGE_US);
 
-        /* The refusal of a learner that is behind begins like that of a voter. */
+        /* Promoting a lagging learner fails with the text for a voter, followed by "in sync". */
         return already && says(&exchange, already) && !says(&exchange, "in sync") ? 0 : r;
 }
 

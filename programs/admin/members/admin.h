@@ -11,69 +11,69 @@
 #include "lib/grpc/frame.h"
 #include "lib/model/record/cluster.h"
 
-/* Room for a name and a URL, with the NUL. */
+/* Buffer sizes for a member's name and URL, including the NUL. */
 enum { ADMIN_NAME_BYTES = 65, ADMIN_URL_BYTES = CLUSTER_HOST_BYTES + 16 };
 
 /* A member as etcd knows it. Texts that are too long are cut. */
 typedef struct AdminMember {
         uint64_t id;
         char name[ADMIN_NAME_BYTES];      /* its machine's ID; "" until it has started */
-        char peer_url[ADMIN_URL_BYTES];   /* the first */
-        char client_url[ADMIN_URL_BYTES]; /* the first; "" until it has started */
+        char peer_url[ADMIN_URL_BYTES];   /* the first of its peer URLs */
+        char client_url[ADMIN_URL_BYTES]; /* the first of them; "" until the member has started */
         bool is_learner;
 } AdminMember;
 
-/* All of them. */
+/* All members of the store. */
 typedef struct AdminMembers {
         size_t n_items;
         AdminMember items[CLUSTER_MEMBERS_MAX];
 } AdminMembers;
 
-/* What a member says of itself. */
+/* The status that a member reports about itself. */
 typedef struct AdminStatus {
         uint64_t id;
-        uint64_t leader;                 /* 0 = it has none */
-        uint64_t size_bytes, used_bytes; /* of its file */
+        uint64_t leader;                 /* ID of etcd's leader; 0 if the member knows of none */
+        uint64_t size_bytes, used_bytes; /* size of the database file, and the part in use */
         char version[32];
         bool is_full; /* some member has raised the alarm NOSPACE */
 } AdminStatus;
 
-/* List the members, as far as this one knows; it needs no quorum. A learner refuses. */
+/* List the members that the member at `url` knows. This needs no quorum. A learner refuses. */
 int admin_list(const char *url, AdminMembers *ret_members, Diag *diag);
 
-/* The member with this name, or else this peer URL; either may be NULL. Borrowed, or NULL. */
+/* Find a member by `name`, or else by `peer_url`; either may be NULL. Returns it borrowed, or NULL. */
 const AdminMember *admin_find(const AdminMembers *members, const char *name, const char *peer_url);
 
-/* Add a learner, unless a member has this peer URL, and list the members. etcd gives -EAGAIN until all
- * have been connected for 5 s. */
+/* Add a learner, unless a member already has this peer URL, and then list the members. Returns -EAGAIN
+ * until all members have been connected for 5 s, which etcd requires. */
 int admin_add_learner(const char *url, const char *peer_url, AdminMembers *ret_members, Diag *diag);
 
-/* Give a learner its vote, unless it has it. -EAGAIN until it has caught up. */
+/* Promote a learner to a voting member, unless it is one. Returns -EAGAIN until it has caught up. */
 int admin_promote(const char *url, uint64_t id, Diag *diag);
 
-/* Give a member this peer URL. -EREMOTEIO if another has it. */
+/* Set a member's peer URL. Returns -EREMOTEIO if another member has that URL. */
 int admin_update(const char *url, uint64_t id, const char *peer_url, Diag *diag);
 
 /* Remove a member, unless it is gone. -EAGAIN if the rest would have no quorum. */
 int admin_remove(const char *url, uint64_t id, Diag *diag);
 
-/* Ask the leader, which must be at `url`, to hand over to this member. */
+/* Ask etcd's leader, which must be at `url`, to transfer the leadership to the member `id`. */
 int admin_move_leader(const char *url, uint64_t id, Diag *diag);
 
-/* Get the member's status; also that of a learner, or without a quorum. */
+/* Get the member's status. This also works for a learner, and without a quorum. */
 int admin_status(const char *url, AdminStatus *ret_status, Diag *diag);
 
 /* Append the value of a key to `value`, which may be NULL. -ENOENT, without a message, if there is
  * none. */
 int admin_get(const char *url, const char *key, Buf *value, Diag *diag);
 
-/* Defragment the member's file. It serves nobody meanwhile. */
+/* Defragment the member's database file. The member serves no requests meanwhile. */
 int admin_defragment(const char *url, Diag *diag);
 
-/* Take back the alarm NOSPACE, whichever members have raised it. */
+/* Disarm the alarm NOSPACE for every member that has raised it. */
 int admin_disarm(const char *url, Diag *diag);
 
-/* Decode the answers; of members that are full, only the IDs are set. Return 0, -EBADMSG or -ENOMEM. */
+/* Decode etcd's answers. `ret_full` gets only the IDs of members with NOSPACE. Return 0 or -EBADMSG. */
 int admin_decode_members(const GrpcMessage *message, AdminMembers *ret_members);
 int admin_decode_status(const GrpcMessage *message, AdminStatus *ret_status);
 int admin_decode_alarms(const GrpcMessage *message, AdminMembers *ret_full);

@@ -68,7 +68,7 @@ static void check_addresses(int netlink) {
                 (void)fprintf(stderr, "%s\n", diag.message);
 }
 
-/* Returns whether fleetd has saved one of its two files before the time was up. */
+/* Waits until fleetd saves STATE_KEY_TABLE or STATE_CLUSTER. Returns false after the timeout. */
 static bool await_news(int fd, int netlink, unsigned timeout_ms) {
         const uint64_t deadline_us = env_system_us() + (uint64_t)timeout_ms * US_PER_MS;
 
@@ -84,7 +84,7 @@ static bool await_news(int fd, int netlink, unsigned timeout_ms) {
         return false;
 }
 
-/* An alarm changes no record, and etcd has no watch for it. */
+/* Polls for the alarm NOSPACE, because it changes no record and etcd has no watch for it. */
 static void await_work(const Keeper *keeper, int fd, int netlink) {
         AdminStatus status;
 

@@ -3,13 +3,13 @@
 
 /* fleet-members.service, which runs beside each member of the replicated store (docs/replicated.md).
  *
- * It keeps no plan. Whenever fleetd has saved the record `cluster` or the revoked keys, and from
- * time to time, it looks at what is left to do:
+ * It keeps no list of pending work. Whenever fleetd has saved the record `cluster` or the revoked keys,
+ * and from time to time, it runs a round of these checks:
  *
  *   has this member been removed?   stop etcd and fleet, and drop the authorities' keys (retire.c)
  *   were keys revoked?              write the CRL (revoked.c)
  *   has an address expired?         restart etcd, if it is connected from there (command.c)
- *   is another member to go?        take it out of etcd, then out of the record (tasks.c)
+ *   was another member removed?     take it out of etcd, then out of the record (tasks.c)
  *   is etcd older than the CRL?     restart it (tasks.c)
  *   is its file mostly free pages?  defragment it (tasks.c)
  *
@@ -21,18 +21,18 @@
 #include "lib/model/quorum.h"
 #include "programs/admin/members/admin.h"
 
-/* What outlasts a round. Times are env_now_us(). */
+/* The state that the service keeps from one round to the next. Times are env_system_us(). */
 typedef struct Keeper {
-        const char *machine;    /* ID of this one; borrowed */
+        const char *machine;    /* the ID of this machine; borrowed */
         ClusterRecord cluster;  /* owned; as read in this round */
-        uint64_t lock_revision; /* of the record, when it last showed another member's lock */
-        uint64_t lock_since_us; /* since when the record has had that revision */
-        uint64_t ask_after_us; /* when the authorities may next be asked about this machine's key */
-        bool owes_disarm;      /* it has defragmented a full store, whose alarm may still be set */
-        bool is_drained;       /* since it was taken out: no drain has units left here */
+        uint64_t lock_revision; /* revision of `cluster` when it was last seen with the lock held */
+        uint64_t lock_since_us; /* when that revision was first seen */
+        uint64_t ask_after_us;  /* earliest time to ask the authority whether our key is revoked */
+        bool owes_disarm; /* we have defragmented a full store, whose alarm may still be set */
+        bool is_drained;  /* the member is taken out, and no drain still has units to move off it */
 } Keeper;
 
-/* Take members out, restart and defragment, as far as that is due. */
+/* Take removed members out of etcd, restart etcd and defragment it, wherever that is due. */
 int tasks_run(Keeper *keeper, Diag *diag);
 
 /* Does this machine's member report the alarm NOSPACE? */
@@ -46,14 +46,14 @@ void tasks_make_room(Keeper *keeper);
  * true if keeper->cluster was read from the store, and false if from the disk. */
 int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag);
 
-/* The CRL of this member's etcd is made from fleetd's copy of the revoked keys. etcd reads it at every
- * handshake, but only a restart closes the connections that are open.
+/* Write the certificate revocation list (CRL) of this member's etcd from fleetd's copy of the revoked
+ * keys, if `always` is set or keys were revoked since the last call.
  *
- * Write it, if keys were revoked since the last time or if `always`. Notes that a restart is due if
- * etcd runs and one of them may be a machine's. */
+ * etcd reads the CRL at every handshake, but only a restart closes open connections. So if etcd runs
+ * and a newly revoked key may be a machine's, this also notes that a restart is due. */
 int revoked_install(bool always, Diag *diag);
 
-/* Has etcd been running since before such a key was revoked? */
+/* Is etcd due for a restart, because a machine's key may have been revoked since it started? */
 bool revoked_restart_is_due(void);
 
 /* ---- the decisions (rules.c). Pure. */
@@ -62,26 +62,27 @@ bool revoked_restart_is_due(void);
 typedef enum MemberTask {
         TASK_TAKE_OUT,
         TASK_RESTART,        /* to close connections that a removed machine may have */
-        TASK_RESTART_URGENT, /* such a machine is still in the cluster */
+        TASK_RESTART_URGENT, /* the same, while a removed machine is still in the cluster */
         TASK_DEFRAGMENT,
 } MemberTask;
 
-/* May it be done now? Returns 0, or -EAGAIN with the reason. With fewer than three members the store
- * pauses for a restart or a defragmentation; that is accepted for what cannot wait for a third one. */
+/* May the task be done to the member on `machine` now? Returns 0, or -EAGAIN with the reason. With
+ * fewer than three members, a restart or defragmentation pauses the store. That is accepted, except for
+ * a TASK_RESTART with two members, which waits for a third. */
 int rules_check_task(const Quorum *quorum, const char *machine, MemberTask task, Diag *diag);
 
-/* The first member other than `self` that has yet to be taken out, or NULL. Borrowed. */
+/* The first removed member, other than `self`, that is yet to be taken out; or NULL. Borrowed. */
 const ClusterMember *rules_next_to_take_out(const ClusterRecord *cluster, const char *self);
 
 /* Does the record say that the machine's member has been taken out? */
 bool rules_is_taken_out(const ClusterRecord *cluster, const char *machine);
 
-/* Has the machine keys, all of them revoked? */
+/* Does the machine have at least one key, and are all its keys revoked? */
 bool rules_is_revoked(const KeyList *keys, const char *machine);
 
 /* Is a file of this size far enough below the quota? As in etcd, a quota of 0 means etcd's default,
  * and a negative one means no limit. */
 bool rules_has_room(uint64_t size_bytes, int64_t quota_bytes);
 
-/* Would defragmenting this member free enough? */
+/* Would defragmenting this member free enough space to be worthwhile? */
 bool rules_is_fragmented(const AdminStatus *status);

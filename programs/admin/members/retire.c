@@ -15,7 +15,8 @@
 enum { FIRST_ASK_US = 3 * US_PER_S, ASK_INTERVAL_US = 30 * US_PER_S, ASK_US = 3 * US_PER_S };
 enum { PROGRESS_MAX_BYTES = 1024 * 1024 };
 
-/* A machine that joins again is in etcd's list before the record says so, at first without its name. */
+/* Is this machine missing from etcd's own list of members? A machine that joins again appears there
+ * before the record `cluster` has it, at first only by its peer URL. */
 static bool is_unlisted(const Keeper *keeper) {
         char own[CLUSTER_HOST_BYTES];
 
@@ -31,7 +32,8 @@ static bool is_unlisted(const Keeper *keeper) {
         return false;
 }
 
-/* For a member that was off when it was removed: the store refuses it without a reason. */
+/* Asks the authority whether this machine's key is revoked. A member that was off when it was removed
+ * cannot learn that from the store, which refuses it without giving a reason. */
 static bool is_refused(void) {
         _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
 
@@ -46,8 +48,8 @@ static bool has_moved_all(const ProgressRecord *progress) {
         return progress->is_done;
 }
 
-/* A member whose etcd is down is taken out while its machine is still being drained, and stopping fleet
- * would end the units that have not moved. Without an answer, the last one holds. */
+/* Updates keeper->is_drained, unless fleetd does not answer. A member whose etcd is down is taken out
+ * before its machine is drained, and stopping fleet then would end the units that are still here. */
 static void look_at_drain(Keeper *keeper) {
         _cleanup_(progress_record_done) ProgressRecord progress = { 0 };
         _cleanup_(freep) char *path = text_format("drains/%s", keeper->machine);
@@ -67,7 +69,7 @@ static bool is_removed(const Keeper *keeper) {
                is_refused();
 }
 
-/* Not in every short outage of the store, and not while an admin keeps fleet stopped. */
+/* Asks the authority only if the store stays unreachable, and not while fleet is stopped. */
 static bool is_time_to_ask(Keeper *keeper, bool has_store) {
         const uint64_t now_us = env_system_us();
 
@@ -133,7 +135,7 @@ int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
                 return is_taken_out ? diag_set(diag, -EAGAIN, "%s", why) : 0;
         }
 
-        /* `fleetd join` may be making it a member again. */
+        /* Check again with the setup lock held: `fleetd join` may be making this machine a member. */
         r = setup_open(&setup, diag);
         if (r < 0 || !is_removed(keeper))
                 return r;

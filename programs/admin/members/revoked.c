@@ -12,11 +12,11 @@
 
 /* In the runtime directory of fleet-members.service, so a full disk cannot keep etcd from starting. */
 #define CRL_PATH  "/run/fleet-members/revoked.crl"
-#define KEYS_PATH "/run/fleet-members/keys" /* the table that it was made from */
-/* In that of fleet-etcd.service, which systemd removes whenever etcd stops. */
+#define KEYS_PATH "/run/fleet-members/keys" /* the key table from which the CRL was made */
+/* Exists while a restart is due. systemd removes this runtime directory whenever etcd stops. */
 #define RESTART_PATH "/run/fleet-etcd/restart"
 
-/* Of a file that is missing or damaged, what can be read counts. */
+/* A missing file is an empty table. If the file is damaged, its readable entries are used. */
 static int read_table(const char *path, KeyTable *ret_table) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes = 0;
@@ -39,7 +39,7 @@ static int list_revoked(const KeyTable *table, const KeyTable *except, StrList *
         return 0;
 }
 
-/* The copy on disk does not say whose a key is. In doubt it is a machine's. */
+/* Asks fleetd, since the key table on disk does not say who holds a key. Returns false if in doubt. */
 static bool are_all_of_people(const StrList *fingerprints) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         size_t n = 0;
@@ -93,7 +93,7 @@ int revoked_install(bool always, Diag *diag) {
         r = write_crl(&all, diag);
         if (r < 0)
                 return r;
-        /* Without the table, this is the first CRL since the boot, and etcd waits for it. */
+        /* Without KEYS_PATH this is the first CRL since boot, which etcd reads as it starts. */
         r = note_installed(&table, access(KEYS_PATH, F_OK) == 0 ? &added : &(StrList){ 0 });
         return r < 0 ? diag_set(diag, r, "cannot write " KEYS_PATH ": %s", strerror(-r)) : 0;
 }

@@ -11,18 +11,18 @@
 #include "programs/admin/members/private.h"
 
 enum {
-        /* Longer than any task takes. Each member times it by its own clock. */
+        /* Longer than any task takes. Each member measures this time with its own clock. */
         LOCK_EXPIRY_US = 180 * US_PER_S,
         RETURN_US = 60 * US_PER_S,
         TAKE_OUT_US = 15 * US_PER_S,
         POLL_MS = 250,
-        /* After the whole store has paused, machines renew their leases before it pauses again. */
+        /* If a restart has paused the store, let machines renew their leases before the next one. */
         SETTLE_MS = 5000,
         MIB = 1024 * 1024,
         QUOTA_MAX_BYTES = 64,
 };
 
-/* fleet-etcd.service writes it at each start. */
+/* etcd's quota in bytes. fleet-etcd.service writes this file at each start. */
 #define QUOTA_PATH "/run/fleet-etcd/quota"
 
 static const char *own_url(const Keeper *keeper) {
@@ -64,7 +64,7 @@ static int lock_release(ClusterRecord *record, void *userdata, Diag *diag) {
         return 0;
 }
 
-/* Releases what an earlier round or a dead member has left. */
+/* Releases the lock if an earlier round of ours, or a member that has died, has left it held. */
 static int lock_tidy(Keeper *keeper, Diag *diag) {
         if (!keeper->cluster.busy)
                 return 0;
@@ -84,8 +84,8 @@ static int check(const char *machine, MemberTask task, Diag *diag) {
 
 typedef int (*TaskFn)(Keeper *keeper, const char *machine, Diag *diag);
 
-/* The second check counts: a reboot may have become due before the lock was taken. The first keeps a
- * member that has to wait from writing. */
+/* Runs `fn` under the lock, if the rules allow the task. The first check spares a member that must wait
+ * the writes for the lock. The second decides, since a reboot may have become due in between. */
 static int run_locked(Keeper *keeper, const char *machine, MemberTask task, TaskFn fn, Diag *diag) {
         int r = check(machine, task, diag), released;
 
@@ -107,7 +107,7 @@ static int forget(ClusterRecord *record, void *userdata, Diag *diag) {
         return 0;
 }
 
-/* Spares the store an election. */
+/* If the departing member is etcd's leader, moves the leadership here to avoid an election. */
 static void take_over_from(const Keeper *keeper, const AdminMember *member) {
         AdminStatus own;
 
@@ -143,7 +143,7 @@ static int take_out(Keeper *keeper, const char *machine, Diag *diag) {
         return r;
 }
 
-/* The lock may be that of the member itself, which will never release it. */
+/* Takes out a member that is down without the lock: it may hold the lock, and never release it. */
 static int take_out_next(Keeper *keeper, Diag *diag) {
         const ClusterMember *member = rules_next_to_take_out(&keeper->cluster, keeper->machine);
         _cleanup_(quorum_done) Quorum quorum = { 0 };
@@ -229,8 +229,8 @@ static int defragment(Keeper *keeper, const char *machine, Diag *diag) {
         return r;
 }
 
-/* A full store cannot record a lock, so the members go in the order of the record. Returns -EBUSY while
- * one of the first `n` has yet to. */
+/* A full store cannot record a lock, so members defragment in the order of the record `cluster`.
+ * Returns -EBUSY while one of the first `n` members is still fragmented. */
 static int await_others(const Keeper *keeper, size_t n, Diag *diag) {
         FOREACH_IN_ARRAY (const ClusterMember, member, keeper->cluster.members, n) {
                 AdminStatus status;
@@ -242,8 +242,8 @@ static int await_others(const Keeper *keeper, size_t n, Diag *diag) {
         return 0;
 }
 
-/* etcd keeps the alarm when its quota is raised. This member's quota stands for that of all: one that
- * still has a lower quota raises the alarm again. */
+/* Checks that each member's file is well below the quota, since etcd keeps the alarm even when the
+ * quota is raised. Only our own quota is known; a member with a lower one raises the alarm again. */
 static int check_room(const Keeper *keeper, Diag *diag) {
         _cleanup_(freep) char *quota = NULL;
 
@@ -268,7 +268,7 @@ static int make_room(Keeper *keeper, const AdminStatus *status, Diag *diag) {
                 r = r ?: defragment(keeper, keeper->machine, diag);
                 keeper->owes_disarm |= r == 0;
         }
-        /* If there is room, it does not matter who has yet to defragment. */
+        /* If there is room, disarm the alarm even though other members have yet to defragment. */
         if (check_room(keeper, r < 0 ? &(Diag){ 0 } : diag) == 0)
                 r = 0;
         else if (r == 0)
@@ -282,7 +282,7 @@ static int defragment_if_due(Keeper *keeper, Diag *diag) {
         AdminStatus status;
         const int r = admin_status(own_url(keeper), &status, diag);
 
-        /* It may be restarting with a higher quota, so look again soon. */
+        /* etcd may be restarting with a higher quota. Returning the error causes an early retry. */
         if (r < 0)
                 return r;
         if (status.is_full)

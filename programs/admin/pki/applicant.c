@@ -20,7 +20,8 @@ static int read_renewal(Applicant *applicant, const PkiCertificate *certificate,
                         ? "run 'fleetd join' with a token, which keeps the machine's units"
                         : "ask for an invitation, and run 'fleetctl login'";
 
-        /* This clock is behind, or one was ahead. The renewal is to be valid in either case. */
+        /* The certificate is not valid yet: this clock is behind, or the signer's was ahead. Accept it,
+         * and let the new certificate last at least as long, which is right in either case. */
         if (r == -ETIME) {
                 r = pki_certificate_verify(peer, issuer->certificates[applicant->kind],
                                            certificate->issued_s);
@@ -51,9 +52,9 @@ static int read_identity(Applicant *applicant, const PkiMessage *request, Diag *
         return 0;
 }
 
-/* A member's certificate gets no host name, and no address at which clients expect the store. Such
- * an address is skipped instead of refused, because the bridge for containers has the same address
- * on every machine. */
+/* Collects the addresses for a joining machine's certificate. Host names are left out, and so are the
+ * store's addresses, at which the machine could pose as the store. They are skipped and not refused,
+ * because the bridge for containers has the same address on every machine. */
 static int read_addresses(Applicant *applicant, const PkiMessage *request, const Issuer *issuer) {
         _cleanup_(strlist_done) StrList claimed = { 0 };
         int r = pki_message_get_all(request, "address", &claimed);

@@ -150,7 +150,7 @@ int authority_load(Authority *ret_authority, Diag *diag) {
 
 /* ---- this machine's own certificate */
 
-/* Members may use an address that this machine has not got back yet after a boot. */
+/* Soon after boot, keeps the current certificate's hosts: an address in use may not be up yet. */
 static int keep_former_hosts(StrList *hosts) {
         _cleanup_(strlist_done) StrList former = { 0 };
         PkiCertificate own;
@@ -180,7 +180,7 @@ static int list_hosts(const Authority *authority, const char *address, StrList *
         return r < 0 ? r : keep_former_hosts(hosts);
 }
 
-/* `text`, followed by the file if that exists. */
+/* Returns `text` followed by the content of the file `name`, if that exists. */
 static int join_file(const char *text, StateFile name, char **ret_text, Diag *diag) {
         _cleanup_(freep) char *more = NULL;
         int r = state_read(name, &more, diag);
@@ -191,7 +191,7 @@ static int join_file(const char *text, StateFile name, char **ret_text, Diag *di
         return *ret_text ? 0 : diag_set(diag, -ENOMEM, "out of memory");
 }
 
-/* Nobody checks this machine's clock, so its certificate has no start. */
+/* The certificate is valid from 1970, since nobody checks that this machine's clock is right. */
 static int certify(const char *key, const char *machine_id, const char *address,
                    uint64_t least_expiry_s, PkiCertificate *ret_certificate, Diag *diag) {
         _cleanup_(freep) char *certificate = NULL, *chain = NULL, *trusted = NULL;
@@ -213,7 +213,7 @@ static int certify(const char *key, const char *machine_id, const char *address,
                 return diag_set(diag, r, "cannot sign the certificate of this machine: %s",
                                 strerror(-r));
 
-        /* First, since only the other certificate says whether a renewal is due. */
+        /* Do this first: only the machine's main certificate shows whether a renewal is still due. */
         r = peer_certify(&subject, diag);
         r = r ?: join_file(certificate, STATE_AUTHORITY_CROSS, &chain, diag);
         if (r == 0)

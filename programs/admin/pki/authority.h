@@ -10,17 +10,18 @@
 #include "lib/pki/message.h"
 #include "lib/pki/sign.h"
 
-/* What `fleetd init` was told. */
+/* The settings of the authorities, from the options of `fleetd init`. */
 typedef struct AuthoritySettings {
-        uint64_t lifetime_s[_PKI_KIND_MAX]; /* of certificates; 0 = as before, at first a year */
-        StrList hosts; /* names and addresses of this machine besides those of its interfaces; none = as
-                          before. The first one is shown with new tokens */
+        uint64_t lifetime_s[_PKI_KIND_MAX]; /* of certificates; 0 = unchanged (default: one year) */
+        /* This machine's names and addresses besides those of its interfaces; empty = unchanged. The
+         * first one is shown with new tokens. */
+        StrList hosts;
 } AuthoritySettings;
 
 /* The authorities in memory. */
 typedef struct Authority {
         char *keys[_PKI_KIND_MAX];         /* as pki_authority_new() makes them */
-        char *certificates[_PKI_KIND_MAX]; /* their public parts */
+        char *certificates[_PKI_KIND_MAX]; /* the certificates from `keys`, without private keys */
         AuthoritySettings settings;
 } Authority;
 
@@ -34,27 +35,27 @@ int authority_create(const AuthoritySettings *changes, Diag *diag);
 /* Make a new authority for the peer port of the replicated store. */
 int authority_create_peers(Diag *diag);
 
-/* Change only the settings. */
+/* Change the settings of the authorities, and leave their keys alone. */
 int authority_configure(const AuthoritySettings *changes, Diag *diag);
 
-/* Read them. */
+/* Read the keys, certificates and settings of the authorities. */
 int authority_load(Authority *ret_authority, Diag *diag);
 
 /* Free the members; zeroed afterwards. */
 void authority_done(Authority *authority);
 
-/* Sign and install this machine's own certificate, as machine_install() does; makes a key if there is
- * none. It names the hosts of the settings, `address` (may be NULL), those of the interfaces, and the
- * loopback. A member of the replicated store also gets its certificate for the peer port. It expires no
- * earlier than the present one, since the clock may be behind. `ret_certificate` may be NULL. */
+/* Sign and install this machine's own certificate, as machine_install() does, creating a missing key.
+ * It names the hosts in the settings, `address` (may be NULL), the interfaces' addresses and the
+ * loopback. It expires no earlier than the current one, since the clock may be behind. A member of the
+ * replicated store also gets a certificate for the peer port. `ret_certificate` may be NULL. */
 int authority_certify_self(const char *machine_id, const char *address,
                            PkiCertificate *ret_certificate, Diag *diag);
 
-/* The same for a machine that has a key, when the lifetime has been changed: it may expire earlier. */
+/* Like authority_certify_self(), after the lifetime was changed: the expiry may move earlier. */
 int authority_apply_lifetime(const char *machine_id, const char *address,
                              PkiCertificate *ret_certificate, Diag *diag);
 
-/* The same for a machine that has a certificate, with a new key. */
+/* Like authority_certify_self(), but with a new key. The machine must have a certificate. */
 int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag);
 
 /* ---- a member of the replicated store (peers.c; docs/replicated.md) */
@@ -67,9 +68,9 @@ bool peer_is_here(void);
 /* Find the address in this member's URLs. False if the machine is no member. */
 bool peer_own_host(char ret_host[static CLUSTER_HOST_BYTES]);
 
-/* Was that address on no interface when the member got it? Then the machine has not lost it. */
+/* Was the member's address on no interface when it was set up? If so, its absence is not a fault. */
 bool peer_is_behind_nat(void);
-#define PEER_NAT_LINE "FLEET_BEHIND_NAT=true\n" /* says so in etcd.env */
+#define PEER_NAT_LINE "FLEET_BEHIND_NAT=true\n" /* marks a member behind NAT in etcd.env */
 
 /* Sign and install the certificate for the peer port, if this machine has that authority. */
 int peer_certify(const PkiSubject *subject, Diag *diag);
@@ -77,7 +78,7 @@ int peer_certify(const PkiSubject *subject, Diag *diag);
 /* Add the keys of all authorities to a reply. */
 int peer_send_keys(const Authority *authority, PkiMessage *reply, Diag *diag);
 
-/* Install those of a reply. Nothing is written unless all are there. */
+/* Install the authorities' keys from a reply. Nothing is written unless the reply has all of them. */
 int peer_receive_keys(const PkiMessage *reply, Diag *diag);
 
 /* Take MAJOR.MINOR from the start of a version. Returns whether it has that form. */
@@ -86,6 +87,6 @@ bool peer_version_parse(const char *text, char ret_version[static PEER_VERSION_B
 /* The version of the installed etcd. -ENOENT if there is none. */
 int peer_version(char ret_version[static PEER_VERSION_BYTES], Diag *diag);
 
-/* Refuse with -EKEYREJECTED unless a member that answers runs the minor version of the new one. Halfway
- * through an upgrade there are two, and etcd admits both. -EAGAIN if none answers. */
+/* Check that a member that answers runs the same MAJOR.MINOR of etcd as `joining`; during an upgrade
+ * etcd admits both versions in use. Returns -EKEYREJECTED if none does, -EAGAIN if none answers. */
 int peer_version_check(const char *joining, const Quorum *quorum, Diag *diag);

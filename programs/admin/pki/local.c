@@ -57,8 +57,8 @@ static int read_reply(const Buf *reply, Buf *body, Diag *diag) {
         return diag_set(diag, status, "fleetd answers with status %d", status);
 }
 
-/* fleet.socket may have another path, so fleetd leaves a link in its runtime directory, which its
- * children inherit. An older fleetd leaves none. */
+/* fleet.socket may be configured with another path, so fleetd leaves a link to the socket in its
+ * runtime directory. Its children inherit $RUNTIME_DIRECTORY. An older fleetd leaves no link. */
 static void find_socket(struct sockaddr_un *address) {
         const char *const directories[] = { getenv("RUNTIME_DIRECTORY") ?: "/run/fleet",
                                             "/run/fleet" };
@@ -75,9 +75,9 @@ static void find_socket(struct sockaddr_un *address) {
                        given ?: "/run/fleet.sock");
 }
 
-/* A connection to its socket would start fleetd again after `systemctl stop fleet`. That is right for
- * commands that people run, but not for fleet's own services, whose units set the variable. systemd
- * keeps the link "invocation:" from the beginning of a unit's start to the end of its stop. */
+/* Connecting to the socket would start fleetd again after `systemctl stop fleet`. That is right for
+ * commands that people run, but not for fleet's own services, which set FLEET_PKI_IS_SERVICE. systemd
+ * keeps the link "invocation:UNIT" from the beginning of a unit's start to the end of its stop. */
 static bool must_stay_stopped(void) {
         struct stat status;
 

@@ -29,7 +29,7 @@ int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t 
 /* A walk over all machines, with their facts, page by page. Set `retry_us`, and zero the rest. */
 typedef struct MachineWalk {
         uint64_t retry_us;
-        int error; /* as above; it ends the walk */
+        int error; /* 0, or an error of local_get(), which ends the walk */
         Page page;
         size_t n_taken;
         bool has_begun;
@@ -43,10 +43,10 @@ void machine_walk_done(MachineWalk *walk);
 /* Read the record `cluster` from the store; zeroed if there is none. Errors as local_send(). */
 int cluster_get(ClusterRecord *ret_record, Diag *diag);
 
-/* Changes the record in place; what it adds must be owned. Returns 0, or an error that ends the update.
- * It may be called several times, and may find that its change has been made. */
+/* A callback that changes the record in place; the record must own whatever is added. Returns 0, or an
+ * error that ends the update. It may be called several times, and may find its change already made. */
 typedef int (*ClusterChange)(ClusterRecord *record, void *userdata, Diag *diag);
 
-/* Read, change and write it, again after a conflict, and for `retry_us` as local_send() does. Writes
- * nothing if nothing was changed. After -EAGAIN the change may have been made. */
+/* Read the record, call `change`, and write the record if it differs. Starts over after a conflict, and
+ * retries for `retry_us` as local_send() does. After -EAGAIN the change may have been made. */
 int cluster_update(ClusterChange change, void *userdata, uint64_t retry_us, Diag *diag);

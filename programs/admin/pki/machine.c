@@ -12,7 +12,7 @@
 #include "lib/model/record/cluster.h"
 #include "programs/admin/pki/authority.h"
 
-/* Several attempts fit into what is left of the shortest lifetime. */
+/* Short enough for several attempts between renewal and expiry, even with the shortest lifetime. */
 enum { RENEW_ATTEMPT_US = 10 * US_PER_S };
 
 /* Is this a temporary IPv6 address, which is replaced every day for privacy? getifaddrs(3) does not
@@ -99,7 +99,8 @@ int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
         return r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
 }
 
-/* A member of the store signs for itself, and its authority refuses to sign for it. */
+/* Takes the authorities from the members of the replicated store. A member leaves itself out: it signs
+ * its own certificate directly, and its own authority would refuse the request. */
 static int follow_members(StrList *authorities) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         char own[CLUSTER_HOST_BYTES];

@@ -7,17 +7,17 @@
 #include "lib/base/system/state.h"
 #include "lib/pki/client.h"
 
-enum { MACHINE_ADDRESSES_MAX = 16 }; /* in a certificate */
+enum { MACHINE_ADDRESSES_MAX = 16 }; /* the most addresses in one certificate */
 
 /* Append `first` (may be NULL or ""), then the addresses of this machine's interfaces that others
  * can reach, except temporary ones, until the list has `n_max` items. */
 int machine_addresses(const char *first, size_t n_max, StrList *addresses, Diag *diag);
 
-/* Write the files of a grant, and the key that it is for. What is NULL in it stays as it is. */
+/* Install the files of a grant, and its `key`. A file whose text is NULL is left unchanged. */
 int machine_install(const PkiGrant *grant, const char *key, Diag *diag);
 
-/* Read the certificate in a file, which may be that of an authority; and append its names and
- * addresses to `hosts`, unless that is NULL. -EBADMSG if it is damaged. */
+/* Read a machine's or an authority's certificate from a file. Append its names and addresses to
+ * `hosts`, unless that is NULL. Returns -EBADMSG if the file is damaged. */
 int machine_read_certificate(StateFile file, PkiCertificate *ret_certificate, StrList *hosts,
                              Diag *diag);
 

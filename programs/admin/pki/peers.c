@@ -9,7 +9,7 @@
 
 enum { OUTPUT_MAX_BYTES = 4096 };
 
-/* In the order in which they are written: the last makes authority_is_here() true. */
+/* The keys are written in this order, because the last one makes authority_is_here() true. */
 static const struct {
         const char *field;
         StateFile name;

@@ -14,7 +14,6 @@
 #include "programs/admin/pki/machine.h"
 #include "programs/admin/state/facts.h"
 
-/* The installed certificate. */
 typedef struct Present {
         PkiCertificate certificate;
         bool has_address;
@@ -35,7 +34,7 @@ static int look(const char *address, Present *ret_present, Diag *diag) {
                 return r;
         ret_present->has_address = !*address || strlist_has(&hosts, address);
         ret_present->is_premature = env_system_wall_s() + PKI_BACKDATE_S < certificate->issued_s;
-        /* One that this machine has signed has no start. */
+        /* A certificate that this machine signed is valid from 1970: derive when it was issued. */
         if (certificate->issued_s <= PKI_BACKDATE_S && authority_load(&authority, NULL) == 0 &&
             certificate->expires_s > authority.settings.lifetime_s[PKI_MACHINE])
                 certificate->issued_s = certificate->expires_s -
@@ -71,7 +70,7 @@ int command_renew(int argc, char **argv, Diag *diag) {
 
         if (argc > 2 + is_forced || (*given && parsed.n_items == 0))
                 return diag_set(diag, -EINVAL, "Usage: fleet-admin renew [--force] [ADDRESS]");
-        /* As a certificate spells it. */
+        /* Normalise the address to its form in a certificate, and ignore one that is not reachable. */
         if (!*given || !address_format(&parsed.items[0].any, address) ||
             !address_is_reachable(address))
                 *address = '\0';

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd replace-authorities (docs/authority.md). Between its two steps the store admits machines
- * of either authority, and its own certificate is valid under both. A machine that joins trusts
- * only the new authorities, so the second step changes nothing on other machines. Either step may
- * be repeated. */
+/* fleetd replace-authorities (docs/authority.md) has two steps; either may be repeated. After the
+ * first, the store admits machines of both the old and the new authority, and its own certificate is
+ * valid under both. A machine that joins again trusts only the new authorities, so the second step
+ * (--finish) changes nothing on other machines. */
 
 #include <stdio.h>
 
@@ -35,7 +35,7 @@ typedef enum Stage {
 
 /* ---- fleetd */
 
-/* Other members would keep signing with the former keys, and trusting them. */
+/* Refuses if the store has other members: they would keep signing with the old keys, and trust them. */
 static int check_alone(Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         int r = peer_is_here() ? cluster_get(&cluster, diag) : 0;
@@ -84,7 +84,7 @@ static const char *hostname_of(const KeyList *keys, const char *id) {
         return NULL;
 }
 
-/* Names the machines that have not joined since this time. Returns how many there are. */
+/* Prints the machines that have not joined again since `since_s`. Returns their number, or an error. */
 static int list_behind(uint64_t since_s, Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
         _cleanup_(machine_walk_done) MachineWalk walk = { STORE_US };
@@ -104,7 +104,8 @@ static int list_behind(uint64_t since_s, Diag *diag) {
 
 /* ---- files */
 
-/* Unless an interrupted run has done so: that has noted which key was first before. */
+/* Adds a secrets key only once, even if the command is repeated: the ID of the previous first key is
+ * saved beforehand, so a different first key shows that the new one exists. */
 static int add_secrets_key(Diag *diag) {
         const StatePath path = state_path(STATE_SECRETS_KEY);
         _cleanup_(keyring_done) Keyring keyring = { 0 };
@@ -121,7 +122,7 @@ static int add_secrets_key(Diag *diag) {
         return r ?: keyring_write(path.text, &keyring, diag);
 }
 
-/* The last write ends STAGE_PREPARED. */
+/* Writes the new authorities. The last write changes the stage from STAGE_PREPARED to STAGE_BEGUN. */
 static int write_successors(const Authority *former, Diag *diag) {
         _cleanup_(pki_secret_freep) char *machines = NULL, *people = NULL;
         _cleanup_(freep) char *cross = NULL;
@@ -140,7 +141,6 @@ static int write_successors(const Authority *former, Diag *diag) {
         return r ?: state_write(STATE_AUTHORITY_MACHINES, machines, diag);
 }
 
-/* Gives this machine a new key, and records it. */
 static int change_own_key(const Setup *setup, Diag *diag) {
         PkiCertificate own;
         int r = authority_change_own_key(&own, diag);
@@ -172,7 +172,7 @@ static int look(Authority *authority, PkiCertificate *ret_present, Stage *ret_st
         return r == -ENOENT ? 0 : r;
 }
 
-/* A repeat discards nothing: the token that the first run has printed may be in use. */
+/* At STAGE_BEGUN, a repeat discards no tokens: the one that the first run printed may be in use. */
 static int begin(const Setup *setup, Authority *authority, PkiCertificate *present, Stage stage,
                  Diag *diag) {
         int r = 0;

@@ -22,9 +22,9 @@
 enum {
         LISTEN_FD = 3, /* sd_listen_fds(3) */
         CLIENTS_MAX = 256,
-        ACCEPTS_MAX = 16, /* in a turn, so that a flood leaves others time to finish */
+        ACCEPTS_MAX = 16, /* per poll(), so that a flood leaves time for the other clients */
         CLIENT_US = 15 * US_PER_S,
-        IDLE_US = (GUESSES_PERIOD_S + 1) * US_PER_S, /* an earlier end would forget the guesses */
+        IDLE_US = (GUESSES_PERIOD_S + 1) * US_PER_S, /* exiting sooner would reset the counts */
         TURN_MS = 1000,
         ACCEPT_PAUSE_MS = 100,
 };
@@ -41,7 +41,7 @@ typedef struct Client {
 typedef struct Server {
         Signer signer;
         PkiSide *side;      /* NULL while the authority cannot be loaded */
-        uint64_t stamp;     /* of the files that were loaded */
+        uint64_t stamp;     /* digest of the inodes and ctimes of the loaded files */
         uint64_t active_us; /* when there was last a client */
         RateLimit faults;
         Client clients[CLIENTS_MAX]; /* the oldest first */

@@ -12,16 +12,16 @@
 #include "programs/admin/pki/machine.h"
 
 enum {
-        DAEMON_TIMEOUT_US = 8 * US_PER_S, /* less than a client waits */
+        DAEMON_TIMEOUT_US = 8 * US_PER_S, /* shorter than a client's own timeout */
         JSON_MAX_BYTES = 16 * 1024,
-        REFUSALS_LOGGED_MAX = 20, /* a minute */
+        REFUSALS_LOGGED_MAX = 20, /* per minute */
 };
 
-/* The authority's machine. */
+/* What is known about the machine on which this authority runs. */
 typedef struct Own {
         PkiCertificate certificate;
         StrList certified; /* its certificate's hosts, without the loopback */
-        StrList hosts;     /* also the addresses that it has got since, and those of `members` */
+        StrList hosts;     /* all its certificate's hosts, its current addresses, and `members` */
         ClusterRecord cluster;
         StrList members; /* the addresses of the members of a replicated store */
 } Own;
@@ -78,7 +78,7 @@ static int call_daemon(Signer *signer, const char *path, const char *json, Buf *
         return status;
 }
 
-/* While the store is open, anybody can write a token there. */
+/* While anybody can write tokens to the store, accepts only those in STATE_AUTHORITY_ONLY_TOKENS. */
 static int check_listed(const Applicant *applicant, const char *hash, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
         char wanted[PKI_TOKEN_ID_BYTES + PKI_DIGEST_BYTES], *rest;
@@ -154,7 +154,7 @@ static void add_epoch(PkiMessage *reply) {
         pki_message_add_number(reply, "epoch", cluster.epoch);
 }
 
-/* Lets a clone find out that the machine of which it is a copy still runs. */
+/* If the client has this machine's ID, sends our addresses, so that a clone can detect its original. */
 static void add_own_addresses(const PkiMessage *request, PkiMessage *reply) {
         _cleanup_(strlist_done) StrList addresses = { 0 };
         PkiCertificate own;
@@ -268,7 +268,7 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         Diag diag = { 0 };
         int r;
 
-        /* For anybody: the machine of a former store may have been removed. */
+        /* Anybody may ask for the epoch: the machine that ran the old store may have been removed. */
         if (streq_optional(pki_message_get(request, "kind"), "epoch")) {
                 add_epoch(reply);
                 add_own_addresses(request, reply);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* How the authority (serve.c) answers its clients, in a section for each file. */
+/* How the authority (serve.c) answers its clients. This header has a section for each source file. */
 
 #include "lib/base/address.h"
 #include "lib/base/log.h"
@@ -10,31 +10,31 @@
 
 /* ---- applicant.c: reads a request, and decides what the certificate may say. Pure. */
 
-enum { APPLICANT_REQUEST_MAX_BYTES = 4096 }; /* before anything is known of the client */
+enum { APPLICANT_REQUEST_MAX_BYTES = 4096 }; /* small, because the client is not yet trusted */
 
-/* Who asks, as far as the authority can tell without the cluster's records. */
+/* The client that asks for a certificate, as far as its request shows without the store's records. */
 typedef struct Applicant {
         PkiKind kind;
-        bool has_token; /* else it renews */
+        bool has_token; /* false for a renewal */
         PkiToken token;
-        char name[PKI_NAME_BYTES];     /* "" for a person with a token, whose invitation has it */
-        char hostname[PKI_NAME_BYTES]; /* or "" */
+        char name[PKI_NAME_BYTES]; /* "" for a person with a token: the invitation has the name */
+        char hostname[PKI_NAME_BYTES]; /* "" if the request has no valid one */
         char fingerprint[PKI_DIGEST_BYTES];
         uint64_t least_expiry_s; /* as in PkiSubject */
-        StrList addresses;       /* owned: those that a machine's certificate is to name */
-        char etcd_version[PEER_VERSION_BYTES]; /* "" unless it is to become a member of the store */
+        StrList addresses;       /* owned: the addresses for a machine's certificate */
+        char etcd_version[PEER_VERSION_BYTES]; /* "" unless the machine asks to run the store too */
 } Applicant;
 
-/* What the authority knows. Borrowed. */
+/* What the authority knows about itself. All pointers are borrowed. */
 typedef struct Issuer {
         const char *certificates[_PKI_KIND_MAX]; /* of the authorities */
-        const char *machine_id;                  /* of its own machine... */
-        const StrList *hosts;                    /* ...and the names and addresses of the store */
+        const char *machine_id;                  /* the ID of the authority's own machine */
+        const StrList *hosts;                    /* the names and addresses of the store */
         uint64_t now_s;
 } Issuer;
 
-/* Read a request from a client that has the key of the certificate `peer`. Returns 0, -ENOMEM, or
- * -EKEYREJECTED with a message for the client. Call applicant_done() in any case. */
+/* Read a request from a client that has proved that it holds the key of the certificate `peer`. Returns
+ * 0, -ENOMEM, or -EKEYREJECTED with a message for the client. Always call applicant_done(). */
 int applicant_read(Applicant *ret_applicant, const PkiMessage *request, const char *peer,
                    const Issuer *issuer, Diag *diag);
 
@@ -44,9 +44,9 @@ void applicant_done(Applicant *applicant);
 /* ---- source.c: keeps one client from shutting out the others, or guessing tokens. Pure. */
 
 enum {
-        GUESSES_MAX = 10,           /* wrong tokens from one source... */
-        GUESSES_PERIOD_S = 60,      /* ...in this time */
-        GUESSES_SOURCES_MAX = 1024, /* beyond these, the one that began first is forgotten */
+        GUESSES_MAX = 10,           /* wrong tokens that one source may send per period */
+        GUESSES_PERIOD_S = 60,      /* the length of that period */
+        GUESSES_SOURCES_MAX = 1024, /* when full, the source with the oldest period is forgotten */
 };
 
 /* Where a client connects from: an IPv4 address, or an IPv6 /64 network, since one host may use all
@@ -62,7 +62,7 @@ Source source_of(const Address *address);
  * connection first. Returns the index of the oldest connection from the source that has the most. */
 size_t source_choose_victim(const Source *sources, size_t n);
 
-/* Recent wrong tokens; zeroed is none. */
+/* The number of recent wrong tokens from each source. Zero it to begin. */
 typedef struct Guesses {
         struct Guesser {
                 Source source;
@@ -79,13 +79,13 @@ void guesses_count(Guesses *guesses, const Source *source, uint64_t now_us);
 
 /* ---- signer.c: asks fleetd whether the key may have a certificate, and signs. It blocks. */
 
-/* What outlasts a request; zeroed at first. */
+/* The state that is kept from one request to the next. Zero it to begin. */
 typedef struct Signer {
         Authority authority; /* loaded by the caller */
         Guesses guesses;
-        RateLimit refusals;       /* in the log */
-        Diag outage;              /* why fleetd could not answer... */
-        uint64_t outage_until_us; /* ...and until when it is not asked again */
+        RateLimit refusals;       /* limits how many refusals are logged */
+        Diag outage;              /* why the last call to fleetd failed */
+        uint64_t outage_until_us; /* fleetd is not called again before this time */
 } Signer;
 
 /* Fill the empty `reply` for a client at `from` that has the key of the certificate `peer`. Logs

@@ -35,7 +35,7 @@ size_t source_choose_victim(const Source *sources, size_t n) {
         return victim;
 }
 
-/* The entry of this source, or else the one whose period ends first. */
+/* Returns the index of this source's entry, or else of the entry whose period ends first. */
 static size_t find(const Guesses *guesses, const Source *source) {
         size_t first = 0;
 
