@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd restore: makes a built-in store of a backup, and then does what `fleetd init` does.
+/* fleetd restore: builds a built-in store from a backup, and then does what `fleetd init` does.
  *
- *   look, and refuse --> write the store --> install the authorities --> save the plan
+ *   check, and maybe refuse --> write the store --> install the authorities --> save the plan
  *   --> carry it out
  *
- * Until the plan is saved, nothing that fleetd uses has changed, and an interrupted run begins
- * again. After that the backup is no longer needed, and a further run only finishes the work. The
- * plan has the syntax of fleet.conf. */
+ * The plan is a file in the syntax of fleet.conf that describes the remaining work. Until it is saved,
+ * nothing that fleetd uses has changed, and an interrupted run begins again. After that the backup is
+ * no longer needed, and a further run only finishes the work. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,13 +30,13 @@
 
 typedef struct Restore {
         char path[PATH_MAX];        /* of the backup */
-        char pin[PKI_DIGEST_BYTES]; /* of the authority that the cluster is to have; "" = a new one */
-        char own_pin[PKI_DIGEST_BYTES]; /* of the one that this machine trusts, or "" */
+        char pin[PKI_DIGEST_BYTES]; /* pin of the restored cluster's authority; "" = a new one */
+        char own_pin[PKI_DIGEST_BYTES]; /* pin of the authority that this machine trusts, or "" */
         PkiCertificate own;
         Contents contents;
         Former former;
         Edit plan;
-        char *secrets_key; /* the text of --secrets-key, or NULL */
+        char *secrets_key; /* the content of the file of --secrets-key, or NULL */
 } Restore;
 
 static void restore_done(Restore *restore) {
@@ -65,8 +65,8 @@ static int plan_write(const Edit *plan, Diag *diag) {
 
 /* ---- looking */
 
-/* Is the plan on disk that of this command, and not overtaken? A finished one counts while its store
- * answers. */
+/* Should this run continue the plan on disk? Not if it is for another backup, or a later restore has
+ * happened. A finished plan is continued only without --force, and while its store answers. */
 static bool resumes(const Setup *setup, Restore *restore) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, stored = { 0 };
         const Edit *plan = &restore->plan;
@@ -87,7 +87,7 @@ static bool resumes(const Setup *setup, Restore *restore) {
                 cluster_get(&stored, NULL) == 0 && stored.epoch == plan_number(plan, "epoch"));
 }
 
-/* A refusal is to leave nothing behind, so until then the key is read where it is. */
+/* Reads the key without installing it: a restore that is refused must leave no file behind. */
 static int read_secrets_key(const char *from, char **ret_text, Diag *diag) {
         _cleanup_(keyring_done) Keyring keyring = { 0 };
         int r = file_read(from, KEYRING_TEXT_BYTES, ret_text, NULL);
@@ -135,7 +135,7 @@ static int read_pin(const Contents *contents, char ret_pin[static PKI_DIGEST_BYT
         return 0;
 }
 
-/* A replacement adds a secrets key, and keeps the former ones. */
+/* Were the authorities replaced after the backup? That adds a secrets key, and keeps the old ones. */
 static bool predates_replacement(const Restore *restore) {
         _cleanup_(keyring_done) Keyring keyring = { 0 };
         char pin[PKI_DIGEST_BYTES];
@@ -173,7 +173,7 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
                         "The authorities in the backup cannot be decrypted, so only its records are restored. Its secrets cannot, either: import their key, or set them again.");
                 return 0;
         }
-        /* The cipher's own remedy needs a running cluster. */
+        /* Replace the error message of the decryption, whose advice needs a running cluster. */
         if (r == -ENOKEY || r == -EKEYREJECTED)
                 return diag_set(
                         diag, -EPERM,
@@ -182,14 +182,14 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
                                              : "this machine lacks",
                         contents->key, state_path(STATE_SECRETS_KEY).text);
 
-        /* Authorities that were replaced since are not restored: somebody else may have their keys. */
+        /* Do not restore authorities that were replaced since: somebody else may have their keys. */
         if (r == 0 && predates_replacement(restore)) {
                 for (AuthorityFile file = 0; file < _AUTHORITY_FILE_MAX; file++)
                         pki_secret_freep(&contents->files[file]);
                 memset(contents->files, 0, sizeof(contents->files));
                 contents->has_own_key = true;
         }
-        /* A backup made by `fleetctl backup` has no keys. */
+        /* A backup by `fleetctl backup` has no authorities: take them from the newest automatic one. */
         if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
             backup_folder_newest(newest, NULL, NULL) == 0)
                 r = contents_read_files(contents, newest, diag);
@@ -206,7 +206,7 @@ static int choose_authority(const Setup *setup, Restore *restore, Diag *diag) {
         if (!*restore->own_pin || streq(restore->own_pin, restore->pin))
                 return 0;
 
-        /* Whoever has a role under the one authority has none under the other. */
+        /* The roles that this machine knows belong to another authority, so do not restore them. */
         restore->contents.known_s = 0;
         if (setup->options.is_forced && *restore->pin)
                 (void)puts(
@@ -244,7 +244,7 @@ static int check_machine(const Setup *setup, Diag *diag) {
 
 /* ---- making the plan */
 
-/* What to type for the machine: its host name, unless that is ambiguous or not safe in a shell. */
+/* Returns the machine's host name for a command, or its ID if that is ambiguous or needs quoting. */
 static const char *word_for(const Contents *contents, const FormerMachine *machine,
                             const Identity *own) {
         static const char safe[] =
@@ -266,7 +266,7 @@ static void make_plan(const Setup *setup, Restore *restore) {
         uint64_t epoch = contents->head.revision / REGISTRY_EPOCH_REVISIONS;
         Edit *plan = &restore->plan;
 
-        /* The time sets it above a restore that nobody here knows of. */
+        /* Use at least the current time, to exceed the epoch of any restore that is unknown here. */
         epoch = (epoch > restore->former.epoch ? epoch : restore->former.epoch) + 1;
         edit_done(plan);
         *plan = (Edit){ 0 };
@@ -314,7 +314,7 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
              state_check_authority(setup->identity.machine, NULL) == 0))
                 return r;
 
-        /* These host names are those of the machine that made the backup. */
+        /* Drop the host names in the settings, which belong to the machine that made the backup. */
         edit_delete(&settings, "host");
         r = settings.error;
         if (r == 0 && authority_is_here())
@@ -329,7 +329,7 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         return r;
 }
 
-/* Saves the other machines' addresses: one that does not follow may restore the store once more. */
+/* Saves the other machines' addresses for succession.c: one of them may restore the store again. */
 static int note_peers(const Contents *contents, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(PEERS_MAX * ADDRESS_BYTES + 1);
         int r = 0;
@@ -396,7 +396,7 @@ static void edit_config(Setup *setup, const Edit *plan) {
         configure_copy_shared(&setup->edit, plan->text, NULL);
 }
 
-/* fleet.conf must not name the built-in store before that is the restored one. */
+/* Puts the restored store in place first, so that fleet.conf never selects an older built-in store. */
 static int switch_store(Setup *setup, Edit *plan, Diag *diag) {
         _cleanup_(freep) char *json = NULL;
         const StatePath from = state_path(STATE_STORE_BUILDING),
@@ -406,7 +406,7 @@ static int switch_store(Setup *setup, Edit *plan, Diag *diag) {
         int r = cluster_record_encode(&(ClusterRecord){ .epoch = plan_number(plan, "epoch") },
                                       &json);
 
-        /* SQLite would apply a log that a lost file has left to the new one. */
+        /* Move away any write-ahead log of a lost store file: SQLite would apply it to the new file. */
         if (r == 0 && !state_has(STATE_STORE))
                 r = state_set_aside(STATE_STORE, &(StatePath){ 0 }, diag);
         if (r == 0 && state_has(STATE_STORE_BUILDING) &&
@@ -441,7 +441,7 @@ static void conclude(const Setup *setup, const Edit *plan, const char *address, 
                 "'fleetctl doctor' names these machines, and the units and secrets that are newer than the backup.");
 }
 
-/* The former store may have come back since the run that was interrupted. */
+/* Refuses, unless forced, if the old store has come back since the restore was interrupted. */
 static int resume(const Setup *setup, const Restore *restore, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord stored = { 0 };
 

@@ -24,7 +24,7 @@ void contents_done(Contents *contents) {
         *contents = (Contents){ 0 };
 }
 
-/* The kind of a record, or _RECORD_KIND_MAX; and the rest of its key. */
+/* Returns the kind of the record, or _RECORD_KIND_MAX. `ret_rest` gets the rest of its key. */
 static RecordKind kind_of(const BackupEntry *entry,
                           char ret_rest[static BACKUP_NAME_MAX_BYTES + 1]) {
         for (RecordKind kind = 0; kind < _RECORD_KIND_MAX; kind++) {
@@ -106,14 +106,14 @@ static int take_key(Contents *contents, const char *fingerprint, const KeyRecord
         machine = machine_of(contents, key->name, key->hostname);
         if (!machine)
                 return -ENOMEM;
-        /* A machine that was removed after the backup may have joined again, with a key that is
-         * unknown here. */
+        /* Ignore revocations that are newer than the backup: the machine may have joined again since,
+         * with a key that is unknown here. */
         machine->has_key |= key->revoked_s == 0;
         machine->has_revoked_key |= key->revoked_s > 0;
         return 0;
 }
 
-/* A record that cannot be read is restored as it is, and tells nothing. */
+/* Notes what a record says about the cluster. An unreadable one is skipped here, but still restored. */
 static int take_record(const BackupEntry *entry, void *userdata, Diag *diag) {
         _cleanup_(machine_record_done) MachineRecord machine = { 0 };
         _cleanup_(key_record_done) KeyRecord key = { 0 };
@@ -195,7 +195,8 @@ static int stage_add(Stage *stage, const BackupEntry *entry, const char *json, D
                                                             : blocking_flush(stage->store, diag);
 }
 
-/* A revocation always counts; a role only if this machine has learned of a change since the backup. */
+/* Writes a key's record, updated from this machine's key table. A revocation there always applies; a
+ * role applies only if the table was saved after the backup. */
 static int stage_key(Stage *stage, const char *fingerprint, KeyRecord key) {
         const Contents *contents = stage->contents;
         KnownKey *known = (KnownKey *)key_table_find(&contents->known, fingerprint);
@@ -227,7 +228,7 @@ static int stage_later_keys(Stage *stage) {
         return r;
 }
 
-/* A drain lasts until it is undone, unless it was made for a reboot. */
+/* Only drains are restored, since they last until they are undone; but not a drain for a reboot. */
 static bool is_lasting_order(const BackupEntry *entry, const char *rest) {
         _cleanup_(operation_record_done) OperationRecord order = { 0 };
         const char *verb = strchr(rest, '/');
@@ -237,7 +238,7 @@ static bool is_lasting_order(const BackupEntry *entry, const char *rest) {
                !order.is_for_reboot;
 }
 
-/* A backup has its records in the order of their keys, so placement/ comes before schedule/. */
+/* Notes the homes for stage_assignment(). A backup is sorted by key: placement/ precedes schedule/. */
 static int stage_placement(Stage *stage, const BackupEntry *entry, const char *unit, Diag *diag) {
         _cleanup_(placement_record_done) PlacementRecord placement = { 0 };
         int r = placement_record_decode(entry->value, entry->n_value_bytes, &placement, NULL);
@@ -247,7 +248,7 @@ static int stage_placement(Stage *stage, const BackupEntry *entry, const char *u
         return r == -ENOMEM ? r : stage_add(stage, entry, NULL, diag);
 }
 
-/* The unit and its data may have moved since the backup, which only the machine knows. */
+/* Marks a unit with local data as unconfirmed: only its machine knows whether it has moved since. */
 static int stage_assignment(Stage *stage, const BackupEntry *entry, const char *rest, Diag *diag) {
         _cleanup_(schedule_record_done) ScheduleRecord assignment = { 0 };
         _cleanup_(freep) char *json = NULL;
@@ -261,7 +262,7 @@ static int stage_assignment(Stage *stage, const BackupEntry *entry, const char *
         return r == -ENOMEM ? r : stage_add(stage, entry, json, diag);
 }
 
-/* The cluster has gone on since the backup, so no leader may continue an update from it. */
+/* Pauses an active update. The cluster has changed since the backup, so no leader may continue it. */
 static int stage_update(Stage *stage, const BackupEntry *entry, Diag *diag) {
         _cleanup_(update_record_done) UpdateRecord update = { 0 };
         _cleanup_(freep) char *json = NULL;
@@ -310,8 +311,9 @@ static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
         }
 }
 
-/* The members keep their units until they have followed. The pause ends when fewer than the limit are
- * missing; if the one that had the store is too many for that, it is given up. */
+/* Records the other machines as awaited, and starts an eviction pause, so that they keep their units
+ * until they run `fleetd follow`. The pause ends when fewer than `limit` machines are missing. If the
+ * machine that ran the old store would prevent that on its own, it is marked for eviction. */
 static int stage_machines(Stage *stage) {
         const Contents *contents = stage->contents;
         const Staging *staging = stage->staging;
@@ -362,7 +364,7 @@ int contents_stage(Contents *contents, const Staging *staging, Diag *diag) {
 
         key_table_begin_list(&contents->known);
         r = r ?: backup_read(staging->backup, NULL, stage_record, &stage, diag);
-        /* A key may be written only once in a transaction, and an unreadable one is written again. */
+        /* stage_later_keys() rewrites unreadable keys; one transaction must not write a key twice. */
         r = r ?: blocking_flush(stage.store, diag);
         r = r ?: stage_later_keys(&stage);
         r = r ?: stage_machines(&stage);

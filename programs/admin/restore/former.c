@@ -20,7 +20,7 @@ void former_done(Former *former) {
         *former->directory = '\0';
 }
 
-/* ---- where it may be */
+/* ---- where the old store may be */
 
 static void add_url(Peers *peers, const char *url) {
         char host[CLUSTER_HOST_BYTES];
@@ -64,7 +64,7 @@ static int list_open(const Peers *peers, Buf *urls) {
         return r;
 }
 
-/* ---- asking it */
+/* ---- asking the old store */
 
 static int make_certificate(Former *former, const Setup *setup, const char *authority, Diag *diag) {
         _cleanup_(freep) char *certificate = NULL, *ca = NULL;
@@ -105,7 +105,7 @@ static int note_member(const Record *record, void *userdata) {
                                              record->machine.hostname);
 }
 
-/* One without a quorum does not answer, and one that is closed or was replaced is not the cluster's. */
+/* Disconnects unless the store is in use: it has a quorum, is not closed, and has the latest epoch. */
 static int ask_store(Former *former, Contents *contents) {
         BlockingStore *store = &former->place.blocking;
         uint64_t epoch;
@@ -135,7 +135,7 @@ static int find_store(Former *former, const Setup *setup, Contents *contents, co
                 return r;
         if (config->etcd_servers.n_items > 0 && contents->has_own_key == !!contents->own_key &&
             !config_names_fleet_store(config)) {
-                /* An etcd of the user's, which takes the certificates or the password of fleet.conf. */
+                /* The user's own etcd: connect with the certificates or password in fleet.conf. */
                 options.where = configured = strlist_join(&config->etcd_servers, ",");
                 options.config = config;
         } else if (authority || contents->own_key) {
@@ -147,7 +147,7 @@ static int find_store(Former *former, const Setup *setup, Contents *contents, co
         return ask_store(former, contents);
 }
 
-/* A built-in store without units is that of a fresh machine, or was emptied. */
+/* A built-in store without units does not count: it belongs to a fresh machine, or was emptied. */
 bool former_answers_here(const Setup *setup) {
         _cleanup_(page_done) Page page = { 0 };
 

@@ -13,7 +13,7 @@
 #include "lib/pki/sign.h"
 
 enum {
-        CONNECT_US = 2500 * US_PER_MS, /* a lost first packet is sent again in this time */
+        CONNECT_US = 2500 * US_PER_MS, /* long enough for TCP to resend a lost SYN */
         ANSWER_US = 10 * US_PER_S,     /* systemd may have to start the authority */
         POLL_MS = 100,
         REPLY_MAX_BYTES = 4096,
@@ -28,7 +28,7 @@ typedef enum CallState {
 
 typedef struct Call {
         CallState state;
-        PkiChannel *channel; /* owned; has the descriptor from CALL_SENDS on */
+        PkiChannel *channel; /* owned; it owns the descriptor from CALL_SENDS on */
         PkiMessage reply;
 } Call;
 
@@ -85,7 +85,7 @@ static void call_begin(Call *call, struct pollfd *fd, Peer *peer) {
         call_end(call, fd);
 }
 
-/* Returns whether the epoch is to be asked for. */
+/* Records the result of connect(). Returns true if the call continues by asking for the epoch. */
 static bool call_connected(const Round *round, Call *call, int fd, Peer *peer) {
         socklen_t size = sizeof(int);
         int error = EIO;
@@ -101,7 +101,7 @@ static bool call_connected(const Round *round, Call *call, int fd, Peer *peer) {
         return pki_channel_new(&call->channel, round->side, fd) == 0;
 }
 
-/* Returns the events to wait for, or not more than 0 at the end. */
+/* Returns the poll events to wait for, or 0 or a negative errno when the call has ended. */
 static int call_step(const Round *round, Call *call, int fd, Peer *peer) {
         _cleanup_(strlist_done) StrList addresses = { 0 };
         int r;
@@ -150,7 +150,7 @@ static bool round_turn(Round *round, Peers *peers, uint64_t began_us) {
         return goes_on;
 }
 
-/* The epoch is told to anybody, so the key is one for this round. */
+/* An authority tells its epoch to any client, so a throwaway key is enough. */
 static int round_prepare(Round *round, const char *pin, const char *machine) {
         _cleanup_(pki_secret_freep) char *key = NULL;
         _cleanup_(freep) char *certificate = NULL;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Asks other machines, all at once, whether they have an authority, and of which epoch. */
+/* Asks other machines in parallel for their authority's epoch, which rises with each restore. */
 
 #include "lib/base/address.h"
 #include "lib/base/macro.h"
 
 enum { PEERS_MAX = 512 }; /* each takes a descriptor */
 
-/* What has come of the question. */
+/* The result of connecting to a peer. */
 typedef enum PeerAnswer {
         PEER_SILENT,
         PEER_CLOSED, /* the machine is up, and nothing listens */
@@ -18,25 +18,25 @@ typedef enum PeerAnswer {
 /* A port of a machine. */
 typedef struct Peer {
         char host[ADDRESS_BYTES];
-        uint16_t port; /* only PKI_PORT is asked; others are merely connected to */
+        uint16_t port; /* only PKI_PORT is asked for the epoch; other ports get only a connect */
         PeerAnswer answer;
-        uint64_t epoch;       /* 0 unless an authority with the pinned key has told one */
-        bool is_same_machine; /* that authority has the ID `machine`, and `host` on an interface */
+        uint64_t epoch;       /* 0 unless an authority with the pinned key has reported one */
+        bool is_same_machine; /* the peer has the ID Peers.machine, and `host` on an interface */
 } Peer;
 
-/* A list of them; zeroed is empty. */
+/* A list of peers; zeroed is empty. */
 typedef struct Peers {
         Peer items[PEERS_MAX];
         size_t n_items;
-        const char *machine; /* borrowed; or NULL */
+        const char *machine; /* borrowed: a machine ID for Peer.is_same_machine; or NULL */
 } Peers;
 
-/* Add one, unless the list has it or is full, or `host` is NULL or no address that others can reach. */
+/* Add a peer, unless it is listed, the list is full, or `host` is NULL or not a reachable address. */
 void peers_add(Peers *peers, const char *host, uint16_t port);
 
-/* Ask them, for a few seconds at most. `pin` is that of the machines' authority; with NULL, no epoch is
- * asked for. Returns 0 or -ENOMEM. */
+/* Ask all peers, for a few seconds at most. `pin` is the fingerprint of the machines' authority; if it
+ * is NULL, only connect, without asking for the epoch. Returns 0 or -ENOMEM. */
 int peers_ask(Peers *peers, const char *pin);
 
-/* The one with the highest epoch, or NULL if none has told one. */
+/* The peer with the highest epoch, or NULL if none has reported one. */
 const Peer *peers_latest(const Peers *peers);

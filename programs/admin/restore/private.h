@@ -13,11 +13,11 @@
 
 /* ---- contents.c: what a backup says about the cluster, and the store that a restore makes of it */
 
-/* A machine that the backup names. Strings are owned, and but for the ID may be NULL. */
+/* A machine that the backup names. The strings are owned, and all except `id` may be NULL. */
 typedef struct FormerMachine {
         char *id, *hostname, *address;
-        bool was_member; /* when the backup was made */
-        bool has_store;  /* the built-in one */
+        bool was_member; /* it was in the cluster when the backup was made */
+        bool has_store;  /* it ran the built-in store */
         bool has_key, has_revoked_key;
 } FormerMachine;
 
@@ -30,23 +30,23 @@ typedef enum AuthorityFile {
         _AUTHORITY_FILE_MAX,
 } AuthorityFile;
 
-/* Their names in the state directory. */
+/* The file in the state directory for each AuthorityFile. */
 extern const StateFile authority_files[_AUTHORITY_FILE_MAX];
 
-/* Zeroed is empty. All is owned. */
+/* What a backup says about the cluster. Zeroed is empty. Members are owned unless noted. */
 typedef struct Contents {
-        /* Set by the caller: what this machine knows of keys, and since when. */
+        /* Set by the caller: this machine's key table, and when it was saved (0 = ignore its roles). */
         KeyTable known;
         uint64_t known_s;
-        const char *secrets_key; /* borrowed: a file to try if it lacks the key, or NULL */
-        const char *own_key;     /* borrowed: the fingerprint of this machine's, or NULL */
+        const char *secrets_key; /* borrowed: path of a keyring to try after our own, or NULL */
+        const char *own_key;     /* borrowed: the fingerprint of this machine's key, or NULL */
 
-        BackupHead head;                  /* from here on: read from the backup */
-        ClusterRecord cluster;            /* its record */
-        FormerMachine *machines;          /* members, and those with a key or a lock */
-        size_t n_machines;                /* how many */
+        BackupHead head;         /* from here on: read from the backup */
+        ClusterRecord cluster;   /* the backup's record `cluster` */
+        FormerMachine *machines; /* the members, and machines that have a key or a lock */
+        size_t n_machines;
         char *files[_AUTHORITY_FILE_MAX]; /* NULL if the backup lacks one */
-        char key[KEYRING_ID_BYTES];       /* ID of the secrets key that has encrypted them */
+        char key[KEYRING_ID_BYTES]; /* ID of the secrets key with which `files` were encrypted */
         bool has_own_key, is_own_key_revoked, has_secrets;
 } Contents;
 
@@ -56,23 +56,23 @@ void contents_done(Contents *contents);
 /* Read the head and the records of a backup. */
 int contents_read(Contents *contents, const char *path, Diag *diag);
 
-/* Read the authorities, of that backup or of another. */
+/* Decrypt the authorities' files in the backup at `path`, which need not be the one being restored. */
 int contents_read_files(Contents *contents, const char *path, Diag *diag);
 
-/* Note a record machine/. Returns 0 or -ENOMEM. */
+/* Add a machine to contents->machines, from its record machine/ID. Returns 0 or -ENOMEM. */
 int contents_add_member(Contents *contents, const char *id, const MachineRecord *record);
 
 /* Note a machine that is known to have belonged to the cluster after the backup. Returns 0 or
  * -ENOMEM. */
 int contents_add_later(Contents *contents, const char *id, const char *hostname);
 
-/* Must the machine follow a restore on `self`, or be removed? */
+/* After a restore on the machine `self`, must `machine` run `fleetd follow`, or else be removed? */
 bool contents_awaits(const FormerMachine *machine, const char *self);
 
-/* What a restore adds to the records. */
+/* The parameters of contents_stage(). */
 typedef struct Staging {
         const char *backup, *store; /* paths; the store must not exist */
-        const char *machine;        /* this one */
+        const char *machine;        /* the ID of this machine */
         uint64_t epoch, now_s;
         EvictRule eviction_limit;
 } Staging;
@@ -82,22 +82,23 @@ int contents_stage(Contents *contents, const Staging *staging, Diag *diag);
 
 /* ---- former.c: looks for a store of the cluster that still answers, before a restore */
 
-/* What was found. Zeroed is nothing. */
+/* What former_find() has found of the old store. Zeroed is nothing. */
 typedef struct Former {
         StorePlace place;   /* open if the store of another machine answers */
-        char directory[32]; /* with a certificate for that, if this machine has none; or "" */
-        uint64_t epoch;     /* the highest that anybody knows of */
+        char directory[32]; /* temporary folder with a client certificate for that store; or "" */
+        uint64_t epoch;     /* the highest epoch that any machine has reported */
 } Former;
 
-/* Look, and refuse unless forced. The members of a store that answers are added to `contents`. `pin` is
- * that of the cluster's authority, or ""; `own_pin` of the one that this machine trusts. */
+/* Look for the old store, and refuse unless forced if it answers or was restored elsewhere. Its members
+ * are added to `contents`. `pin` is the fingerprint of the cluster's authority, or ""; `own_pin` is
+ * that of the authority that this machine trusts. */
 int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
                 const char *own_pin, Diag *diag);
 
 /* Does this machine's fleetd use a store that has records? */
 bool former_answers_here(const Setup *setup);
 
-/* Close the store of another machine that has answered, in favour of this machine. */
+/* If former_find() has reached a store on another machine, close it, naming this machine instead. */
 int former_close(Former *former, Setup *setup, Diag *diag);
 
 /* Free the members. */
@@ -106,5 +107,5 @@ void former_done(Former *former);
 /* Read the epoch of a store, and whether it is closed. `*ret_epoch` is 0 if it has none. */
 int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag);
 
-/* Close a store that was read, for good, because the one at `host` has taken its place. */
+/* After former_read(), close the store permanently, because the store at `host` has replaced it. */
 int former_replace(BlockingStore *store, const char *host, Diag *diag);

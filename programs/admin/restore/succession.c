@@ -16,14 +16,14 @@
 #include "programs/admin/restore/private.h"
 
 enum {
-        NETWORK_US = 5 * US_PER_S, /* after a boot, for any machine to answer */
+        NETWORK_US = 5 * US_PER_S, /* how long to retry while no machine answers, as after a boot */
         PAUSE_MS = 500,
 };
 
 typedef struct Search {
         StrList own; /* addresses of this machine */
         Peers peers;
-        size_t n_members; /* the first of them */
+        size_t n_members; /* how many peers, at the start of the list, are current members */
 } Search;
 
 static void search_add(Search *search, const char *host) {
@@ -40,7 +40,8 @@ static int add_members(Search *search, Diag *diag) {
         return walk.error;
 }
 
-/* A machine that does not lead is not run for each new member; the backup has those. */
+/* Adds the machines in the newest backup and in STATE_PEERS, and saves the list there. The backup is
+ * needed because only the leader runs this command for each new member. */
 static void add_former(Search *search) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(contents_done) Contents contents = { 0 };
@@ -84,7 +85,7 @@ static int ask(Peers *peers, Diag *diag) {
         return r;
 }
 
-/* Returns 1 if the store on this machine has a lower epoch, and is closed now; or 0, or an error. */
+/* Closes this machine's store if its epoch is below `epoch`. Returns 1 if it did, 0, or an error. */
 static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };
@@ -107,9 +108,9 @@ static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         return 1;
 }
 
-/* If the store was restored on another member, fleetd may have found the new store by itself. This
- * machine's former member must then still be closed, so that it serves no other machine. Returns
- * false if that member cannot be asked. */
+/* If the store was restored on another member, fleetd may have found the new store by itself. The old
+ * etcd member on this machine must still be closed, so that it serves no other machine. Returns false
+ * if that member cannot be asked. */
 static bool close_former_member(const Search *search, const ClusterRecord *cluster, Diag *diag) {
         char host[CLUSTER_HOST_BYTES], first[CLUSTER_HOST_BYTES] = "";
 
@@ -150,7 +151,7 @@ int command_succession(int argc, char **argv, Diag *diag) {
         if (argc > 1)
                 return diag_set(diag, -EINVAL, "Usage: fleet-admin succession");
 
-        /* The epoch on disk would not do: a new member of the restored store has none yet. */
+        /* Read the epoch from the store: a new member of the restored store has none on disk yet. */
         r = machine_addresses(NULL, SIZE_MAX, &search.own, diag);
         r = r ?: cluster_get(&cluster, diag);
         r = r ?: add_members(&search, diag);

@@ -20,7 +20,7 @@
 
 enum { STORE_WAIT_US = 5 * US_PER_S };
 
-/* The answer is kept on disk, or the clone would take over whenever the original reboots. */
+/* The result is saved on disk; otherwise the clone would take over whenever the original reboots. */
 void state_look_for_original(const char *machine) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(freep) char *pin = NULL;
@@ -40,8 +40,8 @@ void state_look_for_original(const char *machine) {
                         (void)state_write(STATE_CLONE, own.fingerprint, NULL);
 }
 
-/* A renewal needs only the key and the certificate, and writes the other files again. The certificate
- * changes each time, so a file that is newer was written by somebody else. */
+/* Can a renewal repair the files? It needs only the key and the certificate, and rewrites the rest. It
+ * always changes the certificate, so a file that is newer was written by somebody else. */
 static bool is_repairable(const StateSurvey *survey) {
         const StateFiles needed = STATE_FILES(STATE_MACHINE_KEY) |
                                   STATE_FILES(STATE_MACHINE_CERTIFICATE) |
@@ -102,7 +102,7 @@ int command_check(int argc, char **argv, Diag *diag) {
                 state_survey(&survey, identity.machine, &config, NULL);
         }
         fd_closep(&lock_fd);
-        survey.facts.has_none = false; /* fleet.conf names them */
+        survey.facts.has_none = false; /* fleet.conf names the files, so they should exist */
         if (state_judge(&survey.facts).verdict == VERDICT_SOUND && is_secrets_key_foreign())
                 survey.facts.damaged |= STATE_FILES(STATE_SECRETS_KEY);
         judgement = state_judge(&survey.facts);

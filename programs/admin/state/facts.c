@@ -37,7 +37,7 @@ bool state_was_changed_after(StateFile a, StateFile b) {
                first.st_ctime > second.st_ctime;
 }
 
-/* The fingerprint in a certificate; "" if it is damaged. */
+/* Parses the certificate in `text`. The result is zeroed if the text is NULL or damaged. */
 static PkiCertificate certificate_in(const char *text) {
         PkiCertificate certificate;
 
@@ -76,7 +76,8 @@ static bool is_list_foreign(const Texts *texts) {
         return state_was_changed_after(STATE_AUTHORITIES, STATE_MACHINE_CERTIFICATE);
 }
 
-/* Of the pin, the authority's certificate and the machine's own, two that agree name the cluster. */
+/* If the pin file, the authority's certificate and the machine's certificate disagree about the
+ * cluster, the two that agree are believed. */
 static void survey_machine(StateSurvey *survey, const Texts *texts, const char *expected) {
         const PkiCertificate authority = certificate_in(texts->of[STATE_MACHINES_CA]);
         const int validity = verify(texts, STATE_MACHINE_CERTIFICATE, STATE_MACHINES_CA);
@@ -131,7 +132,7 @@ static void survey_authority(StateSurvey *survey, const Texts *texts) {
         _cleanup_(authority_done) Authority authority = { 0 };
         StateFiles before;
 
-        /* If pki/ is of another authority and of another machine, it is pki/ that is wrong. */
+        /* If pki/ belongs to another authority and another machine, blame it, and not the authority. */
         if (*own.name && survey->facts.holder &&
             !streq(survey->facts.holder, survey->facts.machine) &&
             !streq(own.fingerprint, survey->pin)) {
@@ -182,7 +183,7 @@ static bool has_schedule_of(const char *machine) {
         return owner && streq(owner->value, machine);
 }
 
-/* Unless the machine has since gone to a store of another epoch. */
+/* An unfinished plan is ignored if the machine has since moved to a store with another epoch. */
 static bool is_restore_unfinished(uint64_t epoch) {
         _cleanup_(freep) char *plan = NULL, *done = NULL, *planned = NULL;
 
@@ -218,7 +219,7 @@ void state_survey(StateSurvey *survey, const char *machine, const Config *config
         if (facts->holder && !streq(facts->holder, machine))
                 facts->has_schedule = has_schedule_of(machine);
 
-        /* The files of a command that was interrupted do not match, and its repeat sees to that. */
+        /* Skip the checks while a command is unfinished: its files do not match until it is rerun. */
         is_member = cluster_record_member(&cluster, machine) &&
                     !strlist_has(&cluster.removed, machine);
         is_changing = texts.of[STATE_AUTHORITY_REPLACED_PIN] || texts.of[STATE_ETCD_UNUSED] ||

@@ -8,11 +8,11 @@
 #include "machine/config.h"
 #include "machine/judge.h"
 
-/* What was read. Do not copy it: `facts` borrows from the rest. */
+/* The result of state_survey(). Do not copy it: `facts` points into the other members. */
 typedef struct StateSurvey {
         StateFacts facts;
-        PkiCertificate own;         /* this machine's, unless it is damaged */
-        char pin[PKI_DIGEST_BYTES]; /* of the cluster that the files belong to; or "" */
+        PkiCertificate own;         /* this machine's certificate, unless it is damaged */
+        char pin[PKI_DIGEST_BYTES]; /* pin of the cluster that the files belong to; or "" */
 } StateSurvey;
 
 /* Collect all facts except those about the store, which only fleetd can judge. `pin` is the pin of

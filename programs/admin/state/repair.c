@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* What `fleetd init` does about damage, before its usual steps, which write most files again. */
+/* Repairs damaged files before the usual steps of `fleetd init`, which rewrite most other files. */
 
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/state/facts.h"
 
-/* The files that are to be taken from a backup. */
 typedef struct Repair {
         Setup *setup;
         StateFiles wanted;
@@ -70,7 +69,7 @@ static int repair_member(const Setup *setup, Diag *diag) {
         own = cluster_record_member(&cluster, setup->identity.machine);
         if (!own || !cluster_url_parse(own->url, host, NULL))
                 return 0;
-        /* etcd's sandbox has the folder that it started with, which may have been replaced. */
+        /* Restart etcd, since its sandbox still has the old folder if that was replaced. */
         return etcd_configure(setup, host, diag) ?: authority_certify_self(own->machine, host, NULL, diag) ?: service_do("try-restart", ETCD_UNIT, diag);
 }
 
@@ -84,7 +83,7 @@ int repair_files(Setup *setup, Diag *diag) {
 
         state_look_for_original(setup->identity.machine);
         judgement = look(setup, &survey);
-        /* A run that was interrupted has left these, or the machine has never had the authorities. */
+        /* Nothing to repair: a run was interrupted, or the machine has never had the authorities. */
         if (facts->has_none || !facts->has_authority || secure_is_pending())
                 return 0;
         if (judgement.verdict == VERDICT_AUTHORITY_DAMAGED &&
@@ -119,7 +118,7 @@ int repair_files(Setup *setup, Diag *diag) {
         return r == 0 && setup->must_certify ? service_note_restart(diag) : r;
 }
 
-/* The witness goes last: until then, a repeat finds the store lost again. */
+/* STATE_WITNESS is removed last, so that a repeat of an interrupted run still finds the store lost. */
 int repair_begin_afresh(Setup *setup, Diag *diag) {
         int r = service_note_restart(diag);
 
