@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The address is a route and not an address of the loopback interface, so that no program mistakes it
- * for one of the machine's. */
+/* The resolver's address is added as a local route, and not as an address of the loopback interface, so
+ * that no program mistakes it for one of the machine's addresses. */
 
 #include "programs/dns/bridge.h"
 
@@ -57,7 +57,7 @@ int bridge_set_route(const char *address, bool is_wanted) {
         return reply.result.error;
 }
 
-/* Is it a virtual Ethernet device, or gone? Containers stop while their bridge is examined. */
+/* Is the interface a veth, or gone? A container may stop while its bridge is being examined. */
 static bool is_veth_or_gone(int fd, const char *name) {
         struct ethtool_drvinfo info = { .cmd = ETHTOOL_GDRVINFO };
         struct ifreq request = { .ifr_data = (char *)&info };

@@ -15,7 +15,7 @@
  * nothing to do, or a negative errno. */
 int bridge_set_route(const char *address, bool is_wanted);
 
-/* Recent results of bridge_admits(); zero it. */
+/* Recent results of bridge_admits(). Zero it before the first call. */
 typedef struct BridgeCache {
         struct {
                 uint64_t until_us;

@@ -27,7 +27,7 @@ struct Connection {
         Frame frame;
 };
 
-/* Room for the interface on which something arrived. */
+/* Room for the control message IP_PKTINFO, which names the interface on which a packet arrived. */
 typedef union Control {
         struct cmsghdr header;
         char bytes[CMSG_SPACE(sizeof(struct in_pktinfo))];
@@ -89,7 +89,7 @@ static void on_connection(LoopIo *io) {
         }
 }
 
-/* Idle connections must not lock others out. */
+/* At the limit, closes the connection that has waited longest, so idle ones cannot lock others out. */
 static bool make_room(Clients *clients) {
         ListNode *oldest = list_first(&clients->connections);
 
@@ -108,7 +108,7 @@ static void on_listener(LoopIo *io) {
 
         if (fd < 0)
                 return;
-        /* A connection that was made before our start has not inherited the option. */
+        /* A connection from before our start has not inherited IP_PKTINFO from the listening socket. */
         (void)setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &one, sizeof(one));
         if (getsockopt(fd, IPPROTO_IP, IP_PKTOPTIONS, &control, &n) == 0 &&
             is_admitted(clients, fd, &control, n) && make_room(clients))
@@ -128,7 +128,7 @@ static void on_listener(LoopIo *io) {
 
 static void on_datagrams(LoopIo *io) {
         Clients *clients = container_of(io, ClientsSocket, io)->clients;
-        uint8_t bytes[MESSAGE_QUERY_MAX_BYTES + 1]; /* so that a longer one is noticed */
+        uint8_t bytes[MESSAGE_QUERY_MAX_BYTES + 1]; /* one more, to detect a longer query */
 
         for (size_t i = 0; i < DATAGRAMS_PER_TURN; i++) {
                 Client client = { .fd = io->fd };
@@ -176,8 +176,8 @@ int clients_listen(Clients *clients, int fd, Address *ret_address) {
                 return -errno;
         if (ret_address->any.sa_family != AF_INET)
                 return -EAFNOSUPPORT;
-        /* systemd sets it. A server that binds each new address of the machine, as dnsmasq does, could
-         * then bind ours too, and would get the queries. */
+        /* Clear SO_REUSEADDR, which systemd sets. Otherwise a server that binds each new address of the
+         * machine, as dnsmasq does, could bind ours too, and would get the queries. */
         if (type == SOCK_DGRAM)
                 (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 0 }, sizeof(int));
 

@@ -11,7 +11,7 @@
 enum {
         CLIENTS_SOCKETS_MAX = 8,
         CLIENTS_CONNECTIONS_MAX = 64,
-        CLIENTS_DEADLINE_US = 10 * US_PER_S, /* to send a whole query, or to take a whole reply */
+        CLIENTS_DEADLINE_US = 10 * US_PER_S, /* for a client to send a query, or read a reply */
 };
 
 typedef struct Clients Clients;
@@ -20,8 +20,8 @@ typedef struct Connection Connection;
 /* Where a reply goes. It may be copied, and is valid until client_reply(). */
 typedef struct Client {
         Connection *connection; /* borrowed; NULL for UDP */
-        int fd;                 /* UDP: borrowed */
-        Address address;        /* UDP */
+        int fd;                 /* the UDP socket; borrowed */
+        Address address;        /* the sender of a UDP query */
 } Client;
 
 /* A socket that receives datagrams or connections. */
@@ -33,7 +33,7 @@ typedef struct ClientsSocket {
 /* All sockets; embed it, set the first two members, and zero the rest. */
 struct Clients {
         Loop *loop; /* borrowed */
-        /* A message (borrowed) has arrived. client_reply() must follow once, now or within seconds. */
+        /* Gets a query, which is borrowed. client_reply() must follow once, now or within seconds. */
         void (*on_query)(Clients *clients, const Client *client, const uint8_t *bytes,
                          size_t n_bytes);
         ClientsSocket sockets[CLIENTS_SOCKETS_MAX];
@@ -47,7 +47,7 @@ struct Clients {
  * errno. */
 int clients_listen(Clients *clients, int fd, Address *ret_address);
 
-/* Send the reply. Without bytes there is none, and a connection is closed. */
+/* Send the reply. If `n_bytes` is 0, send nothing, and close the client's TCP connection if any. */
 void client_reply(const Client *client, const uint8_t *bytes, size_t n_bytes);
 
 /* Stop serving, and close all connections. No reply may be outstanding. */

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Partial reads and writes of a frame. */
-
 #include "programs/dns/frame.h"
 
 #include <arpa/nameser.h>

@@ -14,8 +14,8 @@ typedef struct Frame {
         size_t n_done;    /* bytes read or written, the length included */
 } Frame;
 
-/* Continue to read from a socket that does not block, and never beyond the message. Returns 1 when it
- * is complete, 0 if more must come, or a negative errno: -EPIPE at the end of the connection, -EMSGSIZE
+/* Continue reading from a non-blocking socket, never beyond the message. Returns 1 when the message is
+ * complete, 0 if more must come, or a negative errno: -EPIPE at the end of the connection, -EMSGSIZE
  * for a message that is empty or longer than `max_bytes`. */
 int frame_read(Frame *frame, int fd, size_t max_bytes);
 
@@ -25,5 +25,5 @@ int frame_set(Frame *frame, const uint8_t *message, size_t n_bytes);
 /* Continue to write. Returns 1 when all is written, 0 if there is more, or a negative errno. */
 int frame_write(Frame *frame, int fd);
 
-/* Free the message, and zero it. */
+/* Free the message, and zero the frame. */
 void frame_done(Frame *frame);

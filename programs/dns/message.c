@@ -32,7 +32,7 @@ static size_t question_end(const Question *question) {
         return NS_HFIXEDSZ + (question->n_name_bytes ? question->n_name_bytes + NS_QFIXEDSZ : 0);
 }
 
-/* The length of the first name, which has nothing to point to; 0 if it has a pointer anyway. */
+/* Returns the length of the question's name; 0 if it is compressed, which a first name must not be. */
 static size_t measure_name(const uint8_t *bytes, size_t n_bytes) {
         for (size_t at = MESSAGE_NAME_AT; at < n_bytes && bytes[at] <= NS_MAXLABEL;
              at += 1 + bytes[at])
@@ -53,7 +53,7 @@ static ns_rcode parse_edns(ns_msg *message, Question *question) {
                 if (question->has_edns || strcmp(ns_rr_name(record), ".") != 0)
                         return ns_r_formerr;
 
-                /* Its class is the size, and the second byte of its TTL the version. */
+                /* The class of an OPT record is the UDP size, and its TTL holds the version. */
                 question->has_edns = true;
                 if (record.rr_class > NS_PACKETSZ)
                         question->udp_max_bytes = record.rr_class < MESSAGE_UDP_MAX_BYTES

@@ -14,7 +14,7 @@ enum {
         MESSAGE_QUERY_MAX_BYTES = 4096,
         MESSAGE_UDP_MAX_BYTES = 8192, /* the most that HAProxy can ask for */
         MESSAGE_MAX_BYTES = NS_MAXMSG,
-        MESSAGE_TTL_S = 1,             /* of records, and of the knowledge that there is none */
+        MESSAGE_TTL_S = 1,             /* the TTL of records and of negative answers */
         MESSAGE_NAME_AT = NS_HFIXEDSZ, /* where the name of the question begins */
 };
 
@@ -23,7 +23,7 @@ typedef struct Question {
         const uint8_t *bytes; /* borrowed: the whole message */
         size_t n_bytes;
         size_t n_name_bytes;  /* of the uncompressed name; 0 if the question cannot be read */
-        size_t udp_max_bytes; /* of a reply */
+        size_t udp_max_bytes; /* the largest UDP reply that the client accepts */
         uint16_t type;
         uint16_t class;
         ns_rcode error; /* why it cannot be answered or forwarded, or ns_r_noerror */
@@ -45,7 +45,7 @@ typedef struct Reply {
         const Question *question; /* borrowed */
         uint8_t *bytes;           /* borrowed; room for MESSAGE_MAX_BYTES */
         size_t n_bytes;
-        size_t max_bytes; /* what the client takes, less the room for EDNS */
+        size_t max_bytes; /* the largest reply that the client accepts, less the room for EDNS */
 } Reply;
 
 /* Begin a reply with the question as it was sent. */

@@ -16,7 +16,7 @@
 
 enum { LINK_BYTES = 40 /* "socket:[INODE]" */ };
 
-/* The address is in the notation of /proc/net. */
+/* Is the address the wildcard, or one of the resolver's? It is in hexadecimal, as in /proc/net. */
 static bool is_in_the_way(const char *address) {
         const in_addr_t number = (in_addr_t)strtoul(address, NULL, 16);
 
@@ -24,7 +24,7 @@ static bool is_in_the_way(const char *address) {
                number == inet_addr(NAMES_CONTAINER_ADDRESS);
 }
 
-/* Finds a socket that listens, in a table of /proc/net, and returns what its descriptors link to. */
+/* Finds a socket that blocks our port 53 in a table of /proc/net. `ret_link` gets "socket:[INODE]". */
 static bool find_socket(const char *path, char ret_link[static LINK_BYTES]) {
         FILE *table = fopen(path, "re");
         char line[256], address[33], port[5], state[3], inode[21];
@@ -44,7 +44,7 @@ static bool find_socket(const char *path, char ret_link[static LINK_BYTES]) {
         return is_found;
 }
 
-/* Returns a process with that socket, or 0. systemd only counts if it has passed it to no service. */
+/* Returns a process that has this socket, or 0. Returns systemd (PID 1) only if no service has it. */
 static long find_process(const char *link) {
         glob_t found = { 0 };
         long pid = 0;
@@ -62,7 +62,7 @@ static long find_process(const char *link) {
 }
 
 int port_record_owner(const char *path) {
-        /* The likeliest first: servers share a UDP port if all of them allow it. */
+        /* TCP first, as the likelier conflict: servers can share a UDP port if all of them allow it. */
         static const char *const tables[] = { "/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp",
                                               "/proc/net/udp6" };
         _cleanup_(freep) char *name = NULL;

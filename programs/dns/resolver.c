@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Whatever the resolver cannot know is SERVFAIL: a client would believe NXDOMAIN, and cache it.
+/* If the resolver does not know an answer, it replies SERVFAIL: clients would cache an NXDOMAIN.
  *
- * Foreign names are passed on to the host's name servers, one after the other, by the protocol that the
- * client used. Each attempt has a random ID, and a new socket to which the kernel gives a random port.
+ * Names outside fleet.internal go to the host's name servers, one after the other, by the client's
+ * protocol. Each attempt has a random ID, and a new socket to which the kernel gives a random port.
  *
- * A server that fails, refuses or is silent is followed by the next. One that is merely slow may still
- * answer after that. An error counts only if no other reply can come.
+ * If a server fails, refuses or is silent, the next is asked; a slow one may still answer after that.
+ * An error is passed to the client only if no other reply can come.
  *
- * The order never changes, since the first server may know names that the others do not. One that was
- * silent is still asked first, but for a while the next follows almost at once. */
+ * The order never changes, since the first server may know names that the others do not. A server that
+ * was silent is still asked first, but for a while the next is asked almost at once. */
 
 #include "programs/dns/resolver.h"
 
@@ -22,15 +22,14 @@
 #include "programs/dns/frame.h"
 
 enum {
-        STEP_MAX_US = 1500 * US_PER_MS, /* until the next server is asked */
+        STEP_MAX_US = 1500 * US_PER_MS, /* the longest wait before the next server is asked */
         SILENT_STEP_US = 100 * US_PER_MS,
         SILENT_US = 10 * US_PER_S,
-        LAST_MIN_US = 5 * US_PER_S, /* after the last one was asked */
+        LAST_MIN_US = 5 * US_PER_S, /* the shortest wait after the last server was asked */
 };
 
 typedef struct Query Query;
 
-/* A query to one server. */
 typedef struct Attempt {
         Query *query;
         uint16_t id;
@@ -45,8 +44,8 @@ struct Query {
         Client client;
         Question question;
         LoopTimer deadline;
-        char key[ANSWER_KEY_BYTES]; /* if it waits for fleetd */
-        Upstream *upstream;         /* borrowed; this and the rest: if it is forwarded */
+        char key[ANSWER_KEY_BYTES]; /* the name's key, if the query waits for fleetd */
+        Upstream *upstream; /* borrowed; from here to `n_asked`: only for a forwarded query */
         Loop *loop;
         UpstreamServers servers;
         Attempt attempts[UPSTREAM_SERVERS_MAX];
@@ -54,7 +53,7 @@ struct Query {
         uint8_t bytes[];
 };
 
-/* Static, so that only the pages that replies have needed take memory. */
+/* Static, so that only the pages that replies have touched use memory. */
 static uint8_t reply_bytes[MESSAGE_MAX_BYTES];
 
 static void reply_error(const Client *client, const Question *question, ns_rcode code) {
@@ -72,7 +71,7 @@ static void reply_zone(const Client *client, const Question *question, const Zon
                                 name ? &name->rotation : NULL));
 }
 
-/* Returns NULL, after a reply, if there is no room. */
+/* If there is no room for the query, replies SERVFAIL and returns NULL. */
 static Query *query_new(Queries *queries, const Client *client, const Question *question) {
         Query *query = queries->n < RESOLVER_QUERIES_MAX
                                ? calloc(1, sizeof(*query) + question->n_bytes)
@@ -119,7 +118,7 @@ static bool is_last(const Query *query) {
         return query->n_asked == query->servers.n_items;
 }
 
-/* The servers that were asked, and may yet reply. */
+/* Counts the servers that were asked and may still reply. */
 static size_t count_awaited(const Query *query) {
         size_t n = 0;
 
@@ -162,12 +161,12 @@ static int ask(Attempt *attempt, const Address *server) {
         return 0;
 }
 
-/* Of the server that was asked most recently. */
+/* Returns the entry of Upstream.silent_until_us for the server that was asked most recently. */
 static uint64_t *silent_until_us(const Query *query) {
         return &query->upstream->silent_until_us[query->n_asked - 1];
 }
 
-/* All servers are asked before the client gives up. */
+/* How long to wait for the latest server, so that all servers are asked before the client gives up. */
 static uint64_t wait_us(const Query *query) {
         const uint64_t timeout_us = (uint64_t)query->servers.timeout_s * US_PER_S;
         const uint64_t share_us = timeout_us / (query->servers.n_items ?: 1);
@@ -212,7 +211,7 @@ static void on_silence(LoopTimer *timer) {
         ask_next(query);
 }
 
-/* Returns false if the message is not the reply. */
+/* Returns false if the message is not a reply to this attempt. */
 static bool take_reply(Attempt *attempt, uint8_t *reply, size_t n_bytes) {
         Query *query = attempt->query;
         HEADER header;
@@ -273,15 +272,15 @@ static void forward_query(Resolver *resolver, const Client *client, const Questi
         size_t n_duplicates = 0;
         Query *query;
 
-        /* With a high ndots, clients ask for this before the name itself. A wildcard in that domain, or
-         * a server that is down, would keep them from ours. */
+        /* With a high ndots, clients first try our names with a search domain appended. Deny those: a
+         * wildcard in that domain, or a dead server, would keep clients from the real name. */
         if (upstream_is_search(&resolver->upstream, question)) {
                 reply_error(client, question, ns_r_nxdomain);
                 return;
         }
 
-        /* This ends a loop through a server that forwards to us. An error would make every query in
-         * the loop try the next server, and so start it again. */
+        /* Drop a query that keeps coming back, to end a loop through a server that forwards to us. An
+         * error reply would make every query in the loop try the next server, and loop again. */
         FOREACH_IN_LIST (Query, other, &resolver->forwarded.list, node)
                 n_duplicates += question_is_in(question, other->bytes, other->question.n_bytes);
         if (n_duplicates >= RESOLVER_DUPLICATES_MAX) {

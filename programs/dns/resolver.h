@@ -10,8 +10,8 @@
 #include "programs/dns/upstream.h"
 
 enum {
-        RESOLVER_QUERIES_MAX = 256,      /* that wait; and that are forwarded */
-        RESOLVER_DUPLICATES_MAX = 64,    /* forwarded queries with the same question */
+        RESOLVER_QUERIES_MAX = 256,   /* applies to waiting and to forwarded queries separately */
+        RESOLVER_DUPLICATES_MAX = 64, /* forwarded queries with the same question */
         RESOLVER_WAIT_US = 3 * US_PER_S, /* for fleetd; clients give up after 5 s */
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* An answer is replaced only by a newer one. If its file is missing or unreadable, the last stays. */
+/* An answer is replaced only by a newer one. It stays if its file is missing or unreadable. */
 
 #include "programs/dns/table.h"
 
@@ -35,7 +35,7 @@ static void forget(Table *table, TableName *name) {
         name_free(table, name);
 }
 
-/* Returns whether that was its first answer. */
+/* Reads the name's answer from its file. Returns true if the name had no answer before. */
 static bool load(Table *table, TableName *name) {
         const bool is_first = !name->answer.text;
         char path[PATH_MAX], *text;

@@ -3,8 +3,8 @@
 
 /* The names that were asked for on this machine, with fleetd's answers (machine/dns-answer.h).
  *
- * Anyone can make up names, but none with endpoints. So names without endpoints have a limit of their
- * own, expire soon, and make room for each other. A name with endpoints does not expire: a program
+ * Any program can ask for made-up names, but those have no endpoints. So names without endpoints have
+ * their own limit, expire soon, and evict each other. A name with endpoints does not expire: a program
  * that holds its connections for weeks must still find it while the store is away, or after a boot. */
 
 #include "lib/base/collections/hash-map.h"
@@ -14,8 +14,8 @@
 
 enum {
         TABLE_EMPTY_MAX = 128, /* names without endpoints */
-        /* Times since the last query. A name without endpoints makes room for another after the first,
-         * which limits the reads that a flood of queries causes in the store. */
+        /* Idle times after which a name may be evicted (YIELDS), or is dropped (EXPIRES). USED names
+         * have endpoints. The first time limits the store reads that a flood of queries causes. */
         TABLE_EMPTY_YIELDS_MS = 250,
         TABLE_EMPTY_EXPIRES_MS = 60 * 1000,
         TABLE_USED_YIELDS_MS = 10 * 60 * 1000,
@@ -24,7 +24,7 @@ enum {
 /* One name. */
 typedef struct TableName {
         HashNode node;
-        Answer answer; /* without `text` until fleetd has answered */
+        Answer answer; /* its `text` is NULL until fleetd has answered */
         ZoneRotation rotation;
         uint64_t used_us; /* when it was last asked for */
         char key[];
@@ -37,15 +37,15 @@ struct Table {
         Loop *loop;                                       /* borrowed */
         const char *asked_directory;                      /* borrowed */
         const char *answers_directory;                    /* borrowed */
-        void (*on_answer)(Table *table, TableName *name); /* a name has its first answer */
+        void (*on_answer)(Table *table, TableName *name); /* called for a name's first answer */
         HashMap names;
         DirectoryWatch watch;
         LoopTimer expiry;
-        LoopTimer rewatch;  /* set while the answers cannot be watched */
-        RateLimit warnings; /* that the table is full */
+        LoopTimer rewatch;  /* retries while the directory of answers cannot be watched */
+        RateLimit warnings; /* limits the warnings that the table is full */
 };
 
-/* Take over the names of the previous run, and follow the answers. */
+/* Load the names that the previous run has left, and start watching the directory of answers. */
 void table_start(Table *table);
 
 /* Free everything. The files stay, for the next run. */

@@ -24,7 +24,7 @@ static bool parse_address(char *text, Address *ret_address) {
         if (found->any.sa_family != AF_INET6)
                 return list.n_items > 0;
 
-        /* Else our own address could pass in this form. */
+        /* Convert IPv4-mapped addresses, so that add_server() recognises our own in that form too. */
         if (IN6_IS_ADDR_V4MAPPED(&found->v6.sin6_addr)) {
                 *ret_address = (Address){ .v4 = { AF_INET, found->v6.sin6_port } };
                 memcpy(&ret_address->v4.sin_addr, &found->v6.sin6_addr.s6_addr[12], NS_INADDRSZ);

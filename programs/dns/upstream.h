@@ -14,18 +14,18 @@ enum { UPSTREAM_SERVERS_MAX = 3 /* as in glibc and musl */ };
 typedef struct UpstreamServers {
         Address items[UPSTREAM_SERVERS_MAX];
         size_t n_items;
-        unsigned timeout_s; /* after which clients ask again, or give up */
+        unsigned timeout_s; /* the time after which clients ask again, or give up */
 } UpstreamServers;
 
-/* The file and what it said; set `path`, add to `own`, and zero the rest. */
+/* A resolv.conf and its parsed content. Set `path`, add to `own`, and zero the rest. */
 typedef struct Upstream {
         const char *path; /* borrowed */
         AddressList own;  /* where the resolver itself listens */
         UpstreamServers servers;
-        /* Until then, nobody waits for that server. */
+        /* For each server that was silent: until this time, the next one is asked almost at once. */
         uint64_t silent_until_us[UPSTREAM_SERVERS_MAX];
         char *search;     /* owned: the search domains, between white space; or NULL */
-        struct stat seen; /* the file when it was read; zeroed if it was missing */
+        struct stat seen; /* the file's status when it was read; zeroed if it was missing */
         bool is_read;
 } Upstream;
 
@@ -35,7 +35,7 @@ typedef struct Upstream {
  * text, or is NULL. Pure. */
 UpstreamServers upstream_parse(char *text, const AddressList *own, const char **ret_search);
 
-/* The servers; the file is read again if it has changed. */
+/* Return the name servers. The file is read again if it has changed. */
 UpstreamServers upstream_servers(Upstream *upstream);
 
 /* Is it a name under fleet.internal to which the client has appended a search domain? */

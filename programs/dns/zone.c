@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A name that has records of another type, or names below it, exists: it gets an empty answer and not
- * NXDOMAIN, which would make musl and caches give up on its other types, too (RFC 8020).
+/* A name that has records of another type, or names below it, gets an empty answer. NXDOMAIN would make
+ * musl and caches give up on the name's other types, too (RFC 8020).
  *
  * The target of an SRV record is a name made from the endpoint's address, 10-0-0-7.web.fleet.internal.
  * An instance's name would not do: a global unit has one name for many addresses. */
@@ -21,7 +21,7 @@ enum {
 
 /* Names */
 
-/* Copies a label in lower case. A dot or NUL in it must not make it look like another name. */
+/* Copies a label in lower case. A dot or NUL becomes "?", so the label cannot pose as another name. */
 static void copy_label(const uint8_t *label, char ret_text[static ENDPOINT_LABEL_BYTES]) {
         for (size_t i = 0; i < label[0]; i++)
                 ret_text[i] = label[1 + i] && label[1 + i] != '.' ? (char)tolower(label[1 + i])
@@ -29,7 +29,7 @@ static void copy_label(const uint8_t *label, char ret_text[static ENDPOINT_LABEL
         ret_text[label[0]] = '\0';
 }
 
-/* `labels` are those before the domain, from right to left. */
+/* `labels` are the labels before "fleet.internal", from right to left. */
 static ZoneForm parse_labels(char labels[][ENDPOINT_LABEL_BYTES], size_t n, ZoneName *name) {
         size_t i = 1;
 
@@ -104,7 +104,7 @@ static bool has_instance(const AnswerEndpoint *endpoint, const char *instance) {
         return streq(instance, label);
 }
 
-/* The port with the name, or else the first without one; 0 if there is none. */
+/* Returns the endpoint's port with the requested name, or else its first unnamed port; 0 if none. */
 static uint16_t find_port(const AnswerEndpoint *endpoint, const ZoneName *name) {
         uint16_t unnamed = 0;
         bool is_taken = false;
@@ -125,18 +125,17 @@ static uint16_t find_port(const AnswerEndpoint *endpoint, const ZoneName *name) 
 
 /* Records */
 
-/* One record of an answer. */
 typedef struct Match {
         uint16_t i_endpoint;
         uint16_t port;      /* SRV only */
-        uint16_t target_at; /* SRV only: where the reply has its target */
+        uint16_t target_at; /* SRV only: the offset of the target's name in the reply */
 } Match;
 
 typedef struct Matches {
         const Answer *answer;
         Match items[ANSWER_ENDPOINTS_MAX];
         size_t n_items;
-        bool exists; /* the name does, perhaps with records of other types */
+        bool exists; /* the name exists, if only with records of other types */
 } Matches;
 
 static const AnswerEndpoint *endpoint_of(const Matches *matches, size_t i) {
@@ -181,7 +180,7 @@ static bool add_address(Reply *reply, ns_sect section, size_t at, const AnswerEn
                          endpoint->n_address_bytes);
 }
 
-/* Its target is not compressed (RFC 2782). */
+/* Adds an SRV record. RFC 2782 forbids compressing its target. */
 static bool add_service(Reply *reply, const char *key, const AnswerEndpoint *endpoint,
                         Match *match) {
         char label[ENDPOINT_LABEL_BYTES], target[NS_MAXCDNAME];
@@ -215,14 +214,14 @@ static void add_matches(Reply *reply, const ZoneName *name, Matches *matches, si
                         return;
         }
 
-        /* As many addresses of targets as fit; the client asks for the others. */
+        /* Add the addresses of as many SRV targets as fit; the client asks for the others. */
         for (size_t i = 0; name->form == ZONE_SERVICE && i < n; i++)
                 if (i == 0 || !same_address(endpoint_of(matches, i - 1), endpoint_of(matches, i)))
                         (void)add_address(reply, ns_s_ar, matches->items[i].target_at,
                                           endpoint_of(matches, i));
 }
 
-/* Its last number says how long a client may remember that there is no record (RFC 2308). */
+/* The last of the SOA's numbers is how long a client may cache a negative answer (RFC 2308). */
 static void add_soa(Reply *reply, ns_sect section, const ZoneName *name) {
         static const uint32_t numbers[] = { 1, 3600, 600, 86400, MESSAGE_TTL_S };
         uint8_t data[NS_INT16SZ + 1 + sizeof(numbers)], *at = data;

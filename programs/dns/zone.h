@@ -20,22 +20,22 @@ typedef enum ZoneForm {
 /* A name, taken apart. All strings are in lower case. */
 typedef struct ZoneName {
         ZoneForm form;
-        char key[ANSWER_KEY_BYTES]; /* of the answer that it needs; empty if it needs none */
-        char instance[ENDPOINT_LABEL_BYTES]; /* or the label of an address; perhaps empty */
+        char key[ANSWER_KEY_BYTES]; /* key of the answer that the name needs; empty if none */
+        char instance[ENDPOINT_LABEL_BYTES]; /* or an address as a label (10-0-0-7); may be empty */
         char port[ENDPOINT_LABEL_BYTES];
         bool is_udp;
         size_t apex_at; /* where "fleet.internal" begins in the message */
 } ZoneName;
 
-/* How often each kind of record of a name was rotated. Clients ask for A and AAAA in turns, so one
- * counter would give them the same order of two addresses every time. */
+/* Counters by which the records of a name are rotated, one for each type. Clients ask for A and AAAA
+ * alternately, so a shared counter would give them two addresses in the same order every time. */
 typedef struct ZoneRotation {
         unsigned a, aaaa, srv;
 } ZoneRotation;
 
-/* Take apart the name of a question without an error. */
+/* Parse the name of a question, whose `error` must be ns_r_noerror. */
 void zone_name_parse(const Question *question, ZoneName *ret_name);
 
-/* Write the reply for a name that is not foreign. `answer` and `rotation` belong to its key, and are
- * not used without one. Returns the size of the reply. */
+/* Write the reply for a name under fleet.internal, and return its size. `answer` and `rotation` belong
+ * to name->key, and are not used if that is empty. */
 size_t zone_reply(Reply *reply, const ZoneName *name, const Answer *answer, ZoneRotation *rotation);
