@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-after@NAME.service: ends as the start of NAME would with fleet-await
- * (lib/host/systemd/after.c). It is a process of its own, so it may block. */
+/* fleet-after@NAME.service: waits until NAME has passed its health check, and fails if the start of
+ * NAME fails first (lib/host/systemd/after.c). It is a process of its own, so it may block. */
 
 #include <poll.h>
 
@@ -11,14 +11,13 @@
 
 enum {
         POLL_MS = 50,
-        /* Not 1, which lets the later unit start (lib/host/systemd/after.c). */
+        /* Not 1, because the status 1 lets the later unit start (lib/host/systemd/after.c). */
         AFTER_EXIT_FAILED = 3,
 };
 
-/* What systemd says of the start. */
 typedef struct Start {
         enum { START_NONE, START_UP, START_FAILED } state;
-        uint64_t active_us; /* since when it is active, on the monotonic clock */
+        uint64_t active_us; /* when the unit became active, on the monotonic clock */
         uint64_t timeout_us;
 } Start;
 
@@ -64,10 +63,10 @@ int after_run(const Checker *checker, const char *runtime, const char *name) {
         for (unsigned i = 0; needs_wait(checker, name); i++, (void)poll(NULL, 0, POLL_MS)) {
                 Start start = { 0 };
 
-                /* systemd is asked twice a second. */
+                /* Ask systemd only in every tenth round, twice a second. */
                 if (i % 10 != 0 || read_start(runtime, name, &start) < 0)
                         continue;
-                /* Nobody has started it, or a condition has skipped it. */
+                /* Nobody has started the unit, or one of its conditions has skipped the start. */
                 if (start.state == START_NONE && active_us == 0)
                         break;
                 active_us = active_us ?: start.active_us;

@@ -2,13 +2,13 @@
 
 /* fleet-await holds up the start of a service that has a health check (lib/host/files/check.h):
  *
- *   fleet-await pause FILE          as long as FILE says, or until it is gone
- *   fleet-await pass FILE           until FILE names this invocation
- *   fleet-await pass-or-exit FILE   the same, but it fails when the main process has ended, since
+ *   fleet-await pause FILE          wait as long as FILE says, or until FILE is gone
+ *   fleet-await pass FILE           wait until FILE names this invocation
+ *   fleet-await pass-or-exit FILE   the same, but fail when the main process has ended, since
  *                                   systemd would wait for this command regardless
  *
- * It runs in the unit's sandbox, so it only reads, and polls: every sandbox allows that. It has a name
- * of its own so that whoever kills fleet-health fails no start. */
+ * It runs in the unit's sandbox, so it only reads and polls, which every sandbox allows. It has a name
+ * of its own so that killing fleet-health by name does not make a start fail. */
 
 #include <poll.h>
 #include <signal.h>
@@ -22,7 +22,7 @@
 
 enum { POLL_MIN_MS = 10, POLL_MAX_MS = 100, FILE_MAX_BYTES = 64 };
 
-/* A stop must not leave the unit failed; a signal from anybody else must not count as a pass. */
+/* A stop by systemd (the parent) must not fail the unit; any other signal must not count as a pass. */
 static void on_terminate(int number, siginfo_t *info, void *context) {
         (void)number;
         (void)context;
@@ -47,8 +47,8 @@ static bool file_says(const char *path, const char *suffix) {
                begins_with(text, invocation) && streq(text + strlen(invocation), suffix);
 }
 
-/* systemd sets no MAINPID if the process has ended already, and with PrivatePIDs= this process sees no
- * other. Then only fleet-health knows. */
+/* systemd sets no MAINPID if the main process has already ended, and with PrivatePIDs= this process
+ * sees no other. In those cases only fleet-health knows, and says so in the file. */
 static bool main_has_ended(const char *path) {
         const long pid = strtol(getenv("MAINPID") ?: "0", NULL, 10);
 

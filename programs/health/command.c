@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A probe by a command. systemd runs it, as the unit's companion (companion.h), and tells how it has
- * ended; its output comes through a FIFO, which a command cannot fill /run with.
+/* A probe by a command. systemd runs the command in a separate service (companion.h), and reports how
+ * it ended. The output comes through a FIFO, so that a command cannot fill /run.
  *
  *   StartUnit ──> RUNNING ── the job ends ──> IDLE
- *                    └─ time is over ──> KILLING ── the job ends ──> IDLE
+ *                    └─ it times out ──> KILLING ── the job ends ──> IDLE
  *
  * systemd runs a unit only once at a time, so commands cannot pile up. It forgets the companion after
  * each run, so a new file needs no reload. */
@@ -61,7 +61,7 @@ static int add_drop_ins(UnitFile *settings, sd_bus_message *properties, Diag *di
         return r;
 }
 
-/* With DynamicUser=, systemd 257 leaves a directory to nobody, and maps that to the user. */
+/* With DynamicUser=, systemd 257 lets the user "nobody" own a directory, and ID-maps it to the user. */
 static int mapped_mode(const char *path) {
         struct stat status;
 
@@ -149,7 +149,7 @@ static void on_output(LoopIo *io) {
         (void)probe_read(container_of(io, Probe, io));
 }
 
-/* Opened for writing, too, so that it never reads as ended. */
+/* The FIFO is also opened for writing, so that reading it never gives end of file. */
 static int open_output(Checked *unit) {
         Probe *probe = &unit->probe;
         char path[PATH_MAX];
@@ -229,8 +229,8 @@ void command_on_job(Checked *unit, uint32_t id, const char *result) {
                     what);
 }
 
-/* podman leaves a command in the container when it is killed itself, but it ends, and tidies up, when
- * the command does. Returns the step that follows. */
+/* For a container, kills the command itself: killing podman would leave the command running, whereas
+ * podman exits and cleans up when the command ends. Returns the probe's next step. */
 static ProbeStep kill_command(Checked *unit) {
         char name[COMPANION_NAME_BYTES];
 

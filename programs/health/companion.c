@@ -12,8 +12,8 @@
 #include "lib/unit/sandbox.h"
 #include "lib/unit/unit-name.h"
 
-/* How the options begin that say what the service runs, how it is supervised, where its input and
- * output go, and what systemd removes when it ends. */
+/* Prefixes of the options that are not copied: what the service runs, how it is supervised, where its
+ * input and output go, and what systemd removes when it ends. */
 static const char own_options[][20] = {
         "BusName",
         "Delegate",
@@ -71,8 +71,8 @@ static size_t specifier_bytes(char specifier, const char *name, const UnitNamePa
         return specifier == 'p' ? parts->prefix_bytes : 0;
 }
 
-/* Appends a value, with the specifiers expanded that would differ in the companion. A backslash in a
- * name is doubled where systemd removes one. */
+/* Appends a value, expanding the specifiers that would differ in the companion. With `has_escapes`,
+ * systemd unescapes the value, so backslashes in the name are doubled. */
 static int print_value(const char *name, const char *value, bool has_escapes, Buf *out) {
         UnitNameParts parts;
         int r = unit_name_split(name, &parts);
@@ -100,7 +100,7 @@ static int print_option(const char *name, const char *key, const char *value, Bu
         return r < 0 ? r : buf_append_string(out, "\n\n");
 }
 
-/* Without these, a mount would give the command a namespace that its unit does not have. */
+/* Only units with one of these settings need mounts. In others, a mount would add a namespace. */
 static bool needs_mounts(const UnitFile *file) {
         static const char keys[][20] = { "DynamicUser",   "ProtectHome",
                                          "ProtectSystem", "ReadOnlyDirectories",
@@ -113,7 +113,7 @@ static bool needs_mounts(const UnitFile *file) {
         return false;
 }
 
-/* Is it below a folder `private`, which only root can enter? */
+/* Does systemd keep this kind of directory below a folder `private`, which only root can enter? */
 static bool is_private(const UnitFile *file, const SandboxDirectory *kind) {
         const char *preserves = unit_file_get_last(file, "Service", "RuntimeDirectoryPreserve");
 
@@ -174,8 +174,8 @@ static int print_directories(const Companion *companion, const SandboxDirectory 
         return r;
 }
 
-/* The time limit only matters if fleet-health is gone. LogLevelMax= silences the lines that systemd
- * logs about each run. */
+/* Appends the companion's own settings. Its timeout matters only if fleet-health is gone. LogLevelMax=
+ * silences the lines that systemd logs about each run. */
 static int print_own(const Companion *companion, Buf *out) {
         const CheckSpec *spec = companion->spec;
         int r = buf_printf(out,

@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The oneshot service that runs the command of a check. It has every setting of its unit that concerns
- * processes, so systemd gives the command the same user, sandbox, limits and environment. Pure. */
+/* A unit's companion is the oneshot service that runs its check's command. It copies the unit's process
+ * settings, so the command gets the same user, sandbox, limits and environment. Pure. */
 
 #include <sys/types.h>
 
 #include "lib/host/files/check.h"
 
-/* What it is made of. All is borrowed. */
+/* The input of companion_print(). All pointers are borrowed. */
 typedef struct Companion {
-        const char *name; /* of the unit */
+        const char *name; /* the name of the checked unit */
         const CheckSpec *spec;
         const UnitFile *settings; /* the options of the unit's file, then those of its drop-ins */
-        const char *user;         /* as systemd has it, also if it is dynamic; may be empty */
+        const char *user; /* User= as systemd reports it, even a dynamic one; may be empty */
         const char *slice;
         const char *output; /* path of the FIFO */
         pid_t main_pid;     /* 0 = none */
-        /* The mode of a directory whose owner systemd maps to the dynamic user; else -1. */
+        /* Returns a directory's mode if systemd maps its owner to the dynamic user; otherwise -1. */
         int (*mapped_mode)(const char *path);
 } Companion;
 

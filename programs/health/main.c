@@ -4,8 +4,8 @@
  * manager's runtime directory, /run. With a unit as the second argument, see after.c.
  *
  * It needs neither fleetd nor the store. systemd says which services run, their drop-ins say what to
- * check, and the results go to files (lib/host/files/check.h). All that must outlast this process is in
- * those files, so it ends on any signal and on any trouble with systemd, which starts it again. */
+ * check, and the results go to files (lib/host/files/check.h). Those files hold all lasting state, so
+ * the process simply exits on any signal or any trouble with systemd, which starts it again. */
 
 #include <malloc.h>
 #include <stdio.h>
@@ -83,7 +83,7 @@ static void on_result(DirectoryWatch *watch, const char *name) {
                         checked_on_result(each);
 }
 
-/* The beginning */
+/* Startup */
 
 static int on_listed(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
         const char *name, *active, *sub;
@@ -111,7 +111,7 @@ int checker_connect(const char *runtime, sd_bus **ret_bus) {
 
         if (r >= 0)
                 r = sd_bus_set_address(*ret_bus, address);
-        /* A systemd that is busy will answer in the end. */
+        /* Calls never time out, since a busy systemd answers eventually. */
         if (r >= 0)
                 r = sd_bus_set_method_call_timeout(*ret_bus, UINT64_MAX);
         return r < 0 ? r : sd_bus_start(*ret_bus);
@@ -152,7 +152,7 @@ static int make_folders(Checker *checker, const char *runtime) {
         return 0;
 }
 
-/* As when systemd executes itself again. */
+/* This happens, for example, when systemd re-executes itself. systemd then restarts this program. */
 static void on_lost(BusGlue *glue, int error) {
         log_line(LOG_INFO, "Lost the connection to systemd: %s", strerror(-error));
         loop_exit(container_of(glue, Checker, glue)->loop, EXIT_SUCCESS);
@@ -175,7 +175,7 @@ int main(int argc, char *argv[]) {
                 return after_run(&checker, argv[1], argv[2]);
         if (r >= 0)
                 r = loop_new(&checker.loop, env_system());
-        /* Without the watch, a request waits for the next probe. */
+        /* Without the watch, a request of fleetd is noticed only at the next regular probe. */
         if (r >= 0 &&
             directory_watch_start(&checker.results, checker.loop, checker.directory, on_result) < 0)
                 log_line(

@@ -3,8 +3,8 @@
 /* A probe by TCP or HTTP, at the address where clients find the unit.
  *
  *   connect ──> (send the request ──> read the status ──> read the rest)
- *      └─ fails ──> connect to the loopbacks: for a port that is not announced that is as good; for
- *                   one that is, it explains the failure
+ *      └─ fails ──> try 127.0.0.1 and ::1. If the port is not announced, success there is enough;
+ *                   if it is announced, success there only explains the failure
  */
 
 #include <arpa/inet.h>
@@ -79,7 +79,7 @@ static void read_reply(Checked *unit) {
                 end(unit, PROBE_FAILED, "the connection was closed without a reply");
 }
 
-/* The buffer of a new socket has room for all of it. */
+/* One send() is enough: the buffer of a new socket has room for the whole request. */
 static void send_request(Checked *unit) {
         _cleanup_(buf_done) Buf request = buf_make((size_t)64 * HEALTH_CHECK_MAX_BYTES);
         Probe *probe = &unit->probe;
@@ -99,7 +99,7 @@ static void send_request(Checked *unit) {
 
 /* The connection */
 
-/* The kernel accepts connections for a stopped process, too. */
+/* Is the process stopped, as by SIGSTOP? The kernel would still accept connections for it. */
 static bool is_stopped(Checked *unit) {
         if (unit->main_pid > 0 && unit->spec.container && unit->container_pid == 0)
                 unit->container_pid = process_find_child(unit->main_pid) ?: unit->main_pid;
@@ -154,8 +154,8 @@ static void on_refused(Checked *unit, int error) {
         end_by_errno(unit, probe->error);
 }
 
-/* If nobody listens on a local port, the kernel may choose it as the source, and connect the socket to
- * itself. */
+/* Also detects a socket that is connected to itself. That can happen if nothing listens on a local
+ * port, and the kernel chooses the same port as the source. */
 static int connection_error(int fd) {
         Address own = { 0 }, peer = { 0 };
         int error = 0;
@@ -183,7 +183,7 @@ static void on_ready(LoopIo *io) {
                 on_connected(unit);
 }
 
-/* Read each time, since addresses change. */
+/* The address is read again for each probe, since it may change. */
 static AddressList find_address(const Checked *unit) {
         const HealthCheck *check = &unit->spec.check;
         const bool is_container = check->place == HEALTH_CHECK_CONTAINER;

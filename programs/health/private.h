@@ -22,19 +22,19 @@
 #include "lib/loop/loop.h"
 #include "programs/health/tally.h"
 
-enum { PROBE_BUFFER_BYTES = 2048 /* kept of a reply, or of output */ };
+enum { PROBE_BUFFER_BYTES = 2048 /* how much of a reply or of a command's output is kept */ };
 
 typedef struct Checked Checked;
 
-/* The program. */
+/* The state of the whole program. */
 typedef struct Checker {
         Loop *loop;
         sd_bus *bus;
         BusGlue glue;
         char *runtime;          /* fleetd's runtime directory */
-        char *directory;        /* the folder of checks in it */
-        char *link_directory;   /* of systemd */
-        DirectoryWatch results; /* of `directory` */
+        char *directory;        /* the folder of checks in `runtime` */
+        char *link_directory;   /* systemd's runtime unit directory, such as /run/systemd/system */
+        DirectoryWatch results; /* watches the result files in `directory` */
         HashMap units;          /* Checked.node */
 } Checker;
 
@@ -43,46 +43,46 @@ typedef enum ProbeOutcome {
         PROBE_PASSED,
         PROBE_FAILED,
         PROBE_TIMED_OUT,
-        PROBE_VOID, /* it says nothing about the unit: the fault is on this side */
+        PROBE_VOID, /* the checker itself has failed, which says nothing about the unit */
 } ProbeOutcome;
 
 /* What a probe waits for. */
 typedef enum ProbeStep {
         PROBE_IDLE,
         PROBE_CONNECTING,
-        PROBE_CONNECTING_LOOPBACK,  /* after the machine's address has refused */
-        PROBE_CONNECTING_LOOPBACK6, /* after that, too */
+        PROBE_CONNECTING_LOOPBACK,  /* 127.0.0.1, after the machine's address has failed */
+        PROBE_CONNECTING_LOOPBACK6, /* ::1, after 127.0.0.1 has failed too */
         PROBE_READING,
-        PROBE_DRAINING, /* it has ended; a server would log a connection that is closed early */
+        PROBE_DRAINING, /* already reported; reads the rest, as servers log an early close */
         PROBE_RUNNING,  /* systemd's job for the command */
-        PROBE_KILLING,  /* it has ended, but the command has not */
+        PROBE_KILLING,  /* the probe has ended, but its command is still being killed */
 } ProbeStep;
 
 /* One run of a check. A unit has one at a time. */
 typedef struct Probe {
         ProbeStep step;
-        /* Gets the outcome, once, perhaps before the probe's beginning returns. */
+        /* Called once with the outcome, perhaps before network_begin() or command_begin() returns. */
         void (*done)(Checked *unit, ProbeOutcome outcome, const char *text);
         LoopIo io;
         int fd;            /* owned; the socket or the FIFO; or -1 */
         char *buffer;      /* owned; PROBE_BUFFER_BYTES, once something was read */
-        size_t n_bytes;    /* in it */
-        Address address;   /* that it connects to first */
-        int error;         /* of that connection */
-        sd_bus_slot *slot; /* owned; its call in flight, or NULL */
+        size_t n_bytes;    /* the number of bytes in `buffer` */
+        Address address;   /* the first address that the probe tries */
+        int error;         /* the errno of the connection to `address` */
+        sd_bus_slot *slot; /* owned; the probe's pending D-Bus call, or NULL */
         uint32_t job;      /* systemd's job for the command; 0 = none known */
-        pid_t pid;         /* of the command; 0 = it has not begun */
+        pid_t pid;         /* the command's PID; 0 = it has not started */
         uint64_t forked_us;
         int32_t exit_code; /* a CLD_* of waitid(2); 0 = it has not ended */
         int32_t exit_status;
 } Probe;
 
-/* What the unit does, as far as its check is concerned. */
+/* The state of the unit in systemd, as far as it matters for the check. */
 typedef enum UnitPhase {
         UNIT_DOWN,     /* inactive or failed */
         UNIT_CHANGING, /* it is stopping, or its start has not reached ExecStartPost= */
-        UNIT_FALLEN,   /* it waits for RestartSec= */
-        UNIT_PAUSED,   /* in ExecCondition= */
+        UNIT_FALLEN,   /* it has ended, and waits for RestartSec= */
+        UNIT_PAUSED,   /* in ExecCondition=, where fleet-await can delay the start */
         UNIT_STARTING, /* it waits for the first pass, usually in ExecStartPost= */
         UNIT_UP,
 } UnitPhase;
@@ -96,20 +96,20 @@ struct Checked {
         Tally tally;
         uint32_t n_restarts; /* CheckResult.n_restarts */
         char *text;          /* owned; the last failure, or NULL */
-        RateLimit texts;     /* changes of that alone */
+        RateLimit texts;     /* limits result writes in which only the text changes */
         Probe probe;
-        LoopTimer timer;   /* the next probe, the end of this one, or the end of the object */
-        uint64_t due_us;   /* of the timer */
-        uint64_t began_us; /* the last probe */
-        uint64_t start_us; /* when its present version began */
+        LoopTimer timer;   /* starts the next probe, times out this one, or frees this object */
+        uint64_t due_us;   /* when `timer` is due */
+        uint64_t began_us; /* when the last probe began */
+        uint64_t start_us; /* when the unit last started or reloaded, or its result was reset */
         sd_bus_slot *slot; /* owned; the call in flight, or NULL */
-        char invocation[SD_ID128_STRING_MAX]; /* empty until systemd has sent its properties */
+        char invocation[SD_ID128_STRING_MAX]; /* empty until systemd sends the unit's properties */
         bool has_modes;                       /* see companion_print() */
         uint64_t start_timeout_us;
         pid_t main_pid;
         bool has_main_ended;
         bool outlives_main;  /* ExitType=cgroup */
-        pid_t container_pid; /* its first process; 0 = not looked for yet */
+        pid_t container_pid; /* the container's first process; 0 = not looked for yet */
         char name[];
 };
 
@@ -118,13 +118,13 @@ struct Checked {
 /* Returns the unit of this name, or NULL. */
 Checked *checked_find(const Checker *checker, const char *name);
 
-/* systemd has reported the states of a service, which may have no check. */
+/* Handle the states that systemd has reported for a service. It may be a service without a check. */
 void checked_on_states(Checker *checker, const char *name, const char *active, const char *sub);
 
-/* Take what these properties of the service say about its main process. */
+/* Update `main_pid` and `has_main_ended` from the service's D-Bus properties. */
 void checked_read_main(Checked *unit, sd_bus_message *properties);
 
-/* Its result file was written, perhaps by fleetd to ask for a new probe. */
+/* Handle a write to the unit's result file, by which fleetd may ask for a new probe. */
 void checked_on_result(Checked *unit);
 
 /* network.c */
@@ -132,7 +132,7 @@ void checked_on_result(Checked *unit);
 /* Begin a probe. */
 void network_begin(Checked *unit);
 
-/* End it, because its time is over. */
+/* End the probe because it has timed out. */
 void network_expire(Checked *unit, uint64_t waited_ms);
 
 /* command.c */
@@ -144,33 +144,33 @@ int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag);
 /* Begin a probe. */
 void command_begin(Checked *unit);
 
-/* End it, because its time is over. Returns false, and does nothing, if it is systemd that is late. */
+/* End the probe as timed out. Returns false, and does nothing, if the delay is systemd's fault. */
 bool command_expire(Checked *unit, uint64_t waited_ms);
 
-/* End it without an outcome. */
+/* Kill the command, and end the probe without an outcome. */
 void command_kill(Checked *unit);
 
-/* Properties of the unit's companion have changed; a job of it has ended. */
+/* Handle systemd's signals about the companion: its properties have changed, or its job has ended. */
 void command_on_properties(Checked *unit, sd_bus_message *signal);
 void command_on_job(Checked *unit, uint32_t id, const char *result);
 
 /* probe.c */
 
-/* Close the descriptor, free the buffer, and take this step. */
+/* Close the descriptor, free the buffer, and set the probe's step to `next`. */
 void probe_close(Probe *probe, ProbeStep next);
 
 /* Read once, into the buffer while it has room. Returns the number of bytes, or a negative errno. */
 ssize_t probe_read(Probe *probe);
 
-/* Make a result's text of this part of the buffer, which it changes. The unit's secrets are masked. */
+/* Turn this part of the probe's buffer into a result text, masking secrets. Modifies the buffer. */
 void probe_quote(Checked *unit, size_t offset, size_t n_bytes, char ret_text[CHECK_TEXT_BYTES]);
 
-/* Report the outcome with this text, which may have any bytes. */
+/* Pass the outcome to Probe.done. The text is sanitised first, so it may contain any bytes. */
 void probe_report(Checked *unit, ProbeOutcome outcome, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 
-/* Call a method of systemd's manager for a unit, with one more text. Cancels the call in `slot`.
- * Returns 0 or a negative errno. */
+/* Call a method of systemd's manager with the arguments `name` and `mode`. Cancels a pending call in
+ * `slot`. Returns 0 or a negative errno. */
 int probe_call(Checked *unit, sd_bus_slot **slot, const char *method, const char *name,
                const char *mode, sd_bus_message_handler_t fn);
 

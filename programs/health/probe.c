@@ -37,7 +37,7 @@ ssize_t probe_read(Probe *probe) {
 void probe_quote(Checked *unit, size_t offset, size_t n_bytes, char ret_text[CHECK_TEXT_BYTES]) {
         char *bytes = n_bytes > 0 ? unit->probe.buffer + offset : NULL;
 
-        /* The folder of checks lies beside that of secrets, as that of attached files does. */
+        /* This expects the folder of attached files, but any sibling of the secrets' folder works. */
         if (bytes)
                 n_bytes = secret_files_mask(unit->checker->directory, unit->name, bytes, n_bytes,
                                             offset + n_bytes == PROBE_BUFFER_BYTES);

@@ -18,7 +18,6 @@ static int read_proc(pid_t pid, const char *name, char **ret_text) {
         return file_read(path, PROC_FILE_MAX_BYTES, ret_text, NULL);
 }
 
-/* Zeroed if there is no such process. */
 typedef struct Stat {
         char state;
         pid_t parent;
@@ -38,7 +37,7 @@ char process_state(pid_t pid) {
         return read_stat(pid).state;
 }
 
-/* Returns 0 after the last. */
+/* Returns the next PID in /proc, or 0 after the last. */
 static pid_t next_process(DIR *stream) {
         for (const struct dirent *item; stream && (item = readdir(stream));)
                 if (item->d_name[0] >= '1' && item->d_name[0] <= '9')
@@ -71,7 +70,7 @@ static bool has_escaped(pid_t pid, const char *service) {
         return false;
 }
 
-/* All are found before any is killed, which would cut the line of its children. */
+/* Finds all processes before it kills any: a child loses its link to the service with its parent. */
 bool process_kill_escaped(const char *service) {
         _cleanup_(freep) pid_t *found = NULL;
         _cleanup_(directory_closep) DIR *stream = opendir("/proc");

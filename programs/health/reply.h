@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Finds the status of an HTTP/1 reply (RFC 9112, section 4). A check needs nothing else of it. Pure. */
+/* Finds the status of an HTTP/1 reply (RFC 9112, section 4), which is all that a check needs. Pure. */
 
 #include <stddef.h>
 
@@ -12,6 +12,6 @@ typedef struct ReplyStatus {
         size_t n_bytes;   /* of `text` */
 } ReplyStatus;
 
-/* Parse the beginning of a reply, skipping interim ones. Returns 0, -EAGAIN if more bytes are
+/* Parse the start of a reply, skipping interim (1xx) replies. Returns 0, -EAGAIN if more bytes are
  * needed, or -EBADMSG if it is not HTTP. */
 int reply_parse(const char *bytes, size_t n_bytes, ReplyStatus *ret_status);

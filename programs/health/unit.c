@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* One unit with a check. Its phase follows systemd's signals, and it is probed in two of them:
+/* One unit with a check. Its phase follows systemd's signals, and it is probed in two phases:
  *
  *   STARTING   often, until the first pass, which lets fleet-await or fleetd end the start
  *   UP         at its interval; the results are counted (tally.h)
  *
- * After a reload, a change of the check, or when fleetd resets the result, only a new probe counts: one
- * begins at once, and they come as often as in a start until one passes. A timer that fires
+ * After a reload, a change of the check, or when fleetd resets the result, earlier passes do not count:
+ * a probe begins at once, and probes are as frequent as in a start until one passes. A timer that fires
  * late shows that this process did not run; that time does not count against the unit. */
 
 #include <inttypes.h>
@@ -24,8 +24,8 @@ enum {
         RETRY_US = 100 * US_PER_MS,       /* while systemd is late, or a command is being killed */
         STARTING_MIN_US = 25 * US_PER_MS, /* between probes of a starting unit */
         STARTING_MAX_US = US_PER_S,
-        LINGER_US = 5 * US_PER_S, /* a unit is down for a moment in each restart */
-        TEXTS_PER_MINUTE = 6, /* each is a write to the store, and output may differ each time */
+        LINGER_US = 5 * US_PER_S, /* keep a unit that is down for this long: it may be restarting */
+        TEXTS_PER_MINUTE = 6,     /* each new text is a write to the store, and output may vary */
 };
 
 static uint64_t now_of(const Checked *unit) {
@@ -69,7 +69,7 @@ static void set_text(Checked *unit, const char *text) {
         unit->text = text && *text ? strdup(text) : NULL;
 }
 
-/* Compares with the file, so a write that has failed is repeated after the next probe. */
+/* Writes the result if it differs from the file, so a failed write is repeated after the next probe. */
 static void publish(Checked *unit) {
         CheckResult result = { .verdict = unit->tally.verdict, .n_restarts = unit->n_restarts },
                     old;
@@ -78,7 +78,7 @@ static void publish(Checked *unit) {
 
         if (result.verdict != CHECK_PASSING)
                 (void)snprintf(result.text, sizeof(result.text), "%s", unit->text ?: "");
-        /* fleetd reports the text of a starting unit only once, when the start has failed. */
+        /* No rate limit while starting: fleetd reports that text only once, if the start fails. */
         if (r == 0 && old.verdict == result.verdict && old.n_restarts == result.n_restarts &&
             (streq(old.text, result.text) ||
              (result.verdict != CHECK_STARTING &&
@@ -92,8 +92,8 @@ static void publish(Checked *unit) {
         (void)check_result_write(unit->checker->directory, unit->name, &result);
 }
 
-/* Takes over the result of an earlier run of this program. If fleetd has removed it, the unit was
- * started on request, and its past does not count. */
+/* Loads the result file, which an earlier run of this program may have written. If fleetd has removed
+ * the file, the unit was started on request, and its history is discarded. */
 static void recall(Checked *unit) {
         CheckResult result;
 
@@ -124,14 +124,14 @@ static int on_restarting(sd_bus_message *reply, void *userdata, sd_bus_error *re
         tally_restart(&unit->tally, now_of(unit));
         unit->n_restarts++;
         publish(unit);
-        /* ExecStop= would wait in vain for a stopped process. */
+        /* Send SIGCONT, or ExecStop= would wait in vain for a process that is stopped. */
         (void)sd_bus_call_method_async(unit->checker->bus, NULL, systemd_service, systemd_path,
                                        systemd_manager_interface, "KillUnit", NULL, NULL, "ssi",
                                        unit->name, "all", SIGCONT);
         return 0;
 }
 
-/* This does nothing to a unit that is down, and "fail" lets a stop that is on its way prevail. */
+/* TryRestartUnit leaves a stopped unit alone, and the mode "fail" lets a queued stop job win. */
 static void restart(Checked *unit) {
         if (!unit->slot)
                 (void)probe_call(unit, &unit->slot, "TryRestartUnit", unit->name, "fail",
@@ -187,8 +187,8 @@ static bool has_passed(const Checked *unit) {
                                 unit->name);
 }
 
-/* For a unit that is active early, systemd does not enforce the time limit of the start. So failed
- * probes are ignored until that limit, and count afterwards. */
+/* For a unit with CheckSpec.is_active_early, systemd does not enforce TimeoutStartSec= on the check. So
+ * failed probes are ignored until that timeout, and count afterwards. */
 static void follow_early_start(Checked *unit, ProbeOutcome outcome) {
         if (outcome == PROBE_PASSED && !has_passed(unit))
                 put_file(unit, check_passed_folder, unit->invocation);
@@ -198,7 +198,7 @@ static void follow_early_start(Checked *unit, ProbeOutcome outcome) {
                 unit->tally.passed_us = now_of(unit);
 }
 
-/* Lets fleet-await fail the start. A pass that it has not read yet stays. */
+/* Tells fleet-await that the main process has ended, unless that would overwrite an unread pass. */
 static void tell_of_end(Checked *unit) {
         char text[sizeof(unit->invocation) + sizeof(check_ended_suffix)];
 
@@ -232,7 +232,7 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
 
         if (unit->spec.is_active_early)
                 follow_early_start(unit, outcome);
-        /* In this order, fleetd finds the result by the time the unit is active. */
+        /* Write the result before the pass, so that fleetd finds it by the time the unit is active. */
         publish(unit);
         if (outcome == PROBE_PASSED && unit->phase == UNIT_STARTING)
                 put_file(unit, check_passed_folder, unit->invocation);
@@ -316,7 +316,7 @@ static int on_properties(sd_bus_message *reply, void *userdata, sd_bus_error *re
 
         (void)ret_error;
         unit->slot = sd_bus_slot_unref(unit->slot);
-        /* A unit that has ended already still needs the time limit, for its pause. */
+        /* Read them even if the unit has ended already: pause_start() needs the start timeout. */
         is_read = !sd_bus_message_is_method_error(reply, NULL) &&
                   systemd_read_properties(reply, wanted, ELEMENTSOF(wanted)) == 0;
         if (!is_probed(unit))
@@ -367,7 +367,7 @@ static void checked_free(Checked *unit) {
         free(unit);
 }
 
-/* Returns false if the unit has no check any more. */
+/* Reads the check from the unit's drop-in again. Returns false if the unit no longer has one. */
 static bool renew_spec(Checked *unit) {
         CheckSpec spec;
         const int r = check_spec_read(unit->checker->link_directory, unit->name, &spec);
@@ -376,7 +376,7 @@ static bool renew_spec(Checked *unit) {
                 check_spec_done(&spec);
                 return r != -ENOENT;
         }
-        /* The companion's file has the time limit, too. */
+        /* The companion's file contains the timeout, so make on_properties() write it again. */
         if (spec.check.timeout_ms != unit->spec.check.timeout_ms ||
             spec.check.kind != unit->spec.check.kind)
                 unit->invocation[0] = '\0';
@@ -425,7 +425,7 @@ static Checked *checked_new(Checker *checker, const char *name) {
         unit = hash_map_put_new(&checker->units, name, offsetof(Checked, name));
         if (!unit) {
                 log_unit(LOG_ERR, name, "Cannot check it: %s", strerror(ENOMEM));
-                /* The next run finds the unit again. */
+                /* Exit, so that systemd restarts this program, which then finds the unit again. */
                 loop_exit(checker->loop, EXIT_FAILURE);
                 return NULL;
         }
@@ -454,7 +454,7 @@ static UnitPhase phase_of(const char *active, const char *sub) {
         return streq(sub, "start-post") ? UNIT_STARTING : UNIT_CHANGING;
 }
 
-/* Without fleet-await, the wait for the first pass follows the unit's own ExecStartPost=. */
+/* For CheckSpec.is_active_early: the unit is UNIT_STARTING from when it is active until it passes. */
 static UnitPhase early_phase_of(const Checked *unit, UnitPhase phase) {
         if (phase != UNIT_UP)
                 return phase == UNIT_STARTING ? UNIT_CHANGING : phase;
@@ -480,7 +480,7 @@ static void end_invocation(Checked *unit) {
                 unit->tally.verdict = CHECK_STARTING;
 }
 
-/* A failing unit stays so until a probe passes, unless fleetd has reset its result. */
+/* A failing unit keeps its verdict until a probe passes, unless fleetd has reset its result. */
 static void probe_again(Checked *unit) {
         if (unit->tally.verdict == CHECK_PASSING || is_reset(unit))
                 begin_anew(unit);
@@ -529,7 +529,7 @@ void checked_on_states(Checker *checker, const char *name, const char *active, c
         unit->phase = phase;
         if (former == UNIT_STARTING)
                 remove_file(unit, check_passed_folder);
-        /* A pause is for one start only: the one after a stop or a restart by hand has none. */
+        /* A pause applies to one start only, and not to a later start or restart by hand. */
         if (former == UNIT_PAUSED)
                 remove_file(unit, check_pause_folder);
         if (former == UNIT_STARTING && phase == UNIT_UP)
