@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* All that fleet changes in what podman's generator reads and writes. */
+/* Adapts the Quadlet files that podman's generator reads, and the services that it writes. */
 
 #include <stdio.h>
 
@@ -25,7 +25,7 @@ static const char *service_of(const Task *task, const char *name, QuadletName *r
         return quadlet_service(name, room);
 }
 
-/* Specifiers are left to systemd, unless the word means a unit that has another name on the machine. */
+/* Appends `word` with its specifiers unexpanded, unless its unit has another name on the machine. */
 static int append_dependency(const Task *task, const Source *source, const char *word, Buf *out) {
         _cleanup_(freep) char *name = NULL;
         const char *service;
@@ -38,7 +38,7 @@ static int append_dependency(const Task *task, const Source *source, const char 
         return buf_append_string(out, streq(service, name) ? word : service);
 }
 
-/* Gives each unit the name that it has on the machine. */
+/* Replaces each unit in a dependency by the name that its service has on this machine. */
 static int rename_dependencies(const Task *task, const Source *source, UnitOption *option) {
         _cleanup_(buf_done) Buf out = buf_make(UNIT_FILE_MAX_BYTES);
         char *rest = option->value;
@@ -58,7 +58,7 @@ static int rename_dependencies(const Task *task, const Source *source, UnitOptio
         return 0;
 }
 
-/* The generator looks for "data@%i.volume" as it is written. */
+/* Expands specifiers where the option names another source: the generator takes "%i" literally. */
 static int expand_named(const Task *task, const Source *source, UnitOption *option) {
         _cleanup_(freep) char *value = NULL;
         int r = specifier_expand(option->value, source->name, &value);
@@ -72,8 +72,8 @@ static int expand_named(const Task *task, const Source *source, UnitOption *opti
         return r;
 }
 
-/* Versions of podman differ in what they call instances other than containers, and some choose names
- * that they then refuse. These are named like containers: systemd-data_1 for data@1.volume. */
+/* Names an instance of any kind but a container, since podman's versions disagree on that, and some
+ * refuse their own choice. The pattern is that of containers: systemd-data_1 for data@1.volume. */
 static int name_instance(const Source *source, QuadletKind kind, UnitFile *file) {
         const char *section = quadlet_section(kind);
         char key[32], value[sizeof(QuadletName)];
@@ -100,7 +100,7 @@ static int add_defaults(const Source *source, QuadletKind kind, UnitFile *file) 
         /* Otherwise the pod would end whenever its only container is replaced. */
         if (kind == QUADLET_POD && !unit_file_get(file, "Pod", "ExitPolicy"))
                 return unit_file_add(file, "Pod", "PodmanArgs", "--exit-policy=continue");
-        /* The default of later versions. podman 4 takes "systemd-%N", and then refuses the "@". */
+        /* The default name in later versions. podman 4 uses "systemd-%N", and then refuses the "@". */
         if (kind == QUADLET_CONTAINER && unit_name_is_instance(source->name) &&
             quadlet_says(file, "Container", "ContainerName", ""))
                 return unit_file_add(file, "Container", "ContainerName", "systemd-%p_%i");
@@ -110,8 +110,8 @@ static int add_defaults(const Source *source, QuadletKind kind, UnitFile *file) 
         return unit_file_add(file, "Network", "Label", label);
 }
 
-/* The service keeps the name of its file, and adapt_service() adds the other as an alias. podman names
- * a container after its service, so that name is spelled out. */
+/* Removes ServiceName=, so that the service is named after its file; adapt_service() adds an alias
+ * instead. podman derives a container's name from the service's, so ContainerName= is set here. */
 static int drop_service_name(const Source *source, QuadletKind kind, UnitFile *file) {
         _cleanup_(freep) char *pattern = NULL, *name = NULL;
         QuadletName room;
@@ -134,9 +134,9 @@ static int drop_service_name(const Source *source, QuadletKind kind, UnitFile *f
         return r < 0 ? r : unit_file_add(file, section, "ContainerName", name);
 }
 
-/* The generator copies the name of a container, pod or network into the service of the unit that names
- * it, where specifiers stand for that unit; or it refuses them. A volume's name stays as podman makes
- * it: with another one, the container would lose its data. */
+/* Expands the specifiers in the name of a container, pod or network. The generator would refuse them,
+ * or copy them into the service of the referring unit, where they mean that unit. A volume's name is
+ * left as podman makes it: with another name, the container would lose its data. */
 static int spell_out_name(const Source *source, QuadletKind kind, UnitFile *file) {
         _cleanup_(freep) char *pattern = NULL, *name = NULL;
         const char *section = quadlet_section(kind);
@@ -197,11 +197,11 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         int r = alias && !source->is_installed_here ? unit_file_add(file, "Install", "Alias", alias)
                                                     : 0;
 
-        /* A relative path means an attached file. */
+        /* Redirect relative paths from the generator's input folder to the unit's attached files. */
         (void)task_join(task->quadlet_directory, task->name, "in", input);
         (void)snprintf(files, sizeof(files), "%s/%%n", task->files_directory);
 
-        /* systemd would ask for a reload whenever the next version is prepared. */
+        /* With SourcePath=, systemd would ask for a reload whenever the next version is prepared. */
         unit_file_remove(file, "Unit", "SourcePath");
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 r = is_dependency(&file->options[i])

@@ -16,7 +16,7 @@
 
 enum {
         VALUE_MAX_BYTES = 128 * 1024, /* the kernel's limit for one variable */
-        EXIT_OWN_FAULT = 125,         /* all three as in podman-run(1) */
+        EXIT_OWN_FAULT = 125,         /* these three exit codes are those of podman-run(1) */
         EXIT_NOT_RUN = 126,
         EXIT_NOT_FOUND = 127,
 };
@@ -63,7 +63,7 @@ int main(int argc, char **argv) {
         if (set_variables() < 0)
                 return EXIT_OWN_FAULT;
 
-        /* It is there only with RunInit=true. */
+        /* Run the usual init if it is mounted, which it is only with RunInit=true. */
         if (getpid() == 1)
                 (void)execv(ENV_INIT, argv);
         (void)execvp(argv[2], argv + 2);

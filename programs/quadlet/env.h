@@ -6,7 +6,7 @@
 /* Where podman mounts the program of --init-path. */
 #define ENV_PROGRAM "/run/podman-init"
 
-/* Has a file for each variable. */
+/* A folder with one file for each variable. */
 #define ENV_FOLDER "/run/fleet-env"
 
 /* The init that podman would have used. */

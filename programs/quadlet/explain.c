@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Finds podman's error line. It comes from the unit's own journal, which the role "view" may read as
- * well as the reason that quotes it, or from that of a network, volume or image that it names. */
+/* Finds podman's error line in the journal of the unit, or of a network, volume or image that it uses.
+ * Quoting the unit's journal in its reason reveals nothing: the role "view" may read both. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,7 +14,6 @@
 
 enum { LINE_MAX_BYTES = 400 };
 
-/* 0 if there is no such file. */
 static uint64_t written_at_us(const char *path) {
         struct stat status;
 
@@ -23,11 +22,11 @@ static uint64_t written_at_us(const char *path) {
         return (uint64_t)status.st_mtim.tv_sec * 1000000 + (uint64_t)status.st_mtim.tv_nsec / 1000;
 }
 
-/* A start follows the preparation and, if the service has changed, its load. The invocation ID cannot
- * be used: with Restart=, the service has the next one by now. */
+/* Reads the journal since the service was last prepared or loaded, which happens before its start. The
+ * invocation ID cannot be used: with Restart=, the service has the next one by now. */
 static int read_journal(const Task *task, Buf *out) {
         char path[PATH_MAX], since[48];
-        /* What the container itself prints takes another transport. */
+        /* Only podman's own output: the container's output has another _TRANSPORT. */
         const char *argv[7 + 2 * ELEMENTSOF(task->sources)] = {
                 "journalctl", "--quiet", "--output=cat", "--lines=200", since, "_TRANSPORT=stdout"
         };
@@ -48,15 +47,15 @@ static int read_journal(const Task *task, Buf *out) {
                         *next++ = task->sources[i].service.text;
                 }
 
-        /* journald may not have read the line yet. Only root can wait for that. */
+        /* journald may not have read the line yet. Only root can wait for it with --sync. */
         if (is_system)
                 (void)podman_run((const char *[]){ "journalctl", "--sync", NULL }, STDOUT_FILENO,
                                  out);
         return podman_run(argv, STDOUT_FILENO, out);
 }
 
-/* After the name of an environment file podman quotes the line that it cannot read. That may be a
- * secret, and a reason goes further than the journal: into the store, and the logs of CI. */
+/* Cuts off the line that podman quotes when it cannot parse an environment file. The line may be a
+ * secret, and a reason spreads further than the journal: into the store, and the logs of CI. */
 static void drop_file_content(char *line) {
         static const char prefix[] = "Error: parsing file \"";
         char *name_end = begins_with(line, prefix) ? strchr(line + strlen(prefix), '"') : NULL;
@@ -69,7 +68,7 @@ int task_explain(const Task *task, Diag *line) {
         _cleanup_(buf_done) Buf journal = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         int r = read_journal(task, &journal);
 
-        /* The first: later ones come from cleaning up. */
+        /* Take the first error; later ones come from cleaning up. */
         for (char *rest = journal.data, *text; r == 0 && (text = strsep(&rest, "\n"));)
                 if (begins_with(text, "Error: ")) {
                         drop_file_content(text);

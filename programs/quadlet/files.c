@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Redirects the paths in a Quadlet file to the files of its File=, and lets its container use those
- * that it mounts. A file's mode is not part of the unit, whose hash would otherwise differ between
- * checkouts and versions of fleetctl. So what the kernel can run counts as executable. */
+/* Redirects the paths in a Quadlet file to the files attached by File=, and gives the container access
+ * to those that it mounts. A file's mode is not part of the unit, whose hash would otherwise differ
+ * between checkouts and versions of fleetctl. So scripts and ELF files count as executable. */
 
 #include <stdio.h>
 
@@ -11,15 +11,14 @@
 #include "lib/unit/unit-name.h"
 #include "programs/quadlet/task.h"
 
-/* The file being adapted. */
 typedef struct Mounts {
         const Source *source;
         UnitFile *file;
-        char folder[PATH_MAX]; /* of its files, with a slash */
-        bool has_program;      /* the current mount */
+        char folder[PATH_MAX]; /* the folder of the unit's attached files, ending in a slash */
+        bool has_program;      /* the current mount contains an executable file */
 } Mounts;
 
-/* Makes fleetd give other users access to the files within `name` (lib/host/files/attached-files.c). */
+/* Adds options that make fleetd open the files within `name` to all users (see attached-files.c). */
 static int add_modes(Mounts *mounts, const char *name) {
         const UnitFile *own = mounts->source->file;
         int r = *name ? 0 : unit_file_add(mounts->file, attached_modes_section, "Executable", ".");
@@ -44,7 +43,7 @@ static int add_modes(Mounts *mounts, const char *name) {
         return r;
 }
 
-/* Appends the path as the generator gets it. */
+/* Appends `path` to `out`. The path of an attached file is rewritten to "./NAME" for the generator. */
 static int add_path(Mounts *mounts, const char *key, const char *path, Buf *out) {
         size_t n_folder = strlen(mounts->folder) - 1;
         _cleanup_(freep) char *expanded = NULL;
@@ -67,8 +66,8 @@ static int add_path(Mounts *mounts, const char *key, const char *path, Buf *out)
         return r < 0 ? r : buf_printf(out, "./%s", name);
 }
 
-/* A bind mount inherits noexec from /run, unless it has "exec". podman refuses that with an overlay,
- * and beside "noexec" or another "exec". */
+/* Adds the option "exec", since a bind mount inherits noexec from /run. Does nothing for an overlay, or
+ * if the mount already has "exec" or "noexec", because podman would refuse the option. */
 static int allow_exec(const char *key, Buf *value) {
         const bool is_volume = streq(key, "Volume");
         const char *options = is_volume ? strchr(strchr(value->data, ':') + 1, ':') : value->data;

@@ -98,10 +98,10 @@ static int read_service(const Task *task, const Source *source, const char *outp
         return r < 0 ? r : adapt_service(task, source, *ret_file);
 }
 
-/* The service of a network or volume stays active when "podman system prune" removes that. So its
- * command, which leaves an existing one alone, also comes first in each start of a unit that names
- * it, a timer's and Restart='s included. Variables, and specifiers that are left, may have other
- * values there. */
+/* The service of a network or volume stays active when "podman system prune" removes the network or
+ * volume. So its command, which leaves an existing one alone, is also run before each start of a unit
+ * that uses it, even by a timer or Restart=. A command with variables or unexpanded specifiers is
+ * skipped, since they may have other values in that unit. */
 static int print_create_command(const Task *task, const Source *named, const char *output,
                                 Buf *out) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -146,7 +146,7 @@ static int write_services(const Task *task, const char *output) {
                 task, task->sources, output,
                 task_join(task->quadlet_directory, task->name, generated_service, path));
 
-        /* systemd creates this folder only with its first link. */
+        /* The folder may be missing: systemd creates it only when it puts the first link there. */
         (void)mkdir(task->link_directory, 0755);
         FOREACH_IN_ARRAY (const Source, source, task->sources, task->n_sources)
                 if (r == 0 && source->is_installed_here &&

@@ -51,7 +51,7 @@ static int run(Task *task, bool prepares, Diag *diag) {
         int lock_fd = open(task->quadlet_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
         char path[PATH_MAX];
 
-        /* The lock ends with the process. */
+        /* The lock is released when the process exits. */
         if (lock_fd < 0 || flock(lock_fd, LOCK_EX) < 0)
                 return -errno;
         if (prepares)
@@ -61,7 +61,7 @@ static int run(Task *task, bool prepares, Diag *diag) {
         return r < 0 ? r : task_tidy(task, true);
 }
 
-/* The reason may quote a registry, and ends up in JSON and on terminals. */
+/* Blanks control characters and bad UTF-8, since a registry's text ends up in JSON and on terminals. */
 static void make_plain(char *text) {
         while (*text) {
                 size_t n_bytes = utf8_sequence_bytes(text, strnlen(text, 4));

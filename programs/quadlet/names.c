@@ -18,7 +18,7 @@
 
 #define ADDRESS_PATH "%t/fleet/addresses/%n"
 
-/* Why the files that the unit names keep it from the resolver; NULL if they do not. */
+/* Returns why the unit's pod or network cannot reach the resolver, or NULL if nothing prevents it. */
 static const char *find_obstacle(const Task *task) {
         const bool is_in_pod = unit_file_get_last(task->sources->file, "Container", "Pod");
 
@@ -57,8 +57,8 @@ int adapt_source_names(const Task *task, const Source *source, UnitFile *file) {
                              "--dns=" NAMES_CONTAINER_ADDRESS);
 }
 
-/* The first value of a flag in a command of the generator's, up to a colon. Empty if there is none, or
- * if it is quoted. */
+/* Finds the first value of `flag` in a generated command, up to a colon, and returns its length. The
+ * value is empty if the flag is missing, or if the value is quoted. */
 static int find_flag(const char *command, const char *flag, const char **ret_value) {
         for (const char *at = command; (at = strstr(at, flag));) {
                 at += strlen(flag);
@@ -137,7 +137,7 @@ static int inspect(const char *kind, const char *name, const char *format, Buf *
                                        error_fd = dup(STDERR_FILENO);
         int r;
 
-        /* After a crash, explain.c would take podman's "no such container" for the cause. */
+        /* Hide podman's "no such container", which explain.c would take for the cause of a crash. */
         (void)dup2(null_fd, STDERR_FILENO);
         r = podman_run(argv, STDOUT_FILENO, out);
         (void)dup2(error_fd, STDERR_FILENO);

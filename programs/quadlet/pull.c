@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Pulls as the service would:  env VARIABLE=VALUE... podman GLOBAL-FLAG... pull FLAG... -- IMAGE */
+/* Pulls images as the service would:  env VAR=VALUE... podman GLOBAL-FLAG... pull FLAG... -- IMAGE */
 
 #include <stdio.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
 
-/* What affects a pull: as an option, and in PodmanArgs=. */
+/* The settings that affect a pull: each as a Quadlet option, and as a flag in PodmanArgs=. */
 static const struct {
         const char *option;
         const char *flag;
@@ -35,12 +35,12 @@ static const struct {
 typedef struct Command {
         const Task *task;
         const Source *source;
-        const char *section; /* podman's, in the source */
+        const char *section; /* the source's section for podman, such as "Container" */
         StrList *words;
         int error;
 } Command;
 
-/* Attached files get their names only when the unit is loaded. */
+/* Replaces an attached file's name by its hash: files get their names only when the unit is loaded. */
 static int find_attached(const Command *command, char **word) {
         const Source *source = command->source;
         const char *directory = command->task->files_directory;
@@ -98,7 +98,6 @@ static int split(char *text, StrList *words) {
         return r == 0 && n_bytes > 0 ? strlist_add_bytes(words, text, n_bytes) : r;
 }
 
-/* The words of an option that is a list. */
 static StrList read_list(Command *command, const char *section, const char *name) {
         StrList words = { 0 };
 
@@ -113,7 +112,7 @@ static StrList read_list(Command *command, const char *section, const char *name
         return words;
 }
 
-/* That of the unit also serves for the images that it names. */
+/* Adds the unit's registry login, which also applies to the .image files that the unit names. */
 static void add_login(Command *command) {
         _cleanup_(secret_uses_done) SecretUses uses = { 0 };
         const Source *unit = command->task->sources;
@@ -184,8 +183,8 @@ static bool needs_systemd(const StrList *words) {
         return false;
 }
 
-/* The pull runs as root, with variables such as HOME that may lead to the files of the service's user.
- * Nor would that user find the image in root's storage. */
+/* Such a service gets no pull in advance. The pull runs as root, with variables such as HOME that may
+ * lead to the user's files, and the user would not find the image in root's storage. */
 static bool has_own_user(const UnitFile *file) {
         return !STREQ_ANY(unit_file_get_last(file, "Service", "User") ?: "root", "root", "0") ||
                unit_file_is_true(file, "Service", "DynamicUser");
@@ -239,7 +238,7 @@ static int run(const Task *task, const Source *source, bool exists, Diag *diag) 
         r = podman_run(argv, STDERR_FILENO, &said);
         if (r <= 0)
                 return r;
-        /* Warnings about each attempt come first. */
+        /* Skip the warnings about each attempt, which precede the error. */
         error = text_trim(strstr(said.data, "\nError: ") ?: said.data);
         task_mask(task, error, sizeof(diag->message));
         return diag_set(diag, r, "cannot pull %s%s: %s", argv[words.n_items - 1],

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Turns a container's Secret= into bind mounts of the files in /run, where the secret is the
- * cluster's. podman learns only their paths. Variables are set by fleet-env (env.c). */
+/* Turns each Secret= of a container that names a secret of the cluster into a bind mount of its file in
+ * /run. podman learns only the paths. Secrets as variables are set by fleet-env (env.c). */
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -24,7 +24,7 @@ static int add_mount(UnitFile *file, const char *path, const char *folder, const
         return value ? unit_file_add(file, section, "Volume", value) : -ENOMEM;
 }
 
-/* podman has only one init, so fleet-env starts the usual one. */
+/* With RunInit=true, mounts podman's usual init for fleet-env to run, since podman starts only one. */
 static int keep_init(UnitFile *file) {
         static const char paths[][32] = { "/usr/libexec/podman/catatonit",
                                           "/usr/lib/podman/catatonit", "/usr/bin/catatonit" };
@@ -39,7 +39,7 @@ static int keep_init(UnitFile *file) {
         return add_mount(file, paths[i], ENV_INIT, "", "ro");
 }
 
-/* podman's checks do not pass through the init. One that is a line for the shell is made to. */
+/* podman's health checks bypass the init, so run a shell check through fleet-env for its variables. */
 static int wrap_check(UnitFile *file, const char *key) {
         _cleanup_(buf_done) Buf out = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(freep) char *value = NULL;

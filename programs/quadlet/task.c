@@ -7,9 +7,9 @@
 
 #include "lib/base/system/file.h"
 
-/* The service of a network, volume or image that a unit names has the hash of its file in its name.
- * So it never changes and needs no reload; and no container stops because the same file is a unit of
- * its own that leaves the machine. */
+/* The service of a network, volume or image that a unit uses has the hash of its file in its name. So
+ * the service never changes and needs no reload. It is also distinct from a unit with the same file, so
+ * no container stops when such a unit leaves the machine. */
 static void name_service(Source *source) {
         QuadletName room;
         const char *service = quadlet_service(source->name, &room);

@@ -14,7 +14,7 @@ static const char task_label[] = "fleet.unit";
 /* Prefix of the services of the networks, volumes and images that units name. */
 static const char task_service_prefix[] = "fleet-";
 
-/* Begins a line in a unit's service that keeps a network or such a service on the machine. */
+/* Begins a comment line in a unit's service that keeps task_tidy() from removing what it names. */
 static const char task_uses[] = "# It uses ";
 
 /* A Quadlet file. */
@@ -23,10 +23,10 @@ typedef struct Source {
         const char *text;
         UnitFile *file;         /* owned */
         QuadletName service;    /* what its service is called on the machine */
-        bool is_installed_here; /* that service is installed here, not by fleetd */
+        bool is_installed_here; /* fleet-quadlet installs that service itself, and not fleetd */
 } Source;
 
-/* Strings are borrowed. */
+/* The arguments and sources of one run. The strings are borrowed. */
 typedef struct Task {
         const char *name;    /* of the unit */
         const char *manager; /* "--system" or "--user" */
@@ -37,24 +37,24 @@ typedef struct Task {
 
 /* task.c */
 
-/* Take the sources (host_prepare()), which are borrowed. -EBADMSG = they are malformed. */
+/* Parse the sources (see host_prepare()). `bytes` stay borrowed. Returns -EBADMSG if malformed. */
 int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag);
 
-/* Free them. */
+/* Free the parsed sources. */
 void task_done(Task *task);
 
-/* "A/B/C", in `room`; empty, which names no file, if that is too long. */
+/* Write "A/B/C" to `room`, and return it. A path that is too long becomes "", which names no file. */
 const char *task_join(const char *a, const char *b, const char *c, char room[PATH_MAX]);
 
-/* Replace each `from`, which is not empty, in an owned string. */
+/* Replace each occurrence of `from`, which must not be empty, in the owned string `*text`. */
 int task_replace(char **text, const char *from, const char *to);
 
 /* adapt.c: pure */
 
-/* Change a copy of the source's file into what the generator gets. */
+/* Change `file`, a copy of the source's file, into the input for podman's generator. */
 int adapt_source(const Task *task, const Source *source, UnitFile *file);
 
-/* Change what the generator made of it into what systemd gets. */
+/* Change `file`, the generator's output for this source, into the service that systemd gets. */
 int adapt_service(const Task *task, const Source *source, UnitFile *file);
 
 /* explain.c */
@@ -64,35 +64,35 @@ int task_explain(const Task *task, Diag *line);
 
 /* files.c */
 
-/* Change the paths and mounts in a copy of the source's file for its File=, before adapt_source(). */
+/* Redirect the paths in `file` to the source's attached files. Call it before adapt_source(). */
 int adapt_files(const Task *task, const Source *source, UnitFile *file);
 
 /* generate.c */
 
-/* Write the unit's service into its folder, and install those of what it names. -EBADMSG = podman
- * refuses, and `diag` says why. */
+/* Write the unit's service into its folder, and install the services of its networks, volumes and
+ * images. Returns -EBADMSG if podman refuses the files, and `diag` says why. */
 int task_generate(const Task *task, Diag *diag);
 
 /* names.c */
 
-/* -EBADMSG = the unit has Names=true, and a file that it names rules that out. Pure. */
+/* Returns -EBADMSG if the unit has Names=true, but its pod or network rules that out. Pure. */
 int task_check_names(const Task *task, Diag *diag);
 
 /* The parts of adapt_source() and adapt_service() for Names=, and for the unit's address. Pure. */
 int adapt_source_names(const Task *task, const Source *source, UnitFile *file);
 int adapt_service_names(const Task *task, const Source *source, UnitFile *file);
 
-/* Of lines "NETWORK IPV4 IPV6", which are cut up, the address in this network, or else the first.
- * NULL if there is none. Pure. */
+/* Choose from lines "NETWORK IPV4 IPV6" the address in `network`, or else the first address. Returns
+ * NULL if there is none. Modifies `lines`. Pure. */
 const char *container_address_choose(char *lines, const char *network);
 
-/* Write the address of a running "container" or "pod" to a file; remove that if it has none. */
+/* Write the address of a running "container" or "pod" to `path`; without one, remove the file. */
 int address_record(const char *path, const char *kind, const char *name, const char *network);
 
 /* pull.c */
 
-/* The command that pulls the image of a source, or that asks whether it `exists`. It stays empty if
- * there is nothing to pull, or if only systemd can tell what. Pure. */
+/* Build the command that pulls a source's image or, with `exists`, checks whether it is present. It
+ * stays empty if there is nothing to pull, or if only systemd can expand its arguments. Pure. */
 int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words);
 
 /* Pull the images that are missing. */
@@ -106,11 +106,11 @@ int adapt_secrets(const Task *task, const Source *source, UnitFile *file);
 /* Cut a text of podman's to `max_bytes`, and mask the unit's secrets in it. */
 void task_mask(const Task *task, char *text, size_t max_bytes);
 
-/* Give their files the owners and modes that the container asks for, which fleetd may not do. */
+/* Give the secrets' files the owners and modes that the container asks for; fleetd may not do that. */
 int task_own_secrets(const Task *task, Diag *diag);
 
 /* tidy.c */
 
-/* Remove the services that no unit of the machine uses; and such networks, if there was one of the
- * former or `is_thorough`, which means that the unit is gone, and removes its files too. */
+/* Remove the services of networks, volumes and images that no unit uses. If one was removed, remove
+ * unused networks too. With `is_thorough` (the unit is gone), always do so, and delete its files. */
 int task_tidy(const Task *task, bool is_thorough);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Nothing is counted: the services of the machine's units say what they use, the loaded ones and the
- * prepared ones. So one run also removes what a crash or a power cut has left. Volumes and images
- * stay. */
+/* There are no reference counts: the loaded and the prepared services of the machine's units list what
+ * they use. So each run also removes what a crash or a power cut has left. Volumes and images are never
+ * removed. */
 
 #include <stdio.h>
 #include <unistd.h>
@@ -74,7 +74,7 @@ static bool remove_service(const Task *task, const char *name) {
                unlink(path) == 0;
 }
 
-/* podman keeps a network that a container from elsewhere has joined. */
+/* podman refuses to remove a network that some other container has joined, so failures are ignored. */
 static int remove_networks(const StrList *used) {
         _cleanup_(buf_done) Buf lines = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         char format[128];
@@ -94,8 +94,9 @@ static int remove_networks(const StrList *used) {
         return r > 0 ? -EIO : r;
 }
 
-/* fleetd cannot empty a directory of File= that a container has given to another user. Contents
- * stay: they are those of another unit with the same service, which is about to be loaded. */
+/* Removes the unit's attached files, since fleetd cannot empty a directory that a container has given
+ * to another user. Files named by a hash stay: they belong to another unit with the same service, which
+ * is about to be loaded. */
 static void remove_files(const Task *task) {
         char folder[PATH_MAX], path[PATH_MAX];
         QuadletName room;
