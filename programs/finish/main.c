@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-finish MARKER: removes the marker of a job that has run to its end
- * (lib/host/systemd/outcome.c).
+/* fleet-finish MARKER: removes the file MARKER, to show that a job (a oneshot service) has run to its
+ * end (lib/host/systemd/outcome.c).
  *
  * It runs as root with the job's environment, which the job's user may be able to change. So it is
  * linked statically, and must call nothing that reads a variable or loads a library. */

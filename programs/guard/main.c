@@ -40,7 +40,7 @@ static void end_in(long us) {
         (void)setitimer(ITIMER_REAL, &when, NULL);
 }
 
-/* Waits until the time in the file has passed, which fleetd keeps renewing. */
+/* Returns when the time in the file, which fleetd keeps advancing, has passed or cannot be read. */
 static void stand_guard(const char *path, uint64_t until_us) {
         while (env_system_us() < until_us) {
                 sleep_until(until_us);
@@ -69,7 +69,7 @@ int main(int argc, char *argv[]) {
 
         datagram_notify("READY=1");
         (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
-        end_in(0); /* loads its code into memory for later */
+        end_in(0); /* only to page in the code of end_in() while the disk works */
         stand_guard(argv[1], until_us);
 
         end_in(END_US);

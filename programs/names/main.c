@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-names: keeps the resolv.conf of the services that have fleet's names. systemd mounts it when
- * such a service starts (lib/host/systemd/names.c).
+/* fleet-names: maintains the resolv.conf for services that resolve names under fleet.internal. systemd
+ * mounts it when such a service starts (lib/host/systemd/names.c).
  *
  *   prepare   write the files
- *   watch     write them again when the machine's change, and mount them again where they were lost
+ *   watch     rewrite them when the machine's own files change, and restore mounts that were lost
  *
  * When a file is replaced, as a DHCP client replaces /etc/resolv.conf, the kernel drops what is mounted
  * on it in other mount namespaces. systemd can add a mount only to the main process of an active unit,
- * which leaves out jobs and units that are starting. So this enters the namespaces itself.
- */
+ * which leaves out jobs and units that are starting. So this program enters the namespaces itself. */
 
 #include <fcntl.h>
 #include <malloc.h>
@@ -28,11 +27,11 @@
 
 enum {
         TEXT_MAX_BYTES = 64 * 1024,
-        LINKS_MAX = 8,   /* followed on the way to a file */
-        AGAIN_MS = 1000, /* for a service whose namespace was being set up during a change */
+        LINKS_MAX = 8,   /* the most symbolic links that are followed to a file */
+        AGAIN_MS = 1000, /* look again after a change, for namespaces that were being set up */
 };
 
-/* The mounts of a service, in order: /etc/resolv.conf may be a link into the first. */
+/* The mounts of a service. The order matters: /etc/resolv.conf may be a link into the first. */
 enum { MOUNT_RESOLVED, MOUNT_NSCD, MOUNT_CONF, N_MOUNTS };
 static const struct {
         char source[32], target[32];
@@ -42,7 +41,7 @@ static const struct {
         [MOUNT_CONF] = { NAMES_DIRECTORY "/resolv.conf", "/etc/resolv.conf" },
 };
 
-/* It has the search domains of a machine that asks only systemd-resolved. */
+/* This file has the search domains if the machine resolves names only through systemd-resolved. */
 static const char resolved_conf[] = "/run/systemd/resolve/stub-resolv.conf";
 
 static const char link_directory[] = "/run/systemd/system";
@@ -54,7 +53,7 @@ static int complain(int error, const char *verb, const char *object) {
 
 /* The files */
 
-/* One name server only: musl asks all at once, and believes the first that denies a name. */
+/* Lists only fleet's name server, because musl asks all at once, and believes the first NXDOMAIN. */
 static int compose(Buf *out) {
         _cleanup_(freep) char *text = NULL;
         int r = buf_append_string(out, "# Written by fleet: see Names= in fleet.unit(5).\n"
@@ -78,7 +77,7 @@ static int compose(Buf *out) {
         return r;
 }
 
-/* In place, because the file is mounted. The line of the name server stays where it is. */
+/* Overwrites the file in place, because it is mounted. The nameserver line keeps its position. */
 static int write_conf(void) {
         _cleanup_(buf_done) Buf text = buf_make((size_t)2 * TEXT_MAX_BYTES);
         _cleanup_(fd_closep) int fd = -1;
@@ -96,7 +95,7 @@ static int write_conf(void) {
         return 0;
 }
 
-/* systemd creates missing mount points on the machine, so a source exists only where it is needed. */
+/* Creates a mount's source only if it is needed, or systemd would create the target on the machine. */
 static int write_files(void) {
         const char *conf = mounts[MOUNT_CONF].source;
         char target[PATH_MAX] = "";
@@ -150,8 +149,8 @@ static bool has_names(const char *pid) {
         return false;
 }
 
-/* In the namespace of a service: covers each path at which it sees the machine's own file. Closes the
- * sources that it has used. */
+/* Runs in a service's namespace, and mounts our file wherever the service sees the machine's own.
+ * Closes the `sources` that it has used. */
 static void mount_lost(const struct stat *machines, int *sources) {
         for (size_t i = 0; i < N_MOUNTS; i++) {
                 struct stat seen;
@@ -169,8 +168,8 @@ static void mount_lost(const struct stat *machines, int *sources) {
         }
 }
 
-/* A process may be in the machine's namespace: it is about to leave it, or is older than its drop-in.
- * Fails only if there is no way back. */
+/* Restores the mounts in the namespace of `pid`. Skips a process in the machine's namespace, which is
+ * still starting or predates its drop-in. Fails only if it cannot return to `home_fd`. */
 static int visit(const char *pid, int home_fd, const struct stat *machines, int *sources) {
         _cleanup_(fd_closep) int fd = -1;
         struct stat home, init, its;
@@ -215,8 +214,8 @@ static int visit_all(int home_fd) {
 
 /* Watching */
 
-/* Watches the folders on the way to a file, as far as they exist, and adds the names that count in
- * them. The targets of links are added to `paths`. */
+/* Watches each existing folder on the way to `path`, and adds the path's components to `names`. The
+ * targets of symbolic links are added to `paths`. */
 static int watch_path(int fd, const char *path, StrList *names, StrList *paths) {
         const uint32_t mask = IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_CLOSE_WRITE;
         int r = 0;
@@ -253,7 +252,7 @@ static int watch_all(int fd, StrList *names) {
         return r < 0 ? complain(r, "watch", mounts[MOUNT_CONF].target) : 0;
 }
 
-/* Returns true after a change, or false after that long without any event (-1 = no limit). */
+/* Returns true when one of `names` changes, or false after `timeout_ms` without events (-1 = never). */
 static bool await_change(int fd, const StrList *names, int timeout_ms) {
         _Alignas(struct inotify_event) char events[4096];
 
@@ -271,7 +270,7 @@ static bool await_change(int fd, const StrList *names, int timeout_ms) {
         return false;
 }
 
-/* Returns only after an error. The descriptors end with the process. */
+/* Returns only after an error. The descriptors are closed when the process exits. */
 static int watch(void) {
         _cleanup_(strlist_done) StrList names = { 0 };
         const int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);

@@ -15,20 +15,19 @@
 #include "machine/witness.h"
 #include "programs/store/place.h"
 
-enum { EXIT_UNSOUND = 3 /* of check */, EXIT_CHANGED = 3 /* of copy */ };
+enum { EXIT_UNSOUND = 3 /* from `check` */, EXIT_CHANGED = 3 /* from `copy` */ };
 
-/* The arguments of all subcommands; each has options for some. Strings are borrowed, or NULL. */
+/* The arguments of all subcommands, each of which uses only some. Strings are borrowed, or NULL. */
 struct StoreArguments {
         const char *operand;
         const char *path;      /* of the built-in store's file; never NULL */
-        const char *from, *to; /* stores */
+        const char *from, *to; /* the source and target stores of `copy` */
         const char *config;
         const char *to_config; /* NULL = the same as `config` */
         bool forces, waits, moves, replaces;
-        bool is_empty; /* in place of the operand */
+        bool is_empty; /* --empty, which replaces the operand of `restore` */
 };
 
-/* A size for people: "1.2 MB". */
 typedef struct SizeText {
         char text[32];
 } SizeText;
@@ -125,8 +124,8 @@ static void print_restored(const char *path, const char *from, const SqliteResto
                 "Units that have been changed since keep running, and `fleetctl doctor` names them.\n");
 }
 
-/* Writes the epoch and the origin that the machines know into the copy. Otherwise they would refuse
- * a copy from before a `fleetd restore` or a move. A missing file is created. */
+/* Writes the epoch and the origin that the machines know into the copy at `path`. Otherwise they would
+ * refuse a backup from before a `fleetd restore` or a move. A missing file is created. */
 static int prepare_copy(const char *path, const ClusterRecord *cluster, int64_t base, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(config_done) Config config = { 0 };

@@ -11,8 +11,8 @@
 
 enum { TIMEOUT_US = 5 * US_PER_S };
 
-/* A file that cannot be opened will not open later, so this gives up; another member of etcd may
- * still answer. */
+/* Stops waiting for a file, which will not open later. With URLs it waits on, since another member of
+ * etcd may still answer. */
 static void on_trouble(StoreListener *listener, const char *why) {
         StorePlace *place = container_of(listener, StorePlace, listener);
 
@@ -83,7 +83,6 @@ static int place_make(StorePlace *place, const StorePlaceOptions *options, Diag 
         return place_make_file(place, options->creates, diag);
 }
 
-/* Waits until the store answers. */
 static int place_probe(StorePlace *place, Diag *diag) {
         int r;
 
