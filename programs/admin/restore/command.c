@@ -269,7 +269,6 @@ static void make_plan(const Setup *setup, Restore *restore) {
         /* Use at least the current time, to exceed the epoch of any restore that is unknown here. */
         epoch = (epoch > restore->former.epoch ? epoch : restore->former.epoch) + 1;
         edit_done(plan);
-        *plan = (Edit){ 0 };
         plan_set_number(plan, "epoch", epoch > now_s ? epoch : now_s);
         plan_set_number(plan, "at", contents->head.at_s);
         plan_set_number(plan, "revision", contents->head.revision);
