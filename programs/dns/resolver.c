@@ -239,10 +239,11 @@ static bool take_reply(Attempt *attempt, uint8_t *reply, size_t n_bytes) {
 
 static void on_datagram(LoopIo *io) {
         Attempt *attempt = container_of(io, Attempt, io);
-        const ssize_t n = recv(io->fd, reply_bytes, sizeof(reply_bytes), 0);
+        static uint8_t reply[MESSAGE_MAX_BYTES];
+        const ssize_t n = recv(io->fd, reply, sizeof(reply), 0);
 
         if (n >= 0)
-                (void)take_reply(attempt, reply_bytes, (size_t)n);
+                (void)take_reply(attempt, reply, (size_t)n);
         else if (errno != EAGAIN && errno != EINTR)
                 attempt_fail(attempt);
 }
