@@ -50,11 +50,12 @@ int pki_token_parse(const char *text, PkiToken *ret_token, Diag *diag) {
 }
 
 char *pki_token_find(const char *text) {
-        char *token = strstr(text, PREFIX "-");
-        const char *rest = token ? token + strlen(PREFIX) : "";
         char id[PKI_TOKEN_ID_BYTES];
 
-        return take_part(&rest, id, sizeof(id)) ? token : NULL;
+        for (char *at = strstr(text, PREFIX "-"); at; at = strstr(at + 1, PREFIX "-"))
+                if (take_part(&(const char *){ at + strlen(PREFIX) }, id, sizeof(id)))
+                        return at;
+        return NULL;
 }
 
 int pki_token_hide(char **argv) {

@@ -69,6 +69,7 @@ START_TEST(test_pki_token_round_trip) {
         pki_token_format(&read, text);
         ck_assert_str_eq(text, TOKEN);
         ck_assert_int_eq(pki_token_hash(&read, other), 0);
+        ck_assert_pstr_eq(pki_token_find("fleet1-x," TOKEN), TOKEN);
 
         ck_assert_int_eq(pki_token_new(PIN, &token), 0);
         pki_token_format(&token, text);
