@@ -196,6 +196,8 @@ static int check_all(Check *check, SqliteSummary *summary) {
         r = sqlite_file_read_revisions(check->file, &why);
         if (r == -EUCLEAN)
                 check_find(check, why.message);
+        else if (r < 0)
+                return diag_set(check->diag, r, "%s", diag_cause(&why, r));
         summary->revision = check->file->revision;
         summary->compacted = check->file->compacted;
         return r == -EUCLEAN ? 0 : check_query(check, counting, on_counts, summary);
