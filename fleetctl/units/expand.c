@@ -17,6 +17,7 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -318,7 +319,8 @@ static bool is_range(const char **names, size_t n_names) {
         if (!read_number(names[0], &first))
                 return false;
         for (size_t i = 1; i < n_names; i++)
-                if (!read_number(names[i], &number) || number != first + i)
+                if (!read_number(names[i], &number) || number != first + i ||
+                    !streq(service_name(names[i]).text, service_name(names[0]).text))
                         return false;
         return true;
 }

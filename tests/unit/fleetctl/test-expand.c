@@ -168,11 +168,25 @@ START_TEST(test_what_is_a_pattern) {
 }
 END_TEST
 
+START_TEST(test_only_instances_of_one_template_are_a_range) {
+        _cleanup_(buf_done) Buf out = buf_make(200);
+
+        names_print((const char *[]){ "a@1.service", "a@2.service", "a@3.service" }, 3, &out);
+        ck_assert_str_eq(out.data, "a@1.service .. a@3.service");
+        buf_clear(&out);
+        names_print((const char *[]){ "a@1.service", "b@2.service", "c@3.service" }, 3, &out);
+        ck_assert_str_eq(out.data, "a@1.service, b@2.service and 1 more");
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = {
-                test_braces,     test_braces_are_limited, test_limit_is_for_the_command,
-                test_long_words, test_patterns,           test_what_is_a_pattern
-        };
+        const TTest *const tests[] = { test_braces,
+                                       test_braces_are_limited,
+                                       test_limit_is_for_the_command,
+                                       test_long_words,
+                                       test_patterns,
+                                       test_what_is_a_pattern,
+                                       test_only_instances_of_one_template_are_a_range };
 
         return tests_run("expand", tests, ELEMENTSOF(tests));
 }
