@@ -16,10 +16,12 @@ extern const char exec_sh[];
 
 /* Does the word name this unit or its template, perhaps without the suffix? */
 static bool is_named(const char *word, const char *unit) {
-        const char *rest = begins_with(unit, word) ? unit + strlen(word) : "?";
+        const char *rest;
 
-        return !*rest || rest == strrchr(unit, '.') || *rest == '@' || rest[-1] == '@' ||
-               streq(service_name(unit).text, word);
+        if (!*word || !begins_with(unit, word))
+                return streq(service_name(unit).text, word);
+        rest = unit + strlen(word);
+        return !*rest || rest == strrchr(unit, '.') || *rest == '@' || rest[-1] == '@';
 }
 
 /* The first running copy of a service or container that the word names, or NULL. */
