@@ -362,20 +362,23 @@ static void play_seed(uint64_t seed) {
 }
 
 START_TEST(test_job_stories) {
-        unsigned n_runs = 0, n_ends = 0, n_global_ends = 0;
+        unsigned n_stories = 0, n_runs = 0, n_ends = 0, n_global_ends = 0;
 
         for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+                if (tests_skip_case(seed))
+                        continue;
                 play_seed(seed);
+                n_stories++;
                 n_runs += play.n_runs;
                 n_ends += play.n_ends;
                 n_global_ends += play.n_global_ends;
                 sim_done(&play.sim);
         }
-        printf("%d stories, %u runs of jobs, %u of them ended well, and %u of global jobs\n", SEEDS,
-               n_runs, n_ends, n_global_ends);
+        printf("%u stories, %u runs of jobs, %u of them ended well, and %u of global jobs\n",
+               n_stories, n_runs, n_ends, n_global_ends);
         ck_assert_uint_gt(n_runs, n_ends);
-        ck_assert_uint_gt(n_ends, SEEDS);
-        ck_assert_uint_gt(n_global_ends, SEEDS);
+        ck_assert_uint_gt(n_ends, n_stories);
+        ck_assert_uint_gt(n_global_ends, n_stories);
 }
 END_TEST
 

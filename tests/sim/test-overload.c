@@ -233,7 +233,9 @@ static MemoryLoad play(const Plot *plot, uint64_t seed, bool has_trouble) {
 static uint64_t count_seeds(void) {
         const char *text = getenv("OVERLOAD_SEEDS");
 
-        return text ? strtoull(text, NULL, 10) : N_SEEDS;
+        if (text)
+                return strtoull(text, NULL, 10);
+        return tests_stride() > 1 ? 1 : N_SEEDS;
 }
 
 static void play_seeds(const Plot *plot) {
