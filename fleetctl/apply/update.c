@@ -307,8 +307,7 @@ static void note_error(Update *update, UpdateState state) {
         Diag why = update->result.why;
 
         if (state == UPDATE_FAILED && failed->n_items > 0)
-                (void)diag_set(&why, 0,
-                               "%s has failed with its new version, or has lost its machine",
+                (void)diag_set(&why, 0, "%s has failed; see: fleetctl why %s", failed->items[0],
                                failed->items[0]);
         if (*why.message || state == UPDATE_COMPLETE || state == UPDATE_CANARY)
                 must(update_set_error(&update->record, *why.message ? why.message : NULL));

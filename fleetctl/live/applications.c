@@ -8,6 +8,7 @@
 #include "fleetctl/client/deadline.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
 
 void applications_done(Applications *applications) {
@@ -79,28 +80,78 @@ static int read_quadlet(Client *client, Applications *all, const ServiceEntry *s
         return 0;
 }
 
-static int read_release(Client *client, Application *application) {
+/* Adds the hashes that a copy with this content can report. A release leaves out the versions of
+ * secrets, so a unit that uses one has another hash. The unit's history has those hashes. */
+static int add_hashes(Client *client, const ReleaseContent *content, StrList *hashes) {
+        _cleanup_(unit_versions_done) UnitVersions history = { 0 };
+        int r = 0;
+
+        xstrlist_add(hashes, content->file);
+        if (content->options && secret_is_used(content->options) && content->units.n_items > 0)
+                r = client_get_versions(client, content->units.items[0], &history, NULL);
+        FOREACH_IN_ARRAY (const UnitVersion, version, history.versions, history.n_versions)
+                if (version->options && secret_equals_unpinned(version->options, content->options))
+                        xstrlist_add(hashes, version->hash);
+        return r == -ENOENT ? 0 : r;
+}
+
+/* Adds the names of the set's services that have a copy whose content is not in the release. */
+static int find_differing(Client *client, const ServiceList *services, const char *set,
+                          uint64_t release, StrList *names) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
-        const int r = releases_get(client, application->set, 0, &record, NULL);
+        _cleanup_(strlist_done) StrList hashes = { 0 };
+        int r = releases_get(client, set, release, &record, NULL);
+
+        for (size_t i = 0; r == 0 && i < record.of_one.n_contents; i++)
+                r = add_hashes(client, &record.of_one.contents[i], &hashes);
+        if (r < 0)
+                return r;
+        strlist_sort(&hashes);
+        FOREACH_IN_ARRAY (const ServiceEntry, service, services->items, services->n_items)
+                for (size_t i = 0; i < service->n_versions && streq(service->set ?: "", set); i++)
+                        if (service->versions[i].n_copies > 0 &&
+                            !strlist_has_sorted(&hashes, service->versions[i].hash))
+                                xstrlist_add_once(names, service->name);
+        return 0;
+}
+
+static char *describe_release(const Release *release, const StrList *images,
+                              const StrList *differing) {
+        const StrList *values = &release->variables.values;
+        const StrList *words = values->n_items > 0 ? values : images;
+        Buf text = xbuf_make();
+
+        xbuf_printf(&text, "release %" PRIu64, release->number);
+        for (size_t i = 0; i < words->n_items; i++)
+                xbuf_printf(&text, "%s %s", i == 0 ? ":" : "", words->items[i]);
+        for (size_t i = 0; i < differing->n_items; i++)
+                xbuf_printf(&text, "%s %s", i == 0 ? " (other versions in" : ",",
+                            differing->items[i]);
+        if (differing->n_items > 0)
+                xbuf_append_string(&text, ")");
+        return text.data;
+}
+
+static int read_release(Client *client, const ServiceList *services, Application *application) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        _cleanup_(strlist_done) StrList differing = { 0 };
+        int r = releases_get(client, application->set, 0, &record, NULL);
         const Release *present = releases_present(&record);
-        _cleanup_(freep) char *words = NULL;
 
         if (record.serial > 0 && record.outcome < RELEASE_COMPLETE) {
                 application->unfinished = record.to;
                 application->update = xformat("release %" PRIu64 ": %s", record.to,
                                               release_outcome_to_string(record.outcome));
-                application->health = record.outcome <= RELEASE_CANARY ? GROUP_UNSETTLED
-                                                                       : GROUP_FAILING;
+                application->health = record.outcome == RELEASE_IN_PROGRESS ? GROUP_UNSETTLED
+                                                                            : GROUP_FAILING;
         }
         if (!present)
                 return r;
-        words = must_have(strlist_join(present->variables.values.n_items > 0
-                                               ? &present->variables.values
-                                               : &application->images,
-                                       " "));
-        application->release = xformat("release %" PRIu64 "%s%s", present->number,
-                                       *words ? ": " : "", words);
-        return 0;
+        /* During an update, the rows show which copies have the new version. */
+        if (application->health != GROUP_UNSETTLED)
+                r = find_differing(client, services, application->set, present->number, &differing);
+        application->release = describe_release(present, &application->images, &differing);
+        return r;
 }
 
 /* A stored update says more than the release that it brings, and some bring no release. */
@@ -136,7 +187,8 @@ static bool read_details(Client *client, Applications *all) {
                         return false;
         strlist_sort(&all->resources);
         FOREACH_IN_ARRAY (Application, application, all->items, all->n_items)
-                if (*application->set && is_cut_short(read_release(client, application)))
+                if (*application->set &&
+                    is_cut_short(read_release(client, &all->services, application)))
                         return false;
         if (is_cut_short(client_domains(client, &domains, NULL)) ||
             is_cut_short(updates_list(client, &updates, NULL)))

@@ -8,8 +8,10 @@
 
 /* A set, or all units that are in no set. Strings are owned, and must be escaped for display. */
 typedef struct Application {
-        char *set;          /* "" for the units without one */
-        char *release;      /* "release 7: TAG=1.4", or with images instead of variables; or NULL */
+        char *set; /* "" for the units without one */
+        /* "release 7: TAG=1.4", or with images instead of variables. It also names the services that
+         * run other content. NULL if the set has no release. */
+        char *release;
         StrList domains;    /* of its units */
         char *update;       /* a sentence about its unfinished or failed update; or NULL */
         HealthGroup health; /* of that update; GROUP_ACTIVE without one */

@@ -155,8 +155,8 @@ typedef struct Overview {
         uint64_t measured_ms; /* time of the memory and CPU figures, since the epoch; 0 = none */
 } Overview;
 
-/* Make an overview of the rows with `match` in their name, set, machine or state, ignoring case; ""
- * matches all. It is empty while the feed is starting. The caller calls overview_done(). */
+/* Make an overview of the rows with `match` in their name, set, domains, machine or state, ignoring
+ * case; "" matches all. It is empty while the feed is starting. Free it with overview_done(). */
 void overview_make(const Live *live, const char *match, Overview *ret_overview);
 
 /* Would an overview with this `match` have that news? */

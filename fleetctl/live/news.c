@@ -44,11 +44,15 @@ static const char *request_words(const Picture *picture, const Event *event) {
 static const char *why_moved_from(const Picture *picture, const char *machine, const Event *event) {
         const Event *state = picture_find(picture, PICTURE_STATES, event->unit, machine);
         const Event *known = picture_find(picture, PICTURE_MACHINES, NULL, machine);
+        const Event *request = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
 
         if (!picture_has_machine(picture, machine))
                 return "is gone";
         if (picture_find(picture, PICTURE_DRAINS, NULL, machine))
                 return "is drained";
+        if (event->is_ordered && state && request &&
+            state->generation < picture_update(request)->generation)
+                return "has the old version";
         if (event->is_ordered)
                 return state && verdict_of_state(picture, state).health == GROUP_FAILING
                                ? "could not run it"

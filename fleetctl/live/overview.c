@@ -156,13 +156,22 @@ static const char *set_of(const OverviewGroup *group) {
         return group->application ? group->application->set : "";
 }
 
+static bool matches_application(const Application *application, const char *match) {
+        if (!application)
+                return false;
+        for (size_t i = 0; i < application->domains.n_items; i++)
+                if (strcasestr(application->domains.items[i], match))
+                        return true;
+        return strcasestr(application->set, match);
+}
+
 static void select_units(Overview *overview, const char *match) {
         size_t n = 0;
 
         FOREACH_IN_ARRAY (const OverviewUnit, unit, overview->units, overview->n_units) {
                 if (!matches(unit->name, &unit->verdict, match) &&
                     !strcasestr(unit->machine_name ?: "", match) &&
-                    !strcasestr(set_of(&overview->groups[unit->group]), match))
+                    !matches_application(overview->groups[unit->group].application, match))
                         continue;
                 if (unit->machine)
                         count_on_machine(overview, unit);

@@ -158,6 +158,8 @@ static void describe(const Step *step, const RolloutPolicy *policy, bool is_one,
                 xbuf_printf(out, "%s still on %s way", is, is_one ? "its" : "their");
         else if (change->workload == WORKLOAD_JOB && step->failure == WAIT_END_TIMEOUT)
                 xbuf_printf(out, "%s not finished in time, and may still run", has);
+        else if (step->failure == WAIT_END_UNPLACED)
+                xbuf_printf(out, "%s not up; 'fleetctl why' shows why no machine fits", is);
         else
                 xbuf_printf(out, "%s not %s; 'fleetctl status' and 'fleetctl journal' show why",
                             change->workload == WORKLOAD_JOB ? has : is,

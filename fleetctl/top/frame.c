@@ -225,6 +225,13 @@ static bool is_troubled(const OverviewUnit *unit) {
         return unit->verdict.health < GROUP_ACTIVE;
 }
 
+/* Copies can have different versions for good, as after a rollback of one instance. */
+static const char *word_for_mixed(const OverviewGroup *group) {
+        const bool is_at_rest = group->application && group->application->health != GROUP_UNSETTLED;
+
+        return is_at_rest && !is_troubled(group->units[0]) ? "mixed" : "updating";
+}
+
 /* A group's row shows the state of its worst unit, and names that unit if it is in trouble. */
 static void draw_group(Frame *frame, const OverviewGroup *group) {
         const OverviewUnit *worst = group->units[0];
@@ -238,7 +245,7 @@ static void draw_group(Frame *frame, const OverviewGroup *group) {
         put_cell(frame, plain, names_worst ? worst->machine_name : "",
                  frame->n_place_columns[PANE_UNITS]);
         put_cell(frame, colours[is_updating ? GROUP_UNSETTLED : worst->verdict.health],
-                 is_updating ? "updating" : worst->verdict.word, frame->n_state_columns);
+                 is_updating ? word_for_mixed(group) : worst->verdict.word, frame->n_state_columns);
         put_use(frame, &group->use, false);
         put_restarts(frame, group->n_restarts);
         if (frame->is_wide)

@@ -3,11 +3,12 @@
 
 import json
 
-from harness import ClusterTest, service
+from harness import ClusterTest, service, wait_for
 
 FOLDER = "/root/units/app"
 USES = "Secret=pw,type=env,target=PW"
 FILES = {
+    "fleet.set": "app\n",
     "web@.service": service(fleet_lines=[USES, "Instances=2"]),
     "all.service": service(fleet_lines=[USES, "Global=true"]),
     "picky.service": "[Unit]\nAfter=web@1.service web@2.service\n"
@@ -57,6 +58,11 @@ class SecretUpdates(ClusterTest):
         self.assertIn("failed", machine.fleetctl("history", "web@1.service").ok())
         machine.fleetctl("plan", "--exit-code", FOLDER).ok()
         self.assertEqual(self.set_secret("two").ok(), "Secret pw has this value already\n")
+
+        # The copies' hashes differ from the release's by the secret's version alone.
+        machine.exec("tmux", "-L", "secrets", "new-session", "-d", "-x", 120, "-y", 24, "fleetctl top").ok()
+        self.addCleanup(machine.exec, "tmux", "-L", "secrets", "kill-server")
+        wait_for(lambda: "\nset app  release 1\n" in machine.exec("tmux", "-L", "secrets", "capture-pane", "-p").ok())
 
         self.assertFalse(machine.is_active("idle.service"))
         self.assertEqual(machine.exec("cat", "/run/runs").ok(), "\n")

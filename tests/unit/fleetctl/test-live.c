@@ -48,8 +48,11 @@ static const struct {
         Event event;
         const char *news, *word; /* the word of the first unit afterwards */
 } life[] = {
-        { { EVENT_REQUESTED, .unit = "a", .desired = "inactive" }, "submitted", "inactive" },
-        { { EVENT_REQUESTED, .generation = 2, .unit = "a", .desired = "launched", .by = "anna" },
+        { { EVENT_REQUESTED, .unit = "a", .desired = "inactive", .hash = "g" },
+          "submitted",
+          "inactive" },
+        { { EVENT_REQUESTED, .generation = 2, .unit = "a", .desired = "launched", .by = "anna",
+            .hash = "g" },
           "asked to start by anna",
           "pending" },
         { { EVENT_UNPLACED, .unit = "a", .why = "full" }, "no machine fits: full", "unplaced" },
@@ -81,6 +84,10 @@ static const struct {
             .hash = "h" },
           "given new content",
           "pending" },
+        { { EVENT_PLACED, .is_ordered = true, .unit = "a", .machine = "2" },
+          "moved to elm: ash has the old version",
+          "stranded" },
+        { { EVENT_PLACED, .unit = "a", .machine = "1" }, "moved to ash: elm is gone", "pending" },
         { { EVENT_STATE, .generation = 3, .unit = "a", .machine = "1", .active = "inactive",
             .sub = "dead" },
           "finished on ash",
