@@ -15,8 +15,13 @@ int versions_read(Client *client, const char *word, UnitVersions *ret_versions, 
         r = unit_name_check(name, diag);
         if (r == 0)
                 r = client_get_versions(client, name, ret_versions, diag);
-        if (r == -ENOENT)
-                template = service_name_template(client, word, &exists);
+        if (r != -ENOENT)
+                return r;
+        if (service_name_is_set(client, word))
+                return diag_set(diag, r,
+                                "there is no unit %s; for the set, run: fleetctl history --set=%s",
+                                name, word);
+        template = service_name_template(client, word, &exists);
         return exists && !streq_optional(template, name)
                        ? diag_set(diag, r,
                                   "there is no unit %s; name one instance, or the template %s",

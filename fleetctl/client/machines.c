@@ -141,6 +141,43 @@ ListScope machines_scope_of(const StrList *words) {
         return (ListScope){ .hosts = words };
 }
 
+char *machines_find_former(Client *client, const char *word) {
+        const HistoryQuery query = { .machines = &(StrList){ &(char *){ (char *)word }, 1 },
+                                     .kinds = HISTORY_KIND(EVENT_MEMBER) |
+                                              HISTORY_KIND(EVENT_LEAVING) |
+                                              HISTORY_KIND(EVENT_GONE) |
+                                              HISTORY_KIND(EVENT_EVICTED),
+                                     .limit = 1 };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+
+        if (client_history(client, &query, &page, &(Diag){ 0 }) < 0 || page.n_events == 0)
+                return NULL;
+        return (char *)TAKE(page.events[0].machine);
+}
+
+int machines_note_former(Client *client, const char *word, int error, Diag *diag) {
+        _cleanup_(freep) char *id = error == -ENXIO ? machines_find_former(client, word) : NULL;
+
+        if (!id)
+                return error;
+        return diag_set(
+                diag, error,
+                "no machine is called %.100s; it was lost or has left, and its units have moved if they could. See: fleetctl why %.100s",
+                word, word);
+}
+
+/* As machines_resolve(), but also for the name of a machine that is no longer in the cluster. */
+static int resolve_ever(Client *client, const Page *machines, const char *word, StrList *prefixes,
+                        Diag *diag) {
+        const int r = machines_resolve(machines, word, prefixes, diag);
+        _cleanup_(freep) char *id = r == -ENXIO ? machines_find_former(client, word) : NULL;
+
+        if (!id)
+                return r;
+        xstrlist_add(prefixes, id);
+        return 0;
+}
+
 int machines_look_up(Client *client, StrList *words, Diag *diag) {
         _cleanup_(page_done) Page machines = { 0 };
         _cleanup_(strlist_done) StrList typed = *words;
@@ -151,7 +188,7 @@ int machines_look_up(Client *client, StrList *words, Diag *diag) {
                 if (machines.n_machines == 0 && !is_listed_id(typed.items[i]))
                         r = machines_read(client, machines_scope_of(&typed), &machines, diag);
                 if (r == 0)
-                        r = machines_resolve(&machines, typed.items[i], words, diag);
+                        r = resolve_ever(client, &machines, typed.items[i], words, diag);
         }
         return r;
 }

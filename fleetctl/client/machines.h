@@ -42,8 +42,16 @@ int machines_read(Client *client, ListScope scope, Page *machines, Diag *diag);
 /* A scope with every machine that one of these words can mean. The scope borrows `words`. */
 ListScope machines_scope_of(const StrList *words);
 
-/* Replace the words with their results from machines_resolve(). No request is made if all are IDs as
- * lists show them. Errors as machines_resolve() and client_list(). */
+/* The ID of the machine that last had this name or ID in the history, or NULL. The caller frees it. */
+char *machines_find_former(Client *client, const char *word);
+
+/* Returns `error`, which is from machines_find_one(). If the word names a machine that is no longer in
+ * the cluster, the message is changed to say so. */
+int machines_note_former(Client *client, const char *word, int error, Diag *diag);
+
+/* Replace the words with their results from machines_resolve(), or else from machines_find_former().
+ * No request is made if all are IDs as lists show them. Errors as machines_resolve() and
+ * client_list(). */
 int machines_look_up(Client *client, StrList *words, Diag *diag);
 
 /* The names of machines for messages. The list is read when the first name is needed, so a command that

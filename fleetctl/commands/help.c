@@ -7,6 +7,7 @@
  * rows that the parser uses, so the two cannot disagree. */
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
 
 #include "fleetctl/cli.h"
@@ -180,6 +181,9 @@ static int run(Cli *cli) {
         }
 
         command = command_find(cli->args.items[0]);
+        /* A second word may be a verb of the command, as in "secret set". */
+        if (cli->args.n_items > 1 && !(command && islower((unsigned char)*command->usage)))
+                return cli_fail_arguments(&cmd_help);
         if (!command) {
                 cli->command = NULL;
                 return cli_fail_usage(cli, cli_unknown_command(cli->args.items[0], &diag), &diag);
@@ -194,8 +198,8 @@ const Command cmd_help = {
         .summary = "Show all commands, or one in detail",
         .description = "Without COMMAND, lists all commands and global options.\n",
         .examples = { { "Show the options and examples of apply", "apply" } },
-        TAKES_ONE_OR_NONE(COMMAND_ARGS_COMMANDS, "At most one command can be explained at a time",
-                          EXIT_USAGE),
+        TAKES(COMMAND_ARGS_COMMANDS, 0, 2, "At most one command can be explained at a time",
+              EXIT_USAGE),
         .run = run,
 };
 

@@ -223,10 +223,9 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
 
 /* Reports an unknown unit. Suggests --set if the word names a set, which is a likely mistake. */
 static int fail_unknown(const Cli *cli) {
-        _cleanup_(set_record_done) SetRecord record = { 0 };
         const char *word = cli->args.items[0];
 
-        if (unit_set_is_valid(word) && sets_get(cli->client, word, &record, &(Diag){ 0 }) == 0)
+        if (service_name_is_set(cli->client, word))
                 return cli_fail(
                         "The cluster has no such unit; for the set, run: fleetctl rollback --set=%s",
                         word);

@@ -11,6 +11,7 @@
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/rollout/newer.h"
 #include "fleetctl/rollout/run.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
@@ -50,7 +51,7 @@ static int read_word(Scale *scale, const char *word, Diag *diag) {
                 return diag_set(diag, -EINVAL, "%.300s: the maximum is %d", word, INSTANCES_MAX);
 
         left = xstrndup(word, (size_t)(sign - word));
-        must(unit_name_mangle(left, &name));
+        must(unit_name_mangle(service_name_drop_star(left), &name));
         if (unit_name_check(name, NULL) < 0 || !unit_name_is_template(name))
                 return diag_set(diag, -EINVAL,
                                 "%.300s: only a template can be scaled, as in web@.service=5",

@@ -14,7 +14,8 @@
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"
-#include "lib/base/macro.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/unit-name.h"
 
 static bool is_for_all(const Cli *cli) {
@@ -192,16 +193,31 @@ static int fail_to_find(const char *cause) {
                 "Name a machine from 'fleetctl list-machines', or a unit from 'fleetctl list-units'.");
 }
 
-/* Reads the unit that `word` names. `ret_unit` stays zeroed if there is none. */
+/* Reads the first instance of `template` that has a machine. */
+static int read_instance(Cli *cli, const char *template, Unit *ret_unit, Diag *diag) {
+        _cleanup_(freep) char *prefix = xstrndup(template, strcspn(template, "@") + 1);
+        _cleanup_(page_done) Page page = { 0 };
+        const int r = client_list(cli->client, LIST_UNITS,
+                                  (ListScope){ .units = &(StrList){ &prefix, 1 } }, &page, diag);
+
+        FOREACH_IN_ARRAY (const Unit, unit, page.units, page.n_units)
+                if (unit->name && unit->machine_id && *unit->machine_id &&
+                    streq(service_name(unit->name).text, template))
+                        return client_get_unit(cli->client, unit->name, ret_unit, diag);
+        return r;
+}
+
+/* Reads the unit that `word` names; "web@*" names any instance. `ret_unit` may stay zeroed. */
 static int read_unit(Cli *cli, const char *word, Unit *ret_unit) {
-        _cleanup_(freep) char *name = NULL;
+        _cleanup_(freep) char *plain = service_name_drop_star(xstrdup(word)), *name = NULL;
         Diag diag = { 0 };
         int r;
 
-        must(unit_name_mangle(word, &name));
+        must(unit_name_mangle(plain, &name));
         if (unit_name_check(name, NULL) < 0)
                 return 0;
-        r = client_get_unit(cli->client, name, ret_unit, &diag);
+        r = streq(plain, word) ? client_get_unit(cli->client, name, ret_unit, &diag)
+                               : read_instance(cli, name, ret_unit, &diag);
         if (r < 0)
                 (void)cli_fail_because("Error retrieving units", r, &diag);
         return r;

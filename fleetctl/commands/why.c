@@ -70,7 +70,7 @@ static int explain_service(Cli *cli, const char *word, Why *why, Diag *diag) {
 
 /* Tries the argument as a unit first, then as a machine, and then as a template with instances. */
 static int explain(Cli *cli, Why *why, Diag *diag) {
-        const char *machine = cli->options.machine, *word;
+        const char *machine = cli->options.machine, *word, *advice = "";
         _cleanup_(freep) char *name = NULL;
         int r;
 
@@ -90,11 +90,13 @@ static int explain(Cli *cli, Why *why, Diag *diag) {
                 return diag_set(
                         diag, r,
                         "name one unit or machine, or a template such as web@ for its instances");
-        if (r == -ENOENT)
-                return diag_set(
-                        diag, r,
-                        "neither the cluster nor its history has a unit or a machine %.300s", word);
-        return r;
+        if (r != -ENOENT)
+                return r;
+        if (service_name_is_set(cli->client, word))
+                advice = "; for the set, run: fleetctl list-services --set=";
+        return diag_set(diag, r,
+                        "neither the cluster nor its history has a unit or a machine %.300s%s%s",
+                        word, advice, *advice ? word : "");
 }
 
 static int run(Cli *cli) {

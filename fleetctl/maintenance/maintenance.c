@@ -42,7 +42,8 @@ static int choose_by_name(Maintenance *maintenance, const char *word) {
                                   &maintenance->diag);
 
         if (r < 0)
-                return r;
+                return machines_note_former(maintenance->operations.client, word, r,
+                                            &maintenance->diag);
         xstrlist_add_once(&maintenance->chosen, machine->id);
         xstrlist_add_once(&maintenance->named, machine->id);
         return 0;

@@ -80,6 +80,9 @@ int former_complete_args(Cli *cli);
  * for other words, and after any error, which the command's own requests will report. */
 char *service_name_template(Client *client, const char *word, bool *ret_exists);
 
+/* Does the word name a set? For a hint after it was not found as a unit; false after any error. */
+bool service_name_is_set(Client *client, const char *word);
+
 /* For commands that take a template but no pattern: turn "app@*" into "app@", in place. */
 char *service_name_drop_star(char *word);
 

@@ -63,6 +63,16 @@ char *service_name_template(Client *client, const char *word, bool *ret_exists) 
         return find_template(client, name, ret_exists ?: &(bool){ false });
 }
 
+bool service_name_is_set(Client *client, const char *word) {
+        _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
+        _cleanup_(set_record_done) SetRecord record = { 0 };
+
+        if (!unit_set_is_valid(word))
+                return false;
+        (void)releases_get(client, word, 0, &releases, NULL);
+        return releases.n_releases > 0 || sets_get(client, word, &record, NULL) == 0;
+}
+
 char *service_name_drop_star(char *word) {
         char *at = strstr(word, "@*");
 

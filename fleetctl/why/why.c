@@ -229,18 +229,6 @@ static int find_listed(Client *client, const char *word, Evidence *evidence, Dia
         return r == -ENXIO ? 0 : r;
 }
 
-static void find_in_history(Client *client, const char *word, Evidence *evidence) {
-        const HistoryQuery query = { .machines = &(StrList){ &(char *){ (char *)word }, 1 },
-                                     .kinds = WHY_MACHINE_KINDS,
-                                     .limit = OTHERS_MAX };
-        _cleanup_(history_page_done) HistoryPage page = { 0 };
-
-        if (client_history(client, &query, &page, &(Diag){ 0 }) < 0)
-                return;
-        for (size_t i = page.n_events; !evidence->name && i-- > 0;)
-                evidence->name = (char *)TAKE(page.events[i].machine);
-}
-
 /* Drops other machines' states: a fleetd of the 2.0.0 preview ignores the filter. */
 static void keep_states_on(Page *page, const char *id) {
         size_t n_kept = 0;
@@ -283,7 +271,7 @@ int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag) {
         if (r < 0)
                 return r;
         if (!evidence.name)
-                find_in_history(cli->client, word, &evidence);
+                evidence.name = machines_find_former(cli->client, word);
         if (!evidence.name)
                 return diag_set(diag, -ENOENT,
                                 "neither the cluster nor its history has a machine %.100s", word);

@@ -184,6 +184,15 @@ class Overviews(Watching):
         for command in "status", "journal", "why", "events", "list-services", "list-units", "cat":
             self.assertIn("web@", home.fleetctl(command, "web@*").ok(), command)
         self.assertEqual(home.fleetctl("history", "web@*").ok(), home.fleetctl("history", "web@.service").ok())
+        for command in "why", "history", "rollback":
+            self.assertRegex(home.fleetctl(command, "shop").err, r"for the set, run: fleetctl \S+ --set=shop")
+
+        # The heading does not claim that a release runs where it does not.
+        home.fleetctl("scale", "web@*=2").ok()
+        home.fleetctl("rollback", "web@2").ok()
+        wait_match(screen, r"^set shop +release 3: PROGRAM=/usr/bin/sleep \(other versions in web@.service\) +shop.test\n\+ web@\* 2/2 +mixed ")
+        home.fleetctl("apply", "--canary=1", "--var", "PROGRAM=/bin/../bin/sleep", "shop").ok()
+        wait_match(lambda: browser.text("#problems"), r"\Aset shop\s+update stopped\s+update \d+ .* after its canaries")
         self.assertEqual(browser.exceptions, [])
 
     def test_the_page_serves_no_stranger(self):

@@ -86,9 +86,10 @@ static int run(Cli *cli) {
         r = machines_read_all(cli->client, &machines, &diag);
         for (size_t i = 0; r == 0 && i < cli->args.n_items; i++) {
                 Diag refusal = { 0 };
-                const int error = choose_machine(&machines, cli->args.items[i], &chosen, &refusal);
+                const char *word = cli->args.items[i];
+                const int error = choose_machine(&machines, word, &chosen, &refusal);
 
-                if (error < 0)
+                if (machines_note_former(cli->client, word, error, &refusal) < 0)
                         code = cli_fail_because("Error giving up a machine", error, &refusal);
         }
         if (r == 0 && chosen.n_items > 0)

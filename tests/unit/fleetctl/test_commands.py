@@ -1438,6 +1438,7 @@ class Usage(CommandTest):
         ):
             self.check(words, err="Error: %s\nRun 'fleetctl list-units --help' for usage.\n" % err, code=2)
         self.check_arguments("help start stop", "At most one command can be explained at a time", code=2)
+        self.assertEqual(self.run_raw("help", "secret", "set").stdout, self.run_raw("help", "secret").stdout)
 
     def test_help_of_commands(self):
         for words in ("help list-units", "list-units --help", "list-units -h", "--help list-units"):

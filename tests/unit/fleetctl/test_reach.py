@@ -148,6 +148,11 @@ class Names(Named):
             self.assertEqual(("web@2" in out, "web@1" in out), (True, False), command)
         self.assertIn("two is in the cluster", self.run_raw("evict", "two").stderr)
 
+    def test_a_group_of_top_means_one_of_its_instances(self):
+        self.check("ssh web@* true")
+        self.assertEqual(self.calls()[-1]["host"], "10.77.0.11")
+        self.assertIn("could not find matching unit or machine", self.run_raw("ssh", "db@*", "true").stderr)
+
     def test_names_that_collide(self):
         """A host name goes before the beginning of an ID, but after an ID as lists show it, and after a unit."""
         self.place("db.service", M1)

@@ -112,6 +112,15 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.check("why e", err="Error: neither the cluster nor its history has a unit or a machine e\n", code=1)
         self.assertIn("template", self.run_raw("why", "web*").stderr)
 
+    def test_a_lost_machine_keeps_its_name(self):
+        self.place("db.service", M3)
+        self.place("web.service", M1)
+        self.cluster.machines = [machine for machine in self.cluster.machines if machine["id"] != M3]
+        self.assertIn("no machine is called m3; see", self.run_raw("evict", "m3").stderr)
+        self.event(0, "gone", machine=M3)
+        self.check("list-unit-files --machine=m3 --no-legend --fields=unit", out="db.service\n")
+        self.assertRegex(self.run_raw("evict", "m3").stderr, "no machine is called m3; it was lost.* fleetctl why m3")
+
     def test_why_a_unit_waits(self):
         self.place("a.service", M1, PLAIN + "[X-Fleet]\nExclusive=true\nWaitFor=cache.service db.service\n")
         self.state("a.service", M1, "inactive", "dead", why="waits for db.service, which has failed")
