@@ -9,7 +9,7 @@ import unittest
 
 import examples
 from entry import ACME, Entry
-from harness import TOP, ClusterTest, keep_journals_if_failed, wait_for
+from harness import TOP, Cluster, ClusterTest, Machine, keep_journals_if_failed, service, wait_for
 from joined import JoinedCluster
 
 WEB = """[Service]
@@ -42,19 +42,111 @@ class Flags(unittest.TestCase):
                 self.assertEqual((done.returncode, done.stderr), (0, ""))
 
 
-class Tasks(unittest.TestCase):
-    def setUp(self):
-        self.cluster = JoinedCluster(ClusterTest.install_root, 5, ttl_s=10)
-        self.addCleanup(self.cluster.down)
-        self.addCleanup(keep_journals_if_failed, self, self.cluster)
-        self.machines, self.entry = self.cluster.machines, Entry(self.cluster)
-        self.addCleanup(self.entry.close)
+def command_of(page, beginning):
+    """Return the page's first command that begins so."""
+    return next(line for path, line in command_lines() if path == f"docs/{page}.md" and line.startswith(beginning))
+
+
+def block_of(page, part):
+    """Return the page's first block that has this text."""
+    return next(example.text for example in examples.find("text") if example.path == f"docs/{page}.md" and part in example.text)
+
+
+class GuideTest(unittest.TestCase):
+    def use(self, cluster):
+        self.cluster, self.machines = cluster, cluster.machines
+        self.addCleanup(cluster.down)
+        self.addCleanup(keep_journals_if_failed, self, cluster)
+
+    def type(self, line, on=0):
+        return self.machines[on].exec("sh", "-c", f"mkdir -p /root/units && cd /root/units && {line}", timeout_s=180)
 
     def follow(self, page, beginning, before="", on=0):
-        """Run the page's first command that begins so, and return its output."""
-        line = next(line for path, line in command_lines() if path == f"docs/{page}.md" and line.startswith(beginning))
-        line = line.replace("--var EMAIL=", f"--var ACME={ACME} --var EMAIL=")
-        return self.machines[on].exec("sh", "-c", f"mkdir -p /root/units && cd /root/units && {before} {line}", timeout_s=180).ok()
+        """Run a command of the page, and return its output."""
+        line = command_of(page, beginning).replace("--var EMAIL=", f"--var ACME={ACME} --var EMAIL=")
+        return self.type(f"{before} {line}", on).ok()
+
+    def follow_with(self, page, beginning, output, on):
+        """The same for a command whose address and token another command has printed as `output`."""
+        head = command_of(page, beginning).removesuffix("10.0.0.1 fleet1-...")
+        return self.type(re.search(re.escape(head) + r"\S+ fleet1-\S+", output)[0], on).ok()
+
+
+class Pages(GuideTest):
+    def setUp(self):
+        self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=10))
+
+    def pids(self, unit):
+        return [machine.main_pid(unit) for machine in self.machines if machine.is_active(unit)]
+
+    def test_health_checks(self):
+        self.follow("health-checks", "mkdir")
+        self.type(re.search(r"(?s)cat >.*?\nEND\n", block_of("health-checks", "cat >"))[0]).ok()
+        self.assertIn("1 of 1 units are as shop says.", self.follow("health-checks", "fleetctl apply"))
+        self.follow("health-checks", "sed")
+        failed = self.type(command_of("health-checks", "fleetctl apply"))
+        self.assertEqual(failed.rc, 1, failed)
+        self.assertIn("/missing: 404 File not found", failed.out + failed.err)
+        self.assertEqual(len(self.pids("shop.service")), 1)
+
+    def test_secrets(self):
+        for machine in self.machines:
+            machine.exec("sh", "-c", "cat >/usr/bin/app; chmod +x /usr/bin/app", stdin='#!/bin/sh\ncp "${1#*=}" /run/seen\nexec sleep infinity\n').ok()
+        unit = re.search(r"(?s)\[Service\].*?(?=\$ )", block_of("secrets", "cat shop"))[0]
+        self.type(f"mkdir shop && printf %s {shlex.quote(unit)} >shop/app.service").ok()
+        self.assertIn("Secret db-password created", self.follow("secrets", "fleetctl secret set", "printf one |"))
+        self.follow("secrets", "fleetctl apply")
+        self.assertIn("app.service  changed, restarted", self.follow("secrets", "printf", "PASSWORD=two;"))
+        self.assertEqual([machine.exec("cat", "/run/seen").out for machine in self.machines if machine.is_active("app.service")], ["two"])
+
+    def test_access(self):
+        self.cluster.lab.call("add", "desk", "10.77.1.50").ok()
+        self.cluster.lab.call("install", ClusterTest.install_root, "desk").ok()
+        self.machines = [*self.machines, Machine(self.cluster.lab, "desk")]
+        self.machines[2].exec("systemctl", "stop", "fleet.socket", "fleet.service").ok()
+        self.cluster.start({"web.service": service()}).ok()
+        self.assertIn("as anna, with the role admin", self.follow_with("access", "fleetctl login", self.follow("access", "fleetctl invite"), on=2))
+        self.assertIn("web.service", self.follow("access", "fleetctl list-units", on=2))
+
+    def test_journals_and_history(self):
+        talker = service("/bin/sh -c 'echo hello from %i; exec sleep infinity'", fleet_lines=[f"MachineID={self.machines[0].id}"])
+        self.cluster.start({"web@1.service": talker, "web@2.service": talker, "db.service": service(fleet_lines=["Global=true"])}).ok()
+        merged = self.type("timeout 5 " + command_of("journals", "fleetctl journal -f")).out
+        self.assertRegex(merged, r"(?s)(?=.*web@1.service \| [^\n]*hello from 1)(?=.*web@2.service \| [^\n]*hello from 2)")
+        self.assertIn("web@2.service", self.follow("journals", "fleetctl status"))
+        self.assertIn("db.service", self.follow("journals", "fleetctl list-units --local"))
+        self.assertIn("db.service", self.follow("journals", "fleetctl status --local"))
+        self.follow("history", "fleetctl events")
+
+    def test_from_fleet_1(self):
+        self.cluster.start({"a.service": service(), "b.service": service()}).ok()
+        self.cluster.fleetctl("stop", "b.service").ok()
+        self.type("rm *.service").ok()
+        self.follow("from-fleet-1", "for unit")
+        self.follow("from-fleet-1", "fleetctl list-unit-files")
+        self.cluster.fleetctl("destroy", "a.service", "b.service").ok()
+        self.follow("from-fleet-1", "fleetctl submit")
+        self.follow("from-fleet-1", "fleetctl start")
+        self.assertEqual([len(self.pids(unit)) for unit in ("a.service", "b.service")], [1, 0])
+
+
+class Replicated(GuideTest):
+    def test_a_store_is_set_up_and_a_member_is_replaced(self):
+        self.use(Cluster(ClusterTest.install_root, 4, n_etcd=0, configured=False))
+        printed = self.follow("replicated", "fleetd init")
+        for number in 1, 2:
+            self.assertIn("and of its store", self.follow_with("replicated", "fleetd join", printed, on=number))
+        self.assertCountEqual(re.findall("leader|follower", self.follow("replicated", "fleetctl list-machines")), ["leader", "follower", "follower"])
+        self.machines[2].power_off()
+        self.assertIn("Machine m3 is removed", self.follow("replicated", "fleetctl remove"))
+        self.assertIn("and of its store", self.follow_with("replicated", "fleetd join", self.follow("replicated", "fleetctl create-token"), on=3))
+
+
+class Tasks(GuideTest):
+    def setUp(self):
+        self.use(JoinedCluster(ClusterTest.install_root, 5, ttl_s=10))
+        self.entry = Entry(self.cluster)
+        self.addCleanup(self.entry.close)
 
     def serves(self, version):
         """Three requests reach the three instances."""
