@@ -10,7 +10,7 @@ const AgentFeature *const agent_features[] = {
         &boot_feature, /* boot/boot.c: keeps the schedule on disk, and boots from it */
 
         /* Second: the features below must know whether Exclusive units may still run here. */
-        &deadline_feature,  /* units/exclusive.c: stops those before the lease can expire */
+        &deadline_feature,  /* units/exclusive.c: stops them before the lease can expire */
         &followers_feature, /* restore/followers.c: stops Exclusive units after a restore */
 
         /* Features that defer a step */

@@ -298,7 +298,7 @@ const char *agent_unit_active(const AgentUnit *unit);
 /* May it have processes (agent_is_running())? */
 bool agent_unit_is_running(const AgentUnit *unit);
 
-/* Is it on the machine? Its file may have been removed by hand while it runs. */
+/* Is the unit on this machine? Also true while it runs after its file was removed by hand. */
 bool agent_unit_is_present(const AgentUnit *unit);
 
 /* The name of this machine, for records that other agents will quote; NULL if it has no host name.

@@ -51,7 +51,8 @@ static const BarrierKind for_starts = { "oneshot", "Before", BATCH_SECONDS, "fai
 static const BarrierKind for_stops = { "simple", "After", BATCH_SECONDS, "ignore-dependencies",
                                        SIGCONT };
 
-/* Over a message bus, each hold uses two of the 256 jobs that job.c's limit leaves spare. */
+/* The most units whose start a barrier may delay at once over a message bus. Each takes two systemd
+ * jobs, the barrier's and its own, beyond the SYSTEMD_BUS_JOBS_MAX that job.c allows. */
 enum { BUS_HOLDS_MAX = SYSTEMD_BUS_JOBS_MAX / 4 };
 
 /* Beyond this many holds, a running unit gets a barrier only if systemd says that it is related to
