@@ -66,8 +66,7 @@ void agent_unit_free(AgentUnit *unit) {
 }
 
 void agent_mark_work(AgentUnit *unit) {
-        if (!list_node_is_linked(&unit->work_node))
-                list_append(&unit->agent->to_work, &unit->work_node);
+        list_append_once(&unit->agent->to_work, &unit->work_node);
 }
 
 void agent_mark_state(AgentUnit *unit) {
@@ -78,8 +77,8 @@ void agent_mark_state(AgentUnit *unit) {
                 unit->state_since_us = loop_now_us(agent->loop) + 1;
         if (unit->report != AGENT_REPORT_IDLE)
                 unit->report = AGENT_REPORT_STALE;
-        else if (!list_node_is_linked(&unit->state_node))
-                list_append(&agent->states_due, &unit->state_node);
+        else
+                list_append_once(&agent->states_due, &unit->state_node);
 }
 
 void agent_mark(AgentUnit *unit) {

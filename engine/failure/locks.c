@@ -201,8 +201,8 @@ static void locks_scan(Locks *locks) {
                                                                    lock->record.machine, now_us));
                 if (due_us > now_us)
                         next_us = MIN(next_us, due_us);
-                else if (!list_node_is_linked(&lock->due_node) && lock != locks->removing)
-                        list_append(&locks->due, &lock->due_node);
+                else if (lock != locks->removing)
+                        list_append_once(&locks->due, &lock->due_node);
         }
 
         if (next_us == UINT64_MAX)

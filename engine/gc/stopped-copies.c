@@ -21,8 +21,7 @@ void stopped_copies_stop(StoppedCopies *copies) {
 static void read_next(StoppedCopies *copies);
 
 static void mark_due(StoppedCopies *copies, ClusterUnit *unit) {
-        if (!list_node_is_linked(&unit->extra->left_due_node))
-                list_append(&copies->due, &unit->extra->left_due_node);
+        list_append_once(&copies->due, &unit->extra->left_due_node);
 }
 
 static void on_state(RegistryRead *read, int status, const RegistryPage *page) {

@@ -138,8 +138,7 @@ static void mark_pushed(Cluster *cluster, const ClusterUnit *unit, const Cluster
 static int set_waiting(Cluster *cluster, ClusterUnit *unit) {
         if (cluster_extend_unit(unit) < 0)
                 return -ENOMEM;
-        if (!list_node_is_linked(&unit->extra->waiting_node))
-                list_append(&cluster->waiting, &unit->extra->waiting_node);
+        list_append_once(&cluster->waiting, &unit->extra->waiting_node);
         return 0;
 }
 
@@ -318,8 +317,7 @@ static int settle(Round *round, ClusterUnit *unit) {
 static int place_nowhere(Cluster *cluster, ClusterUnit *unit) {
         if (set_waiting(cluster, unit) < 0)
                 return -ENOMEM;
-        if (!list_node_is_linked(&unit->extra->unplaced_node))
-                list_append(&cluster->unplaced, &unit->extra->unplaced_node);
+        list_append_once(&cluster->unplaced, &unit->extra->unplaced_node);
         return 0;
 }
 

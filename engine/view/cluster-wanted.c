@@ -18,8 +18,7 @@ static const ClusterSchedule no_schedule = { .file = "" };
 
 /* Queues the unit for the next commit, which compares its wanted records with the stored ones. */
 static void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit) {
-        if (!list_node_is_linked(&unit->commit_node))
-                list_append(&cluster->uncommitted, &unit->commit_node);
+        list_append_once(&cluster->uncommitted, &unit->commit_node);
 }
 
 /* Assignments */
@@ -586,8 +585,8 @@ static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next
 static void note_placement(Cluster *cluster, ClusterUnit *unit) {
         if (!unit->wanted->from)
                 list_remove(&unit->extra->moving_node);
-        else if (!list_node_is_linked(&unit->extra->moving_node))
-                list_append(&cluster->moving, &unit->extra->moving_node);
+        else
+                list_append_once(&cluster->moving, &unit->extra->moving_node);
         if (cluster_placement_differs(unit))
                 cluster_mark_uncommitted(cluster, unit);
 }

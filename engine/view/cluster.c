@@ -421,8 +421,7 @@ void cluster_done(Cluster *cluster) {
 /* Marking units for planning */
 
 void cluster_mark_dirty(Cluster *cluster, ClusterUnit *unit) {
-        if (!list_node_is_linked(&unit->dirty_node))
-                list_append(&cluster->dirty, &unit->dirty_node);
+        list_append_once(&cluster->dirty, &unit->dirty_node);
 }
 
 void cluster_mark_waiting_dirty(Cluster *cluster) {

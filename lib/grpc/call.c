@@ -116,8 +116,7 @@ int grpc_call_submit(GrpcCall *call) {
 }
 
 void grpc_call_note_event(GrpcCall *call) {
-        if (!list_node_is_linked(&call->event_node))
-                list_append(&call->channel->events, &call->event_node);
+        list_append_once(&call->channel->events, &call->event_node);
 }
 
 void grpc_call_note_end(GrpcCall *call, GrpcCode code, const char *message) {

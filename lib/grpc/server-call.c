@@ -76,16 +76,15 @@ static void call_free(GrpcServerCall *call) {
 }
 
 static void call_note_event(GrpcServerCall *call) {
-        if (!list_node_is_linked(&call->event_node))
-                list_append(&call->connection->events, &call->event_node);
+        list_append_once(&call->connection->events, &call->event_node);
         if (!call->connection->is_reading)
                 loop_defer(call->connection->server->loop, &call->connection->pending);
 }
 
 /* Has the call's output submitted to nghttp2 before the loop next waits. */
 static void call_mark(GrpcServerCall *call) {
-        if (call->is_open && !list_node_is_linked(&call->ready_node))
-                list_append(&call->connection->ready, &call->ready_node);
+        if (call->is_open)
+                list_append_once(&call->connection->ready, &call->ready_node);
         grpc_connection_mark(call->connection);
 }
 
@@ -500,8 +499,8 @@ int grpc_server_call_add_message(GrpcServerCall *call, size_t n_bytes, uint8_t *
                 return call_add(call, n_bytes, ret_bytes);
         }
 
-        if (call->method->drained && !list_node_is_linked(&call->full_node))
-                list_append(&call->connection->server->full, &call->full_node);
+        if (call->method->drained)
+                list_append_once(&call->connection->server->full, &call->full_node);
         return -ENOBUFS;
 }
 

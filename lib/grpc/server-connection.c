@@ -294,8 +294,8 @@ void grpc_server_check_clients(GrpcServer *server) {
 /* Sending. */
 
 void grpc_connection_mark(GrpcConnection *connection) {
-        if (connection->session && !list_node_is_linked(&connection->dirty_node))
-                list_append(&connection->server->dirty, &connection->dirty_node);
+        if (connection->session)
+                list_append_once(&connection->server->dirty, &connection->dirty_node);
 }
 
 static int connection_send(GrpcConnection *connection) {

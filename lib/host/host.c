@@ -83,8 +83,7 @@ void host_entry_changed(Host *host, HostEntry *entry) {
         if (host->is_closing)
                 return;
 
-        if (!list_node_is_linked(&entry->changed))
-                list_append(&host->changed, &entry->changed);
+        list_append_once(&host->changed, &entry->changed);
         loop_defer(host->loop, &host->report);
 }
 

@@ -129,8 +129,7 @@ void loop_wake(Loop *loop) {
 void loop_defer(Loop *loop, LoopDeferred *deferred) {
         assert(deferred->fn);
 
-        if (!list_node_is_linked(&deferred->node))
-                list_append(&loop->deferred, &deferred->node);
+        list_append_once(&loop->deferred, &deferred->node);
 }
 
 void loop_defer_cancel(LoopDeferred *deferred) {

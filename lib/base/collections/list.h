@@ -60,6 +60,12 @@ static inline void list_append(List *list, ListNode *node) {
         list->head.prev = node;
 }
 
+/* As list_append(), but does nothing if `node` is already in a list, be it this one or another. */
+static inline void list_append_once(List *list, ListNode *node) {
+        if (!list_node_is_linked(node))
+                list_append(list, node);
+}
+
 /* Unlink the node from the list that it is in; does nothing when it is in none. */
 static inline void list_remove(ListNode *node) {
         if (!node->next)
