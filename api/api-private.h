@@ -222,8 +222,6 @@ struct ApiCall {
         ListNode node;
 };
 
-/* Count an answer with this status for the metrics. The reply functions below call this themselves. */
-void api_count_reply(Api *api, const HttpExchange *exchange, int status);
 /* Replies that need no call. Each consumes the exchange. `content_type` and `body` may be NULL. */
 void api_reply_bytes(Api *api, HttpExchange *exchange, int status, const char *content_type,
                      const Buf *body);
@@ -278,6 +276,8 @@ int api_call_error(ApiCall *call, int status, const char *format, ...)
 /* Answer 200 with this JSON, or with a value of this schema, and end the call. */
 int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes);
 int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value);
+/* Begin a 200 answer of JSON lines, to be sent with http_reply_piece(). The call goes on. */
+void api_call_begin_lines(ApiCall *call);
 /* Answer a failure, without asking ApiHandler.fail, and end the call. */
 int api_call_give_up(ApiCall *call, int status);
 

@@ -23,7 +23,8 @@ static const char json_type[] = "application/json";
 
 /* Answers */
 
-void api_count_reply(Api *api, const HttpExchange *exchange, int status) {
+/* Counts an answer with this status for the metrics. */
+static void count_reply(Api *api, const HttpExchange *exchange, int status) {
         size_t class = (size_t)status / 100 - 2;
 
         if (class < API_STATUS_CLASSES)
@@ -32,8 +33,13 @@ void api_count_reply(Api *api, const HttpExchange *exchange, int status) {
 
 void api_reply_bytes(Api *api, HttpExchange *exchange, int status, const char *content_type,
                      const Buf *body) {
-        api_count_reply(api, exchange, status);
+        count_reply(api, exchange, status);
         http_reply(exchange, status, content_type, body);
+}
+
+void api_call_begin_lines(ApiCall *call) {
+        count_reply(call->api, call->exchange, 200);
+        http_reply_begin(call->exchange, 200, "application/x-ndjson");
 }
 
 static void reply_message(Api *api, HttpExchange *exchange, int status, const char *message) {

@@ -121,10 +121,8 @@ static void on_tick(LoopTimer *timer) {
         else
                 (void)snprintf(text, sizeof(text), "%zu machines have yet to answer",
                                doctor_view_count_silent(&doctor->view));
-        if (!doctor->has_begun_reply) {
-                api_count_reply(call->api, call->exchange, 200);
-                http_reply_begin(call->exchange, 200, "application/x-ndjson");
-        }
+        if (!doctor->has_begun_reply)
+                api_call_begin_lines(call);
         doctor->has_begun_reply = true;
         doctor_send_line(doctor, &(DoctorOutcome){ .progress = text });
         timer_set_in(api_call_loop(call), timer, TICK_US);

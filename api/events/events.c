@@ -317,8 +317,7 @@ static int events_begin(EventsCall *events) {
                                       " is not in the store's history, which reaches from %" PRId64
                                       " to %" PRId64,
                                       events->query.after, events->revision, events->asked_at);
-        api_count_reply(call->api, call->exchange, 200);
-        http_reply_begin(call->exchange, 200, "application/x-ndjson");
+        api_call_begin_lines(call);
         http_reply_when_taken(call->exchange, &events->taken);
         events->state = events->query.lists ? EVENTS_LISTING : EVENTS_PAUSED;
         loop_defer(events_loop(events), &events->turn);

@@ -139,9 +139,8 @@ static int reply_begin(LogsCall *logs) {
         logs->taken.fn = on_taken;
         logs->keep_alive.fn = on_keep_alive;
         timer_set_in(loop, &logs->keep_alive, KEEP_ALIVE_US);
-        api_count_reply(call->api, call->exchange, 200);
         http_reply_when_taken(call->exchange, &logs->taken);
-        http_reply_begin(call->exchange, 200, "application/x-ndjson");
+        api_call_begin_lines(call);
         return 0;
 }
 

@@ -397,8 +397,7 @@ static int wait_begin(WaitCall *wait, uint64_t timeout_ms) {
                                          .keys_only = true };
         ApiCall *call = &wait->call;
 
-        api_count_reply(call->api, call->exchange, 200);
-        http_reply_begin(call->exchange, 200, "application/x-ndjson");
+        api_call_begin_lines(call);
         timer_set_in(wait_loop(wait), &wait->heartbeat, WAIT_HEARTBEAT_US);
         if (timeout_ms > 0)
                 timer_set_in(wait_loop(wait), &wait->timeout, timeout_us);
