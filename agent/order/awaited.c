@@ -610,7 +610,7 @@ static int awaited_start(Awaited *awaited) {
                 return awaited->targets[0] ? 0 : -ENOMEM;
         }
 
-        awaited->prefix = strndup(awaited->name, strcspn(awaited->name, "@") + 1);
+        awaited->prefix = strndup(awaited->name, unit_name_family_bytes(awaited->name));
         if (!awaited->prefix)
                 return -ENOMEM;
         awaited->sweep = (Sweep){ awaited->set->agent, RECORD_UNIT,     awaited->prefix,

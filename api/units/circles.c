@@ -40,7 +40,7 @@ static int add_keys(Circles *circles, const char *name) {
         int r;
 
         if (unit_name_is_template(name))
-                return strlist_add_bytes(&circles->keys, name, strcspn(name, "@") + 1);
+                return strlist_add_bytes(&circles->keys, name, unit_name_family_bytes(name));
         if (start_order_has(&circles->order, name))
                 return 0;
         r = strlist_add(&circles->keys, name);

@@ -269,9 +269,10 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
         }
         if (n == 1 && unit_name_is_template(candidates->unit->name) &&
             intent->cluster.units.n_units > 1)
-                (void)fprintf(
-                        stderr, "That is only the template; for its instances too, write '%.*s*'\n",
-                        (int)name_family_bytes(candidates->unit->name), candidates->unit->name);
+                (void)fprintf(stderr,
+                              "That is only the template; for its instances too, write '%.*s*'\n",
+                              (int)unit_name_family_bytes(candidates->unit->name),
+                              candidates->unit->name);
         print_destinations(candidates, n);
         rollback_warn_of_restore(cli->client, oldest_s);
         return 0;
@@ -286,7 +287,7 @@ static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluste
                 if (unit_desired(unit) == JOB_STATE_LOADED ||
                     quadlet_kind(unit->name) == QUADLET_POD)
                         return snapshot_read(cli->client, NULL, ret_cluster, diag);
-                xstrlist_add_bytes(&prefixes, unit->name, name_family_bytes(unit->name));
+                xstrlist_add_bytes(&prefixes, unit->name, unit_name_family_bytes(unit->name));
         }
         return snapshot_read(cli->client, &prefixes, ret_cluster, diag);
 }

@@ -69,7 +69,7 @@ static void want_name(Scope *scope, const char *name) {
 
 static void want_instances(Scope *scope, const char *name) {
         if (unit_name_check(name, NULL) == 0 && unit_name_is_template(name))
-                xstrlist_add_bytes(&scope->wanted, name, name_family_bytes(name));
+                xstrlist_add_bytes(&scope->wanted, name, unit_name_family_bytes(name));
 }
 
 static void follow(Scope *scope, const char *name, const UnitFile *file, bool is_own) {
@@ -122,7 +122,7 @@ static void take_wanted(Scope *scope, StrList *ret_prefixes) {
         strlist_sort(&scope->wanted);
         for (size_t i = 0; i < scope->wanted.n_items; i++) {
                 const char *prefix = scope->wanted.items[i];
-                _cleanup_(freep) char *family = xstrndup(prefix, name_family_bytes(prefix));
+                _cleanup_(freep) char *family = xstrndup(prefix, unit_name_family_bytes(prefix));
 
                 if ((last && begins_with(prefix, last)) ||
                     is_among(&scope->asked, n_sorted, prefix) ||

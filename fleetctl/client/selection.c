@@ -97,7 +97,7 @@ static void keep_meant(Page *page, const char *unit, const char *machine) {
 static int read_part(Client *client, const char *route, const char *unit, const char *machine,
                      Page *ret_page, Diag *diag) {
         ClientCall call = { "GET", route, .reads = { &page_schema, ret_page } };
-        _cleanup_(freep) char *prefix = xstrndup(unit, strcspn(unit, "@") + 1);
+        _cleanup_(freep) char *prefix = xstrndup(unit, unit_name_family_bytes(unit));
         _cleanup_(buf_done) Buf query = xbuf_make();
         int r;
 

@@ -61,7 +61,7 @@ static int read_word(Scale *scale, const char *word, Diag *diag) {
 
         scale->counts[scale->templates.n_items] = count;
         xstrlist_add(&scale->templates, name);
-        xstrlist_add_bytes(&scale->prefixes, name, strcspn(name, "@") + 1);
+        xstrlist_add_bytes(&scale->prefixes, name, unit_name_family_bytes(name));
         return 0;
 }
 

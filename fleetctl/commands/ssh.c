@@ -195,7 +195,7 @@ static int fail_to_find(const char *cause) {
 
 /* Reads the first instance of `template` that has a machine. */
 static int read_instance(Cli *cli, const char *template, Unit *ret_unit, Diag *diag) {
-        _cleanup_(freep) char *prefix = xstrndup(template, strcspn(template, "@") + 1);
+        _cleanup_(freep) char *prefix = xstrndup(template, unit_name_family_bytes(template));
         _cleanup_(page_done) Page page = { 0 };
         const int r = client_list(cli->client, LIST_UNITS,
                                   (ListScope){ .units = &(StrList){ &prefix, 1 } }, &page, diag);

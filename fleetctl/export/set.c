@@ -95,7 +95,7 @@ static size_t count_instances(const Writer *writer, const char *template) {
 
 static int write_template(Writer *writer, const Unit *template) {
         const Page *units = &writer->cluster->units;
-        const size_t n_prefix_bytes = strcspn(template->name, "@") + 1;
+        const size_t n_prefix_bytes = unit_name_family_bytes(template->name);
         const size_t n_counted = count_instances(writer, template->name);
         _cleanup_(freep) char *subfolder = NULL;
         int r = export_unit(writer->export, template, n_counted, writer->folder, &subfolder,

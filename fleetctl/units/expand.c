@@ -275,14 +275,8 @@ bool unit_pattern_matches(const UnitPattern *pattern, const char *name) {
                (pattern->service && unit_glob_matches(pattern->service, name));
 }
 
-size_t name_family_bytes(const char *name) {
-        const size_t n = strcspn(name, "@");
-
-        return n + (name[n] == '@');
-}
-
 void name_add_family(const char *name, StrList *prefixes) {
-        const size_t n_bytes = name_family_bytes(name);
+        const size_t n_bytes = unit_name_family_bytes(name);
         const char *last = prefixes->n_items > 0 ? prefixes->items[prefixes->n_items - 1] : NULL;
 
         if (!last || strlen(last) != n_bytes || !begins_with(name, last))

@@ -42,10 +42,7 @@ void unit_pattern_done(UnitPattern *pattern);
 /* Does the pattern match this unit? As in names, a final ".service" may be left out. */
 bool unit_pattern_matches(const UnitPattern *pattern, const char *name);
 
-/* Length of the prefix that a template and its instances share ("web@"), or else of the name. */
-size_t name_family_bytes(const char *name);
-
-/* Append the name's prefix (see name_family_bytes()), unless the list already ends with it. */
+/* Append the name's prefix (see unit_name_family_bytes()), unless the list already ends with it. */
 void name_add_family(const char *name, StrList *prefixes);
 
 /* Append the prefix shared by all unit names that `word`, a name or a pattern, can match. */

@@ -380,7 +380,8 @@ static int find_instances(Plan *plan, Client *client, Diag *diag) {
 
         FOREACH_IN_ARRAY (const PlanEntry, entry, plan->entries, plan->n_entries)
                 if (entry->is_template && entry->action == PLAN_REPLACE)
-                        xstrlist_add_bytes(&prefixes, entry->name, name_family_bytes(entry->name));
+                        xstrlist_add_bytes(&prefixes, entry->name,
+                                           unit_name_family_bytes(entry->name));
         if (prefixes.n_items == 0)
                 return 0;
         r = client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes }, &plan->listed, diag);

@@ -113,6 +113,12 @@ bool unit_name_is_instance(const char *name) {
         return unit_name_split(name, &parts) == 0 && parts.instance_bytes > 0;
 }
 
+size_t unit_name_family_bytes(const char *name) {
+        const size_t n = strcspn(name, "@");
+
+        return n + (name[n] == '@');
+}
+
 int unit_name_template(const char *name, char **ret_template) {
         UnitNameParts parts;
         char *template;

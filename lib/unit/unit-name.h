@@ -36,6 +36,9 @@ bool unit_name_is_template(const char *name);
 /* Is it an instance, "p@i.suffix" with a non-empty i? */
 bool unit_name_is_instance(const char *name);
 
+/* Length of the prefix that a template and its instances share ("web@"), or else of the name. */
+size_t unit_name_family_bytes(const char *name);
+
 /* The name of an instance's template, "p@.suffix"; the caller frees it. Returns 0, -EINVAL if
  * `name` is no instance, or -ENOMEM. */
 int unit_name_template(const char *name, char **ret_template);

@@ -13,11 +13,12 @@
 #include "lib/base/log.h"
 #include "lib/host/files/sub-slice.h"
 #include "lib/host/systemd/steps.h"
+#include "lib/unit/unit-name.h"
 
 /* Counts the other instances of its template that have no sub-slice, up to the threshold. */
 static size_t count_outside(const HostSystemd *host, const SystemdUnit *unit) {
         const char *name = unit->base.unit.name;
-        const size_t n_prefix = strcspn(name, "@") + 1;
+        const size_t n_prefix = unit_name_family_bytes(name);
         size_t n = 0;
 
         FOREACH_IN_MAP (const SystemdUnit, other, &host->base.units, base.unit.node) {

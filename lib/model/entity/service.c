@@ -12,7 +12,7 @@ ServiceName service_name(const char *unit) {
         ServiceName name;
 
         (void)snprintf(name.text, sizeof(name.text), "%.*s%s",
-                       is_instance ? (int)strcspn(unit, "@") + 1 : UNIT_NAME_MAX_BYTES, unit,
+                       is_instance ? (int)unit_name_family_bytes(unit) : UNIT_NAME_MAX_BYTES, unit,
                        is_instance ? strrchr(unit, '.') : "");
         return name;
 }
