@@ -288,8 +288,6 @@ static void check_activated(Graph *graph, Node *unit) {
 
 /* Warns if the activated unit relies on its [Install] section: fleet only loads such a unit. */
 static void check_enabled(Graph *graph, Node *unit) {
-        static const char *const starts[] = { "OnActiveSec", "OnBootSec", "OnStartupSec",
-                                              "OnCalendar" };
         static const char *const pulls[] = { "Wants", "Requires", "BindsTo", "Upholds" };
         _cleanup_(strlist_done) StrList words = { 0 };
         _cleanup_(freep) char *name = NULL;
@@ -299,12 +297,11 @@ static void check_enabled(Graph *graph, Node *unit) {
                 must(unit_activates(unit->file, unit->name, &name));
         other = name && !unit_name_is_template(name) ? find_meant(graph, name) : NULL;
         if (!other || !other->path ||
-            !(unit_file_get_last(other->file, "Install", "WantedBy") ||
-              unit_file_get_last(other->file, "Install", "RequiredBy")))
+            !unit_file_has_any(other->file, "Install", "WantedBy", "RequiredBy", NULL))
                 return;
-        for (size_t i = 0; i < ELEMENTSOF(starts); i++)
-                if (unit_file_get_last(unit->file, "Timer", starts[i]))
-                        return;
+        if (unit_file_has_any(unit->file, "Timer", "OnActiveSec", "OnBootSec", "OnStartupSec",
+                              "OnCalendar", NULL))
+                return;
         for (size_t i = 0; i < ELEMENTSOF(pulls); i++)
                 must(unit_read_words(unit->file, "Unit", pulls[i], unit->name, &words));
         if (strlist_has(&words, name))

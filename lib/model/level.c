@@ -62,12 +62,8 @@ Feature feature_of_name(const char *name) {
 }
 
 static bool has_service_options(const UnitFile *file) {
-        static const char names[][12] = { "Port", "HealthCheck", "WaitFor", "Names", "ReloadOn" };
-
-        for (size_t i = 0; i < ELEMENTSOF(names); i++)
-                if (unit_file_get_last(file, "X-Fleet", names[i]))
-                        return true;
-        return false;
+        return unit_file_has_any(file, "X-Fleet", "Port", "HealthCheck", "WaitFor", "Names",
+                                 "ReloadOn", NULL);
 }
 
 Feature feature_of_content(const UnitFile *file) {

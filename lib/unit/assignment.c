@@ -4,6 +4,8 @@
  * the option, and all later ones apply. The table lists the options that fleet reads and for which
  * systemd has other rules. tests/functional/test_assignments.py compares with `systemctl show`. */
 
+#include <stdarg.h>
+
 #include "lib/base/text.h"
 #include "lib/unit/options/exclusive.h"
 #include "lib/unit/options/memory.h"
@@ -127,6 +129,18 @@ const char *unit_file_get_last(const UnitFile *file, const char *section, const 
         FOREACH_OPTION_IN_FORCE (option, file, section, name)
                 value = option->value;
         return value;
+}
+
+bool unit_file_has_any(const UnitFile *file, const char *section, ...) {
+        const char *name;
+        bool is_found = false;
+        va_list names;
+
+        va_start(names, section);
+        while (!is_found && (name = va_arg(names, const char *)))
+                is_found = unit_file_get_last(file, section, name);
+        va_end(names);
+        return is_found;
 }
 
 bool unit_option_is_in_force(const UnitFile *file, const UnitOption *option) {

@@ -108,6 +108,9 @@ const char *unit_file_get(const UnitFile *file, const char *section, const char 
 /* The value of the last assignment that is in force, borrowed. NULL means the option's default. */
 const char *unit_file_get_last(const UnitFile *file, const char *section, const char *name);
 
+/* Is an assignment in force for any of the options that follow `section`? NULL ends their names. */
+bool unit_file_has_any(const UnitFile *file, const char *section, ...) __attribute__((sentinel));
+
 /* Is the value that unit_file_get_last() returns a true boolean? */
 bool unit_file_is_true(const UnitFile *file, const char *section, const char *name);
 

@@ -133,8 +133,7 @@ static int print_mount(const UnitFile *file, const SandboxDirectory *kind, const
 
         if (!is_private(file, kind))
                 return buf_printf(out, "%s=-%%%c/%.*s\n", key, c, n, word);
-        if (unit_file_get_last(file, "Service", "RootDirectory") ||
-            unit_file_get_last(file, "Service", "RootImage"))
+        if (unit_file_has_any(file, "Service", "RootDirectory", "RootImage", NULL))
                 return buf_printf(out, "%s=-%%%c/private/%.*s:%%%c/%.*s\n", key, c, n, word, c, n,
                                   word);
         return buf_printf(out, "TemporaryFileSystem=%%%c/private:ro\n%s=-%%%c/private/%.*s\n", c,

@@ -42,13 +42,8 @@ bool sub_slice_applies(const char *name) {
 
 /* A weight is relative to the other units in the slice, so a sub-slice would change its meaning. */
 static bool has_weight(const UnitFile *file) {
-        static const char keys[][24] = { "CPUWeight",      "CPUShares",     "IOWeight",
-                                         "IODeviceWeight", "BlockIOWeight", "BlockIODeviceWeight" };
-
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                if (unit_file_get_last(file, "Service", keys[i]))
-                        return true;
-        return false;
+        return unit_file_has_any(file, "Service", "CPUWeight", "CPUShares", "IOWeight",
+                                 "IODeviceWeight", "BlockIOWeight", "BlockIODeviceWeight", NULL);
 }
 
 bool sub_slice_is_wanted(const SubSliceSituation *situation) {

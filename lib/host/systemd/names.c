@@ -47,8 +47,7 @@ static const char host_service_directory[] =
 
 /* A service's own root has none of the machine's sockets, and may have no room for mount points. */
 static bool has_own_root(const UnitFile *file) {
-        return unit_file_get_last(file, "Service", "RootDirectory") ||
-               unit_file_get_last(file, "Service", "RootImage");
+        return unit_file_has_any(file, "Service", "RootDirectory", "RootImage", NULL);
 }
 
 int systemd_names_admit(const HostSystemd *host, const UnitFile *file, Diag *why) {

@@ -60,15 +60,10 @@ void systemd_outcome_skip(Host *base, const char *name, bool skips) {
  * command: the job's user could replace the program through a writable source, or a link at the
  * destination. Nor with truncate:, since starting the command would empty the job's output. */
 static bool can_add_command(const UnitFile *file) {
-        static const char mounts[][24] = {
-                "BindPaths",       "BindReadOnlyPaths", "ExtensionDirectories",
-                "ExtensionImages", "MountImages",       "RootDirectory",
-                "RootImage"
-        };
-
-        for (size_t i = 0; i < ELEMENTSOF(mounts); i++)
-                if (unit_file_get_last(file, "Service", mounts[i]))
-                        return false;
+        if (unit_file_has_any(file, "Service", "BindPaths", "BindReadOnlyPaths",
+                              "ExtensionDirectories", "ExtensionImages", "MountImages",
+                              "RootDirectory", "RootImage", NULL))
+                return false;
         return !sandbox_truncates_output(file);
 }
 
