@@ -61,7 +61,7 @@ go_architectures = {'aarch64': 'arm64', 'x86': '386', 'x86_64': 'amd64'}
 etcd_architecture = 'ETCD_UNSUPPORTED_ARCH=' + go_architectures.get(host_machine.cpu_family(), host_machine.cpu_family())
 
 if get_option('daemon')
-  directories = ['lib/base', 'lib/loop', 'lib/tls', 'lib/pki', 'lib/backup', 'lib/unit', 'lib/model', 'lib/store', 'lib/grpc', 'lib/etcd', 'lib/builtin', 'lib/serve',
+  directories = ['lib/base', 'lib/loop', 'lib/tls', 'lib/pki', 'lib/backup', 'lib/unit', 'lib/model', 'lib/store', 'lib/grpc', 'lib/etcd', 'lib/builtin-store', 'lib/store-server',
                  'lib/registry', 'lib/host', 'lib/http', 'agent', 'engine', 'api', 'machine', 'programs', 'fleetd', 'fleetctl', 'units', 'packaging', 'docs']
 else
   directories = ['lib/base', 'lib/loop', 'lib/pki', 'lib/backup', 'lib/unit', 'lib/model', 'lib/http', 'engine', 'fleetctl', 'docs']

@@ -5,8 +5,8 @@
 
 #include "api/api.h"
 #include "fleetd/daemon.h"
-#include "lib/builtin/builtin.h"
-#include "machine/judge.h"
+#include "lib/builtin-store/builtin.h"
+#include "machine/state/judge.h"
 
 /* ---- jobs/check.c */
 

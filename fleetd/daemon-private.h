@@ -21,10 +21,10 @@
 #include "fleetd/store/backend.h"
 #include "lib/base/log.h"
 #include "lib/base/system/state.h"
-#include "lib/builtin/builtin.h"
+#include "lib/builtin-store/builtin.h"
 #include "lib/http/server.h"
 #include "lib/loop/child.h"
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 #include "machine/notify.h"
 
 typedef struct Backups Backups;

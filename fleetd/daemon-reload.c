@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Reloading reads the whole configuration again and puts it in force; if it is invalid, the old one
- * stays in force and the log says why. Settings that can change while the daemon runs change in
- * place: no connection is dropped and no unit is touched. The others (marked in machine/config-keys.c)
+ * stays in force and the log says why. Settings that can change while the daemon runs change in place:
+ * no connection is dropped and no unit is touched. The others (marked in machine/config/config-keys.c)
  * keep their value until a restart, and the log names them.
  *
- * The store comes first, because only it can refuse: a configuration applies as a whole or not at
- * all.
+ * The store comes first, because only it can refuse: a configuration applies as a whole or not at all.
  *
  * The files may be on a disk that hangs. So a child process reads them first, while the loop keeps
- * running; once it has ended they are in memory, and this process reads them without waiting.
- */
+ * running; once it has ended they are in memory, and this process reads them without waiting. */
 
 #include <sys/stat.h>
 #include <unistd.h>

@@ -3,9 +3,9 @@
 
 /* The running daemon: agent, engine and API on one loop, over etcd and systemd. */
 
-#include "machine/config.h"
-#include "machine/identity.h"
-#include "machine/runtime.h"
+#include "machine/config/config.h"
+#include "machine/state/identity.h"
+#include "machine/state/runtime.h"
 
 typedef struct Daemon Daemon;
 

@@ -22,7 +22,7 @@
 
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 
 enum {
         ROUTES_MAX_BYTES = 1024 * 1024, /* about 8,000 routes */

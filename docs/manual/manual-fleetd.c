@@ -3,7 +3,7 @@
 #include "docs/manual/manual.h"
 #include "docs/manual/roff.h"
 #include "lib/base/collections/foreach.h"
-#include "machine/config-keys.h"
+#include "machine/config/config-keys.h"
 #include "programs/store/command.h"
 
 void manual_config_keys(FILE *out) {

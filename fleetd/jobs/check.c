@@ -2,9 +2,9 @@
 
 /* The daemon's part in judging the state on disk (judge.h).
  *
- * The daemon judges the store by the witness (machine/witness.h): a file with the last change seen
- * there, which a child process writes. The keys need OpenSSL, so `fleet-admin check` judges those, at
- * the start and whenever a file has changed. */
+ * The daemon judges the store by the witness (machine/state/witness.h): a file with the last change
+ * seen there, which a child process writes. The keys need OpenSSL, so `fleet-admin check` judges those,
+ * at the start and whenever a file has changed. */
 
 #include <glob.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "fleetd/cpu-slice.h"
 #include "fleetd/daemon-private.h"
 #include "lib/etcd/client.h"
-#include "machine/store-choice.h"
+#include "machine/state/store-choice.h"
 
 /* ---- choosing the store */
 

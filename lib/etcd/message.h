@@ -2,7 +2,7 @@
 #pragma once
 
 /* etcd's messages (etcd.proto), for the client of etcd and for the server of the built-in store
- * (lib/serve). */
+ * (lib/store-server). */
 
 #include "lib/base/collections/arena.h"
 #include "lib/etcd/etcd.pb-c.h"

@@ -9,8 +9,8 @@
 #include "lib/base/env.h"
 #include "lib/grpc/status.h"
 
-/* A built-in store that serves others (lib/serve) begins its error with these words when it cannot
- * use its file. It has then done nothing for the request. */
+/* A built-in store that serves others (lib/store-server) begins its error with these words when it
+ * cannot use its file. It has then done nothing for the request. */
 #define STORE_UNUSABLE_WORDS "the built-in store cannot be used"
 
 /* A built-in store has this in the version it reports, after the version of etcd's API. */

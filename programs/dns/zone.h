@@ -20,8 +20,8 @@ typedef enum ZoneForm {
 /* A name, taken apart. All strings are in lower case. */
 typedef struct ZoneName {
         ZoneForm form;
-        /* Names the file in which fleetd lists the endpoints: "web" for web.fleet.internal. Empty if the
-         * name needs no such file. */
+        /* Names the file in which fleetd lists the endpoints: "web" for web.fleet.internal. Empty if
+         * the name needs no such file. */
         char key[ANSWER_KEY_BYTES];
         char instance[ENDPOINT_LABEL_BYTES]; /* or an address as a label (10-0-0-7); may be empty */
         char port[ENDPOINT_LABEL_BYTES];

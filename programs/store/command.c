@@ -10,9 +10,9 @@
 #include "lib/base/collections/foreach.h"
 #include "lib/base/system/state.h"
 #include "lib/base/text.h"
-#include "lib/builtin/maintenance.h"
+#include "lib/builtin-store/maintenance.h"
 #include "lib/registry/migrate.h"
-#include "machine/witness.h"
+#include "machine/state/witness.h"
 #include "programs/store/place.h"
 
 enum { EXIT_UNSOUND = 3 /* from `check` */, EXIT_CHANGED = 3 /* from `copy` */ };

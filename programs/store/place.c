@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "lib/base/system/state.h"
-#include "machine/config-keys.h"
-#include "machine/store-choice.h"
+#include "machine/config/config-keys.h"
+#include "machine/state/store-choice.h"
 
 enum { TIMEOUT_US = 5 * US_PER_S };
 

@@ -3,9 +3,9 @@
 
 /* A store that a command opens directly, without going through fleetd. */
 
-#include "lib/builtin/builtin.h"
+#include "lib/builtin-store/builtin.h"
 #include "lib/registry/blocking.h"
-#include "machine/config.h"
+#include "machine/config/config.h"
 
 /* Which store to open, and how. All is borrowed. */
 typedef struct StorePlaceOptions {

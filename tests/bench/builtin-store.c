@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/builtin/builtin.h"
+#include "lib/builtin-store/builtin.h"
 #include "tests/unit/builtin/sqlite-file.h"
 
 enum {

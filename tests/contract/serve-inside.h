@@ -3,7 +3,7 @@
 
 /* What only tests need of the served store. */
 
-#include "lib/serve/private.h"
+#include "lib/store-server/private.h"
 #include "tests/unit/grpc/inside.h"
 
 /* Serve a connected socket, without TLS. Takes the descriptor, also on error. */

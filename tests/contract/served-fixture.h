@@ -8,8 +8,8 @@
 #include <check.h>
 
 #include "lib/grpc/channel.h"
-#include "lib/serve/codec.h"
-#include "lib/serve/serve.h"
+#include "lib/store-server/codec.h"
+#include "lib/store-server/serve.h"
 #include "tests/contract/serve-inside.h"
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/builtin/sqlite-file.h"

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 
 static Loop *loop;
 

@@ -14,8 +14,8 @@
 #include <stdint.h>
 
 #include "lib/base/collections/list.h"
-#include "lib/builtin/lease.h"
-#include "lib/builtin/rules.h"
+#include "lib/builtin-store/lease.h"
+#include "lib/builtin-store/rules.h"
 #include "lib/store/store.h"
 
 enum {

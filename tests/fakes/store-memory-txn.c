@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* How the store in memory carries out a range and a transaction, by the rules of
- * lib/builtin/rules.h. */
+ * lib/builtin-store/rules.h. */
 
 #include <assert.h>
 #include <errno.h>

@@ -9,7 +9,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "machine/config.h"
+#include "machine/config/config.h"
 #include "tests/fuzz/fuzz.h"
 
 static const char path[] = "fleet.conf";

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "lib/serve/codec.h"
+#include "lib/store-server/codec.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_txn(const Etcd__TxnRequest *txn, size_t max_ops);

@@ -18,7 +18,7 @@
 #include "lib/base/retry.h"
 #include "lib/base/system/file.h"
 #include "lib/model/entity/access.h"
-#include "machine/config.h"
+#include "machine/config/config.h"
 #include "programs/admin/backup/copies.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/backup/plan.h"

@@ -9,9 +9,9 @@
 
 #include "lib/base/system/file.h"
 #include "lib/pki/key.h"
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 #include "machine/address.h"
-#include "machine/store-choice.h"
+#include "machine/state/store-choice.h"
 #include "programs/admin/join/setup.h"
 
 int configure_check_certificate(const Setup *setup, const char *key, const char *value,

@@ -8,7 +8,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "lib/builtin/builtin.h"
+#include "lib/builtin-store/builtin.h"
 #include "lib/model/record/history.h"
 #include "machine/address.h"
 #include "programs/admin/commands.h"

@@ -10,7 +10,7 @@
 #include "lib/model/entity/access.h"
 #include "lib/model/metadata.h"
 #include "lib/pki/sign.h"
-#include "machine/config.h"
+#include "machine/config/config.h"
 
 enum { TIMEOUT_DEFAULT_S = 120, TIMEOUT_MAX_S = 86400 };
 

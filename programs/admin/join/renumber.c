@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 #include "machine/address.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/members/admin.h"

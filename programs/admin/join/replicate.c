@@ -13,9 +13,9 @@
 
 #include "lib/base/text.h"
 #include "lib/registry/migrate.h"
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 #include "machine/address.h"
-#include "machine/store-choice.h"
+#include "machine/state/store-choice.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/store/place.h"
 

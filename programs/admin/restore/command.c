@@ -19,7 +19,7 @@
 #include "lib/base/system/keyring.h"
 #include "lib/model/machine-name.h"
 #include "lib/pki/sign.h"
-#include "machine/config-keys.h"
+#include "machine/config/config-keys.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/commands.h"
 #include "programs/admin/join/etcd.h"

@@ -5,8 +5,8 @@
  * fleet-admin. */
 
 #include "lib/pki/key.h"
-#include "machine/config.h"
-#include "machine/judge.h"
+#include "machine/config/config.h"
+#include "machine/state/judge.h"
 
 /* The result of state_survey(). Do not copy it: `facts` points into the other members. */
 typedef struct StateSurvey {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/builtin/serving.h"
+#include "lib/builtin-store/serving.h"
 #include "tests/contract/wire/story.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/builtin/serving.h"
+#include "lib/builtin-store/serving.h"
 #include "tests/contract/serve-inside.h"
 
 static void check(int r, const char *what) {

@@ -4,7 +4,7 @@
 /* The server of a story: the built-in store in a file, served as fleetd does, on a loop of its own.
  * It can be restarted with the same file. */
 
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 #include "tests/contract/wire/truth.h"
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/builtin/sqlite-file.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Stories of the etcd client: two clients (lib/etcd) use a built-in store (lib/serve) through a
+/* Stories of the etcd client: two clients (lib/etcd) use a built-in store (lib/store-server) through a
  * network on which anything may happen to any frame (wire.h), all in one process, on a virtual
  * clock, and drawn from a seed. What the clients report is judged by what the store did (truth.h),
  * and by what lib/store/store.h and watch.h promise.

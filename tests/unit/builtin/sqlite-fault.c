@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "lib/builtin/sqlite-engine.h"
+#include "lib/builtin-store/sqlite-engine.h"
 
 static const SqliteEngine *real;
 

@@ -7,7 +7,7 @@
 
 #include <stddef.h>
 
-#include "lib/builtin/builtin.h"
+#include "lib/builtin-store/builtin.h"
 #include "tests/unit/builtin/sqlite-fault.h"
 
 /* The file. Zeroed is none. */

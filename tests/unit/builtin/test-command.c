@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The built-in store as lib/serve uses it: commands, and leases with their keys. The expected
+/* The built-in store as lib/store-server uses it: commands, and leases with their keys. The expected
  * answers are those of etcd 3.4.23 to the same requests, in a short form:
  *
  *   put@REVISION KV, delete@REVISION COUNT KV..., range@REVISION COUNT KV... (+ = there is more),
@@ -12,7 +12,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/builtin/serving.h"
+#include "lib/builtin-store/serving.h"
 #include "tests/unit/builtin/sqlite-file.h"
 
 enum { LIMIT_US = 10 * US_PER_S };

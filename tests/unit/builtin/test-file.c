@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/builtin/builtin.h"
+#include "lib/builtin-store/builtin.h"
 #include "tests/unit/builtin/sqlite-file.h"
 
 enum { LIMIT_US = 10 * US_PER_S };

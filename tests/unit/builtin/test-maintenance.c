@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/builtin/maintenance.h"
-#include "lib/builtin/serving.h"
+#include "lib/builtin-store/maintenance.h"
+#include "lib/builtin-store/serving.h"
 #include "tests/unit/builtin/sqlite-file.h"
 
 enum { LIMIT_US = 10 * US_PER_S };

@@ -9,8 +9,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/builtin/maintenance.h"
-#include "lib/builtin/serving.h"
+#include "lib/builtin-store/maintenance.h"
+#include "lib/builtin-store/serving.h"
 #include "tests/unit/builtin/sqlite-file.h"
 #include "tests/unit/fault.h"
 

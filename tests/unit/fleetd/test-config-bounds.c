@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "machine/config.h"
+#include "machine/config/config.h"
 #include "tests/unit/fault.h"
 
 #define ETCD_TLS  "etcd_servers=https://a:1\netcd_cafile=/1\netcd_certfile=/2\netcd_keyfile=/3\n"

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "machine/config.h"
+#include "machine/config/config.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "machine/config-keys.h"
+#include "machine/config/config-keys.h"
 #include "tests/unit/fault.h"
 
 static char path[] = "/tmp/fleet-config-XXXXXX";

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "lib/base/macro.h"
-#include "machine/config.h"
+#include "machine/config/config.h"
 #include "tests/unit/fault.h"
 
 /* Every duration that Go's time.ParseDuration accepts is accepted, exact to the microsecond. */

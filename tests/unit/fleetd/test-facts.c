@@ -2,7 +2,7 @@
 
 #include <sys/sysinfo.h>
 
-#include "machine/identity.h"
+#include "machine/state/identity.h"
 #include "tests/unit/fault.h"
 
 START_TEST(test_architectures_have_the_names_of_systemd) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "machine/identity.h"
+#include "machine/state/identity.h"
 
 #include <errno.h>
 #include <ifaddrs.h>

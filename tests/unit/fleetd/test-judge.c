@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "machine/judge.h"
+#include "machine/state/judge.h"
 
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"

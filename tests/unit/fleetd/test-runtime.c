@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "machine/runtime.h"
+#include "machine/state/runtime.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "machine/store-choice.h"
+#include "machine/state/store-choice.h"
 
 #include "tests/unit/fault.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/serve/serve.h"
+#include "lib/store-server/serve.h"
 #include "tests/unit/fault.h"
 
 /* Addresses as a user may write them, and the result; host NULL = refused. */

@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
-#include "lib/builtin/command.h"
-#include "lib/serve/codec.h"
+#include "lib/builtin-store/command.h"
+#include "lib/store-server/codec.h"
 #include "tests/unit/fault.h"
 
 /* A message of at most this size. */
