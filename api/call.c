@@ -15,7 +15,6 @@
 #include "api/maintenance/members.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/entity.h"
-#include "lib/store/space.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
 

@@ -17,7 +17,6 @@
 
 #include <sys/param.h>
 
-#include "engine/keyed.h"
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/text.h"

@@ -8,7 +8,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/client/client.h"
-#include "fleetctl/units/expand.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"

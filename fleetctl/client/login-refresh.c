@@ -10,7 +10,6 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/login.h"
-#include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
 #include "lib/pki/key.h"

@@ -4,7 +4,6 @@
 
 #include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/text.h"
 
 typedef struct Node Node;
 

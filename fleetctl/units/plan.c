@@ -35,7 +35,6 @@
 #include "fleetctl/folder/source.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
-#include "fleetctl/units/expand.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"

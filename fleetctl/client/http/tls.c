@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <time.h>
 
-#include "fleetctl/print/text.h"
 #include "lib/base/buf.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"

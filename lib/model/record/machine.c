@@ -2,7 +2,6 @@
 
 #include "lib/model/record/machine.h"
 
-#include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/json/fields.h"
 

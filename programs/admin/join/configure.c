@@ -9,7 +9,6 @@
 
 #include "lib/base/system/file.h"
 #include "lib/pki/key.h"
-#include "lib/store-server/serve.h"
 #include "machine/address.h"
 #include "machine/state/store-choice.h"
 #include "programs/admin/join/setup.h"

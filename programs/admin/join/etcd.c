@@ -9,7 +9,6 @@
 #include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "machine/address.h"
-#include "programs/admin/pki/machine.h"
 
 /* fleet-etcd.service uses the same paths. */
 #define DATA_PATH        "/var/lib/fleet-etcd/member"

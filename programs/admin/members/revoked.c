@@ -8,7 +8,6 @@
 #include "lib/pki/sign.h"
 #include "programs/admin/join/setup.h"
 #include "programs/admin/members/private.h"
-#include "programs/admin/pki/machine.h"
 
 /* In the runtime directory of fleet-members.service, so a full disk cannot keep etcd from starting. */
 #define CRL_PATH  "/run/fleet-members/revoked.crl"

@@ -18,7 +18,6 @@
 #include "lib/base/system/file.h"
 #include "lib/base/system/keyring.h"
 #include "lib/model/machine-name.h"
-#include "lib/pki/sign.h"
 #include "machine/config/config-keys.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/commands.h"
