@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The arithmetic of memory. */
-
 #include "engine/view/memory.h"
 
 #include "lib/unit/options/memory.h"

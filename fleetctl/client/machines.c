@@ -166,18 +166,6 @@ int machines_note_former(Client *client, const char *word, int error, Diag *diag
                 word, word);
 }
 
-/* As machines_resolve(), but also for the name of a machine that is no longer in the cluster. */
-static int resolve_ever(Client *client, const Page *machines, const char *word, StrList *prefixes,
-                        Diag *diag) {
-        const int r = machines_resolve(machines, word, prefixes, diag);
-        _cleanup_(freep) char *id = r == -ENXIO ? machines_find_former(client, word) : NULL;
-
-        if (!id)
-                return r;
-        xstrlist_add(prefixes, id);
-        return 0;
-}
-
 int machines_look_up(Client *client, StrList *words, Diag *diag) {
         _cleanup_(page_done) Page machines = { 0 };
         _cleanup_(strlist_done) StrList typed = *words;
@@ -185,10 +173,14 @@ int machines_look_up(Client *client, StrList *words, Diag *diag) {
 
         *words = (StrList){ 0 };
         for (size_t i = 0; r == 0 && i < typed.n_items; i++) {
+                _cleanup_(freep) char *id = NULL;
+
                 if (machines.n_machines == 0 && !is_listed_id(typed.items[i]))
                         r = machines_read(client, machines_scope_of(&typed), &machines, diag);
                 if (r == 0)
-                        r = resolve_ever(client, &machines, typed.items[i], words, diag);
+                        r = machines_resolve(&machines, typed.items[i], words, diag);
+                if (r == -ENXIO && (id = machines_find_former(client, typed.items[i])))
+                        r = machines_resolve(&machines, id, words, diag);
         }
         return r;
 }

@@ -124,7 +124,7 @@ static int top_print_once(Top *top, Client *client) {
         r = feed_run(&top->live.feed, client);
         if (r < 0)
                 return r;
-        applications_refresh(&top->live.applications, client);
+        live_read_details(&top->live, client);
         frame_draw(&top->live, &top->view, &lines);
         for (size_t i = 0; i < lines.n_items; i++)
                 (void)puts(lines.items[i]);
@@ -157,8 +157,8 @@ const Command cmd_top = {
                        "The arrow and page keys select a row. Enter says why it is as it is,\n"
                        "or opens a group of instances. 'l' shows the unit's journal, 'r'\n"
                        "restarts it, and 'd' drains its machine; these two ask first, and need\n"
-                       "the role operate. '/' filters by unit, set, machine or state, Tab gives\n"
-                       "the screen to each table in turn, '?' lists all keys, and 'q' quits.\n"
+                       "the role operate. '/' filters by unit, set, domain, machine or state,\n"
+                       "Tab shows each table in turn, '?' lists all keys, and 'q' quits.\n"
                        "\n"
                        "Memory and CPU are measured until 10 minutes after the last key.\n"
                        "NO_COLOR in the environment turns colours off. Without a terminal,\n"

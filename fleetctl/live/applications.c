@@ -36,17 +36,33 @@ static int compare_service(const void *name, const void *service) {
         return strcmp(name, ((const ServiceEntry *)service)->name);
 }
 
+static const ServiceEntry *find_service(const Applications *all, const char *unit) {
+        return ARRAY_SEARCH(service_name(unit).text, all->services.items, all->services.n_items,
+                            compare_service);
+}
+
 Application *applications_find(const Applications *applications, const char *unit) {
-        const ServiceEntry *service = ARRAY_SEARCH(service_name(unit).text,
-                                                   applications->services.items,
-                                                   applications->services.n_items, compare_service);
+        const ServiceEntry *service = find_service(applications, unit);
 
         return service ? applications_find_set(applications, service->set) : NULL;
 }
 
+/* Only a job has healthy copies that do not run. */
+static bool is_finished_job(const ServiceEntry *service) {
+        return service->count.n_healthy > service->count.n_running;
+}
+
+bool applications_expect_running(const Applications *applications, const char *unit) {
+        const ServiceEntry *service = find_service(applications, unit);
+
+        return service && !is_finished_job(service);
+}
+
 static void add_service(Applications *all, const ServiceEntry *service) {
-        _cleanup_(freep) char *text = xformat("%s %s %s %d", service->name, service->set ?: "",
-                                              service->update ?: "", service->count.n_running > 0);
+        _cleanup_(freep) char *text = xformat("%s %s %s %" PRIu64 " %d %d", service->name,
+                                              service->set ?: "", service->update ?: "",
+                                              service->n_wanted, service->count.n_running > 0,
+                                              is_finished_job(service));
 
         if (!applications_find_set(all, service->set))
                 *XARRAY_APPEND(all->items, all->n_items) =

@@ -40,3 +40,6 @@ void applications_refresh(Applications *applications, Client *client);
 /* The application of a set (NULL means ""), or of a unit; NULL if the last refresh did not find it. */
 Application *applications_find_set(const Applications *applications, const char *set);
 Application *applications_find(const Applications *applications, const char *unit);
+
+/* For a unit with a copy that has ended: is it known not to be a job, so that it should run? */
+bool applications_expect_running(const Applications *applications, const char *unit);

@@ -10,6 +10,7 @@
 
 enum {
         BACK_REVISIONS = 100,
+        LOST_SHOWN_MS = 24 * 3600 * 1000,
         PACE_US = 250 * US_PER_MS,
         PACE_PER_STATE_US = 20,
         READS_PER_INTERVAL = 5, /* limits refreshes of the applications per meter interval */
@@ -111,6 +112,7 @@ static void on_gap(Feed *feed) {
         for (size_t i = 0; i < LIVE_NEWS_MAX; i++)
                 news_done(&live->news[i]);
         live->n_news = 0;
+        live->has_read_lost = false;
         live->n_changes++;
 }
 
@@ -157,9 +159,24 @@ static void measure(Live *live, Client *client) {
         live->meter.tried_ms = date_now_ms();
 }
 
-static void read_applications(Live *live, Client *client) {
+/* The feed begins only BACK_REVISIONS ago. The history has the machines that were lost before that. */
+static void read_lost_machines(Live *live, Client *client) {
+        const HistoryQuery query = { .since_ms = date_now_ms() - LOST_SHOWN_MS,
+                                     .kinds = HISTORY_KIND(EVENT_GONE) |
+                                              HISTORY_KIND(EVENT_EVICTED),
+                                     .limit = LIVE_NEWS_MAX };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+
+        live->has_read_lost = client_history(client, &query, &page, NULL) != -ETIMEDOUT;
+        for (size_t i = page.n_events; i-- > 0;)
+                picture_add_former(&live->picture, &page.events[i]);
+}
+
+void live_read_details(Live *live, Client *client) {
         const uint64_t n_changes = live->n_changes;
 
+        if (!live->has_read_lost)
+                read_lost_machines(live, client);
         applications_refresh(&live->applications, client);
         live->read_ms = date_now_ms();
         live->n_read_changes = n_changes + 1; /* ask() counts this read as a change, too */
@@ -196,7 +213,7 @@ int live_tick(Live *live, Client *client) {
                 return 0;
         if (now_ms - live->read_ms >= interval_ms / READS_PER_INTERVAL &&
             (live->applications.is_updating || live->n_changes != live->n_read_changes))
-                return ask(live, client, read_applications);
+                return ask(live, client, live_read_details);
         if (!live->feed.is_store_full && meter_is_due(&live->meter, interval_ms, now_ms))
                 return ask(live, client, measure);
         return 0;

@@ -61,6 +61,7 @@ typedef struct Live {
         Meter meter;
         Applications applications;
         uint64_t read_ms, n_read_changes; /* time and `n_changes` when `applications` was read */
+        bool has_read_lost;               /* the picture has the history's lost machines */
         bool is_silent;                   /* the daemon's heartbeat is overdue */
         bool is_asking;                   /* live_tick() waits for a reply */
         int tick_result;                  /* what the feed's on_tick() returned during that wait */
@@ -79,6 +80,9 @@ void live_look(Live *live, uint64_t span_ms);
  * applications when that is due. During those requests events still arrive, and on_tick() is called
  * recursively. Returns 0, or what the recursive on_tick() returned. */
 int live_tick(Live *live, Client *client);
+
+/* Read what the feed does not carry: applications, and machines lost earlier. Errors are ignored. */
+void live_read_details(Live *live, Client *client);
 
 /* May the cluster differ from the picture? It was last known to be right at `feed.heard_ms`. */
 bool live_is_stale(const Live *live);

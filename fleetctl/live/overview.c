@@ -86,8 +86,16 @@ static void add_units(Overview *overview, const Live *live) {
         const Event *event = NULL;
         size_t n_states;
 
-        while ((event = picture_next(picture, PICTURE_STATES, event)))
-                add_unit(overview, picture, event, verdict_of_state(picture, event));
+        while ((event = picture_next(picture, PICTURE_STATES, event))) {
+                const HealthVerdict health = verdict_health(picture, event);
+                Verdict verdict = verdict_of_state(picture, event);
+
+                /* Events do not say whether a global unit is a job, but the list of services does. */
+                if (health.health == HEALTH_ENDED && verdict.health == GROUP_INACTIVE &&
+                    applications_expect_running(&live->applications, event->unit))
+                        verdict = verdict_of_health(health, NULL);
+                add_unit(overview, picture, event, verdict);
+        }
         n_states = overview->n_units;
         ARRAY_SORT(overview->units, n_states, compare_keys);
 

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Keeps the latest event about each object. */
-
 #include "fleetctl/live/picture.h"
 
 #include <ctype.h>
@@ -122,6 +120,14 @@ static void picture_miss_machine(Picture *picture, const Event *event) {
                 return;
         entry->event.kind = entry->event.kind == EVENT_LEAVING ? EVENT_EVICTED : event->kind;
         entry->event.at_ms = event->at_ms;
+}
+
+void picture_add_former(Picture *picture, Event *event) {
+        if (!event->machine || entry_find(picture, PICTURE_MACHINES, NULL, event->machine))
+                return;
+        if (streq_optional(event->change, "left"))
+                event->kind = EVENT_EVICTED;
+        picture_set_machine(picture, event);
 }
 
 void picture_apply(Picture *picture, Event *event) {

@@ -34,6 +34,9 @@ void picture_done(Picture *picture);
 /* Apply an event. The picture may take over its strings, and then zeroes the event. */
 void picture_apply(Picture *picture, Event *event);
 
+/* The same for the history's EVENT_GONE or EVENT_EVICTED, unless the machine is already known. */
+void picture_add_former(Picture *picture, Event *event);
+
 /* The latest event about an object, or NULL. Names that are not part of the key are ignored. Borrowed
  * until the next change, like all results below. */
 const Event *picture_find(const Picture *picture, PicturePart part, const char *unit,

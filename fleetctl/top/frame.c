@@ -267,6 +267,8 @@ static void put_after_gap(Frame *frame, const char *style, const char *text) {
 
 static void put_application(Frame *frame, const Application *application) {
         put_words(frame, bold, "%s%s", *application->set ? "set " : "no set", application->set);
+        if (application->health == GROUP_FAILING)
+                put_after_gap(frame, colours[GROUP_FAILING], "update stopped");
         put_after_gap(frame, plain, application->release);
         put_after_gap(frame, colours[application->health], application->update);
         for (size_t i = 0; i < application->domains.n_items; i++)

@@ -24,7 +24,7 @@ static const char *const help[] = {
         "l                 the unit's journal; again to read on",
         "r                 restart the unit; a global unit, on that row's machine",
         "d  u              drain or undrain the machine, or the unit's machine",
-        "/                 filter by unit, set, machine or state; Esc shows all again",
+        "/                 filter by unit, set, domain, machine or state; Esc shows all",
         "Tab               one table after the other: machines, units, events",
         "q                 leave a page, or quit",
         "",

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Writes the JSON for the page. */
-
 #include "fleetctl/ui/data.h"
 
 #include <sys/param.h>

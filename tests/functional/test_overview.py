@@ -62,6 +62,7 @@ class Events(Watching):
         self.cluster.etcdctl("compact", later[-1]["revision"])
         self.assertIn("is not in the store's history", m1.fleetctl("events", f"--after={lost}").err)
         self.assertRegex(m1.fleetctl("top").ok(), rf"\nUNIT .*\n{stays}.service +m1 +failed .*\n{moved}.service +m1 +running")
+        wait_match(lambda: m1.fleetctl("top").ok(), r"\A1 machine +1 lost (?s:.*)^m2 .* lost ")
 
 
 class Overviews(Watching):
@@ -87,6 +88,13 @@ class Overviews(Watching):
         wait_match(screen, rf"^UNIT .*\nodd.service +- +unplaced .*{re.escape(ESCAPE_SHOWN)}.*\n\n")
         tmux("send-keys", "q")
         wait_match(screen, r"\Aas it was\s*\Z")
+
+    def test_a_global_service_that_has_ended_is_not_taken_for_a_job(self):
+        home = self.machines[0]
+        job = service("/bin/true", service_lines=["Type=oneshot"], fleet_lines=["Global=true"])
+        self.cluster.start({"daemon.service": service(fleet_lines=["Global=true"]), "job.service": job}).ok()
+        home.exec("systemctl", "kill", "daemon.service").ok()
+        wait_match(lambda: home.fleetctl("top").ok(), r" 1 unsettled +0 active +1 inactive(?s:.*)^daemon.service +m1 +ended .*\njob.service +m1 +ended")
 
     def open_page(self):
         home = self.machines[0]
@@ -176,7 +184,7 @@ class Overviews(Watching):
         self.assertEqual(home.fleetctl("apply", "--var", "PROGRAM=/bin/false", "shop").rc, 1)
         wait_match(lambda: browser.text("#problems"), r"\Aset shop\s+update stopped\s+update \d+ \(fleetctl apply .*\) has failed; last error: web@")
         browser.wait_text("#headline", "1 update stopped")
-        wait_match(screen, r"^set shop +release 1: PROGRAM=/bin/sleep +update \d+ .* has failed")
+        wait_match(screen, r"^set shop +update stopped +release 1: PROGRAM=/bin/sleep +update \d+ .* has failed")
 
         home.fleetctl("apply", "--var", "PROGRAM=/usr/bin/sleep", "shop").ok()
         browser.wait_text("#headline", "All is well")
@@ -188,6 +196,7 @@ class Overviews(Watching):
             self.assertRegex(home.fleetctl(command, "shop").err, r"for the set, run: fleetctl \S+ --set=shop")
 
         # The heading does not claim that a release runs where it does not.
+        self.assertIn("--set=shop", home.fleetctl("list-services", "shop").err)
         home.fleetctl("scale", "web@*=2").ok()
         home.fleetctl("rollback", "web@2").ok()
         wait_match(screen, r"^set shop +release 3: PROGRAM=/usr/bin/sleep \(other versions in web@.service\) +shop.test\n\+ web@\* 2/2 +mixed ")

@@ -8,6 +8,7 @@
 #include "fleetctl/apply/update.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
+#include "fleetctl/units/found.h"
 #include "lib/base/collections/foreach.h"
 
 /* Appends "732c82e", or for several versions also their numbers of copies: "732c82e(2),ed34813(1)". */
@@ -88,6 +89,9 @@ static int run(Cli *cli) {
         if (r < 0)
                 return cli_fail_because("Cannot list the services", r, &diag);
         select_rows(&list, &filter, cli->options.set);
+        if (list.n_items == 0 && cli->args.n_items == 1 &&
+            service_name_is_set(cli->client, *cli->args.items))
+                (void)fprintf(stderr, "For the set, give --set=%s\n", *cli->args.items);
         table_print_rows(&table, &cli->options,
                          (TableRows){ &service_entry_schema, list.items, list.n_items,
                                       sizeof(ServiceEntry) });

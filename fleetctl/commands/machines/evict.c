@@ -120,7 +120,7 @@ const Command cmd_evict = {
                        "and the command waits for them. A machine that is in the cluster\n"
                        "is not evicted. MACHINE is a host name, an address or an ID.\n"
                        "Of an ID that begins with a letter, give at least 8 digits.\n",
-        .examples = { { "Start the units of the missing machine m3 elsewhere", "m3" } },
+        .examples = { { "During an eviction pause, start the units of m3 elsewhere", "m3" } },
         .flags = &wait_flags,
         TAKES_ONE_OR_MORE(COMMAND_ARGS_MACHINES, "One or more machines must be named", EXIT_FAILED),
         .run = run,

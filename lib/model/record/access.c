@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The records token/ and key/. */
-
 #include "lib/model/record/access.h"
 
 #include <assert.h>

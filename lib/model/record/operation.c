@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The records order/ and progress/. */
-
 #include "lib/model/record/operation.h"
 
 #include <assert.h>

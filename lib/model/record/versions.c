@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The versions of a unit. */
-
 #include "lib/model/record/versions.h"
 
 #include <ctype.h>

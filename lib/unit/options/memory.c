@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Reads and writes amounts of memory. */
-
 #include "lib/unit/options/memory.h"
 
 #include <inttypes.h>
