@@ -104,8 +104,9 @@ typedef struct OverviewUnit {
         uint64_t since_ms; /* when its state last changed, since the epoch; 0 = unknown */
         uint64_t n_restarts;
         Use use;
-        bool is_global; /* the unit has a row for each of its machines */
-        size_t group;   /* private */
+        bool is_global;     /* the unit has a row for each of its machines */
+        size_t group;       /* private */
+        const Event *state; /* private; NULL if none is reported */
 } OverviewUnit;
 
 /* The instances of a template, the copies of a global unit, or a single unit. The counts and sums
@@ -154,9 +155,8 @@ typedef struct Overview {
         size_t totals[_GROUP_MAX]; /* units, by HealthGroup */
         size_t n_present;          /* machines in the cluster */
         size_t n_lost;
-        Diag alarm;           /* a problem with the cluster or the connection, or empty */
-        bool is_stale;        /* as live_is_stale(); the alarm says since when, and why */
-        uint64_t measured_ms; /* time of the memory and CPU figures, since the epoch; 0 = none */
+        Diag alarm;    /* a problem with the cluster or the connection, or empty */
+        bool is_stale; /* as live_is_stale(); the alarm says since when, and why */
 } Overview;
 
 /* Make an overview of the rows with `match` in their name, set, domains, machine or state, ignoring

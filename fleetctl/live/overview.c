@@ -53,8 +53,9 @@ static int compare_machines(const void *first, const void *second) {
         return strverscmp(a->name, b->name) ?: strcmp(a->id, b->id);
 }
 
-static void add_unit(Overview *overview, const Picture *picture, const Event *event,
-                     Verdict verdict) {
+static void add_unit(Overview *overview, const Live *live, const Event *event, Verdict verdict) {
+        const Picture *picture = &live->picture;
+
         overview->totals[verdict.health]++;
         overview->units[overview->n_units++] = (OverviewUnit){
                 .name = event->unit,
@@ -65,8 +66,11 @@ static void add_unit(Overview *overview, const Picture *picture, const Event *ev
                 .since_ms = event->facts.since_s > 0 ? (uint64_t)event->facts.since_s * 1000
                                                      : event->at_ms,
                 .n_restarts = event->facts.n_restarts,
+                .use = event->machine ? meter_read(&live->meter, event->unit, event->machine)
+                                      : (Use){ 0 },
                 .is_global = event->kind == EVENT_STATE &&
                              !picture_find(picture, PICTURE_PLACEMENTS, event->unit, NULL),
+                .state = event->kind == EVENT_STATE ? event : NULL,
         };
 }
 
@@ -94,7 +98,7 @@ static void add_units(Overview *overview, const Live *live) {
                 if (health.health == HEALTH_ENDED && verdict.health == GROUP_INACTIVE &&
                     applications_expect_running(&live->applications, event->unit))
                         verdict = verdict_of_health(health, NULL);
-                add_unit(overview, picture, event, verdict);
+                add_unit(overview, live, event, verdict);
         }
         n_states = overview->n_units;
         ARRAY_SORT(overview->units, n_states, compare_keys);
@@ -110,12 +114,12 @@ static void add_units(Overview *overview, const Live *live) {
                         has_state = ARRAY_SEARCH(&event->unit, overview->units, n_states,
                                                  compare_keys);
                 if (!has_state && !unit_name_is_template(event->unit))
-                        add_unit(overview, picture, place ?: event,
+                        add_unit(overview, live, place ?: event,
                                  verdict_without_state(live, event));
         }
 }
 
-static void add_machines(Overview *overview, const Picture *picture) {
+static void add_machines(Overview *overview, const Picture *picture, const Meter *meter) {
         const Event *event = NULL;
 
         while ((event = picture_next(picture, PICTURE_MACHINES, event))) {
@@ -127,19 +131,11 @@ static void add_machines(Overview *overview, const Picture *picture) {
                         .name = picture_machine_name(picture, event->machine),
                         .address = event->address,
                         .verdict = verdict_of_machine(picture, event),
+                        .use = meter_read(meter, NULL, event->machine),
                 };
         }
         overview->n_present = overview->n_machines - overview->n_lost;
         ARRAY_SORT(overview->machines, overview->n_machines, compare_keys);
-}
-
-static void add_uses(Overview *overview, const Meter *meter) {
-        FOREACH_IN_ARRAY (OverviewUnit, unit, overview->units, overview->n_units)
-                if (unit->machine)
-                        unit->use = meter_read(meter, unit->name, unit->machine);
-        for (size_t i = 0; i < overview->n_machines; i++)
-                overview->machines[i].use = meter_read(meter, NULL, overview->machines[i].id);
-        overview->measured_ms = meter->measured_ms;
 }
 
 /* If `match` names a health group, compare groups: as a substring, "active" would match "inactive". */
@@ -211,24 +207,19 @@ static void select_news(Overview *overview, const Live *live, const char *match)
                         overview->news[overview->n_news++] = news;
 }
 
-/* Returns one of the unhealthy machines, or NULL. `ret_n` gets their number. */
-static const Event *find_unhealthy(const Picture *picture, size_t *ret_n) {
-        const Event *event = NULL, *found = NULL;
-
-        *ret_n = 0;
-        while ((event = picture_next(picture, PICTURE_MACHINES, event)))
-                if (event->why && picture_has_machine(picture, event->machine)) {
-                        found = event;
-                        (*ret_n)++;
-                }
-        return found;
-}
-
-static void find_alarm(const Live *live, Diag *alarm) {
-        size_t n_unhealthy;
-        const Event *unhealthy = find_unhealthy(&live->picture, &n_unhealthy);
+/* Call this before the filter drops machines. */
+static void find_alarm(Overview *overview, const Live *live) {
         const Event *retained = picture_next(&live->picture, PICTURE_RETAINED, NULL);
+        const OverviewMachine *unhealthy = NULL;
+        Diag *alarm = &overview->alarm;
         char since[NEWS_TIME_BYTES];
+        size_t n_unhealthy = 0;
+
+        FOREACH_IN_ARRAY (const OverviewMachine, machine, overview->machines, overview->n_machines)
+                if (machine->verdict.why) {
+                        unhealthy = machine;
+                        n_unhealthy++;
+                }
 
         if (live_is_stale(live))
                 (void)diag_set(alarm, 0, "Out of date since %s, trying again: %s",
@@ -251,8 +242,7 @@ static void find_alarm(const Live *live, Diag *alarm) {
                                n_unhealthy);
         else if (unhealthy)
                 (void)diag_set(alarm, 0, "%s is unhealthy: %s. See: fleetctl doctor",
-                               picture_machine_name(&live->picture, unhealthy->machine),
-                               unhealthy->why);
+                               unhealthy->name, unhealthy->verdict.why);
 }
 
 /* --- groups --- */
@@ -297,29 +287,23 @@ static const char *former_content(const Picture *picture, const OverviewUnit *un
  * state answers an earlier request, as on machines that a global unit's rollout has not reached. */
 static bool is_outdated(const Picture *picture, const OverviewUnit *unit, const char *former) {
         const Event *request = picture_find(picture, PICTURE_UNITS, unit->name, NULL);
-        const Event *state = unit->machine ? picture_find(picture, PICTURE_STATES, unit->name,
-                                                          unit->machine)
-                                           : NULL;
 
         if (!request)
                 return false;
         if (*former && streq_optional(request->hash, former))
                 return true;
-        if (!state || !streq(request->desired, "launched"))
+        if (!unit->state || !streq(request->desired, "launched"))
                 return false;
-        return state->generation <
+        return unit->state->generation <
                (unit->is_global ? request->generation : picture_update(request)->generation);
 }
 
 static void group_count(OverviewGroup *group, const Picture *picture, const OverviewUnit *unit) {
-        const Verdict *verdict = &unit->verdict;
-        const Event *state;
-
         group->n_all++;
-        if (unit->machine &&
-            (state = picture_find(picture, PICTURE_STATES, unit->name, unit->machine)))
-                service_count(&group->count, state->active, verdict_health(picture, state).health);
-        group->counts[verdict->health]++;
+        if (unit->state)
+                service_count(&group->count, unit->state->active,
+                              verdict_health(picture, unit->state).health);
+        group->counts[unit->verdict.health]++;
         group->n_restarts += unit->n_restarts;
         group->use.memory_mib += unit->use.memory_mib;
         group->use.cpu_permille += unit->use.cpu_permille;
@@ -433,13 +417,12 @@ void overview_make(const Live *live, const char *match, Overview *ret_overview) 
         ret_overview->machines = xcalloc(parts[PICTURE_MACHINES].n_nodes, sizeof(OverviewMachine));
 
         add_units(ret_overview, live);
-        add_machines(ret_overview, &live->picture);
-        add_uses(ret_overview, &live->meter);
+        add_machines(ret_overview, &live->picture, &live->meter);
+        find_alarm(ret_overview, live);
         groups_make(ret_overview, live);
         select_units(ret_overview, match);
         select_machines(ret_overview, match);
         select_news(ret_overview, live, match);
-        find_alarm(live, &ret_overview->alarm);
         ret_overview->is_stale = live_is_stale(live);
         groups_select(ret_overview);
 }

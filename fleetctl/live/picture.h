@@ -92,5 +92,5 @@ Verdict verdict_of_state(const Picture *picture, const Event *state);
 /* The verdict on a unit that has no state, from its EVENT_REQUESTED. */
 Verdict verdict_of_request(const Picture *picture, const Event *request);
 
-/* The verdict on a machine, from its event in PICTURE_MACHINES. */
+/* The verdict on a machine, from its event in PICTURE_MACHINES. Only "unhealthy" has a reason. */
 Verdict verdict_of_machine(const Picture *picture, const Event *machine);

@@ -212,7 +212,7 @@ int data_append_overview(Buf *out, const Live *live, const char *match) {
                     put_machine);
         json_out_number(&json, "matchingMachines", all.n_machines);
         json_out_number(&json, "matchingUnits", all.n_units);
-        json_out_number(&json, "measuredMs", all.measured_ms);
+        json_out_number(&json, "measuredMs", live->meter.measured_ms);
         put_text(&json, "meterTrouble", live->meter.trouble.message);
         put_objects(&json, "news", all.news, all.n_news, put_news);
         json_out_number(&json, "newsEver", live->n_news);
