@@ -33,7 +33,9 @@ typedef struct Story {
         const char *name;
         Standing standing;
         Expectation expectation;
-        const char *machine;    /* the ID of its one machine, or NULL */
+        const char *machine;        /* the ID of its one machine, or NULL */
+        const Machine *listed;      /* that machine, or NULL if the cluster does not list it */
+        const UnitState *activated; /* the state there of the unit that it starts, or NULL */
         const UnitState *state; /* its state on `machine`; with several copies, the worst or NULL */
         StateVerdict verdict;   /* set only for STANDING_REPORTED */
         const Event *failure;   /* the latest failure in the history, or NULL */
@@ -49,7 +51,6 @@ static const UnitState *state_on(const Page *states, const char *machine) {
 static Standing standing_of(const Story *story) {
         const Evidence *evidence = story->evidence;
         const Unit *unit = &evidence->unit;
-        const Machine *machine = page_find_machine(&evidence->machines, story->machine);
 
         if (unit_name_is_template(story->name) && (unit->name || evidence->instances.n_units > 0))
                 return STANDING_TEMPLATE;
@@ -63,7 +64,8 @@ static Standing standing_of(const Story *story) {
                 return evidence->is_global && !unit->why ? STANDING_COPIES : STANDING_UNPLACED;
         if (story->state)
                 return STANDING_REPORTED;
-        return machine && machine->missing_since_s == 0 ? STANDING_PENDING : STANDING_STRANDED;
+        return story->listed && story->listed->missing_since_s == 0 ? STANDING_PENDING
+                                                                    : STANDING_STRANDED;
 }
 
 static Expectation expectation_of(const Evidence *evidence) {
@@ -90,9 +92,7 @@ static const char *time_of(Lines *lines, uint64_t at_s) {
 /* Is this a timer whose service has succeeded but stays active, by RemainAfterExit=? systemd reports
  * such a timer as running, and does not fire it again. */
 static bool is_held_by_service(const Story *story) {
-        const UnitState *other = state_on(&story->evidence->activated_states, story->machine);
-
-        return other && streq_optional(other->sub, "exited") &&
+        return story->activated && streq_optional(story->activated->sub, "exited") &&
                streq_optional(story->state->sub, "running") &&
                streq_optional(strrchr(story->name, '.'), ".timer");
 }
@@ -150,7 +150,6 @@ static const char *why_pending(const Evidence *evidence) {
 
 static void add_present(Story *story) {
         const Evidence *evidence = story->evidence;
-        const Machine *machine = page_find_machine(&evidence->machines, story->machine);
         Lines *lines = &story->lines;
         const char *where = story->machine ? lines_machine(lines, story->machine) : "";
 
@@ -179,7 +178,8 @@ static void add_present(Story *story) {
                 break;
         case STANDING_STRANDED:
                 lines_add(lines, NULL, "%s: stranded on %s, which is missing%s", story->name, where,
-                          lines_since(lines, machine ? machine->missing_since_s * 1000 : 0));
+                          lines_since(lines,
+                                      story->listed ? story->listed->missing_since_s * 1000 : 0));
                 if (evidence->unit.why)
                         lines_add(lines, "Cause", "%s", evidence->unit.why);
                 break;
@@ -234,7 +234,7 @@ static const char *describe_activated(Lines *lines, const UnitState *state) {
 /* Adds the last and next run of a job, or of the unit that a timer or socket starts. */
 static void add_runs(Story *story) {
         const Evidence *evidence = story->evidence;
-        const UnitState *other = state_on(&evidence->activated_states, story->machine);
+        const UnitState *other = story->activated;
         const UnitFacts *facts = &story->state->facts;
         const UnitFacts *run = NULL; /* the last run that has ended */
         Lines *lines = &story->lines;
@@ -381,8 +381,7 @@ static void add_placement(Story *story) {
 
         if (story->machine)
                 lines_add(lines, "Machine", "%s%s", lines_machine_and_id(lines, story->machine),
-                          machine_trouble(lines,
-                                          page_find_machine(&evidence->machines, story->machine)));
+                          machine_trouble(lines, story->listed));
         if (evidence->is_global && story->standing != STANDING_INACTIVE)
                 lines_add(lines, "Machine", "a global unit is on every machine that fits");
         else if (placed && (!story->machine || streq_optional(placed->machine, story->machine)))
@@ -428,12 +427,11 @@ static void advise_waiting(Story *story) {
 
 static void advise_reported(Story *story) {
         const Evidence *evidence = story->evidence;
-        const UnitState *other = state_on(&evidence->activated_states, story->machine);
         const char *advice = advice_on(&story->state->facts);
         const StateKind kind = story->verdict.kind;
         Lines *lines = &story->lines;
 
-        if (other && unit_result_is_failure(other->facts.result))
+        if (story->activated && unit_result_is_failure(story->activated->facts.result))
                 lines_add(lines, "Try", "fleetctl why %s", evidence->activated);
         if (kind == STATE_WAITING)
                 advise_waiting(story);
@@ -461,7 +459,6 @@ static void advise_reported(Story *story) {
 
 static void add_advice(Story *story) {
         const Evidence *evidence = story->evidence;
-        const Machine *machine = page_find_machine(&evidence->machines, story->machine);
         Lines *lines = &story->lines;
 
         if (story->standing == STANDING_REPORTED)
@@ -481,7 +478,7 @@ static void add_advice(Story *story) {
                 lines_add(lines, "Try", "fleetctl why --machine=%.8s %s", story->state->machine_id,
                           story->name);
 
-        if (story->standing == STANDING_STRANDED || (machine && machine->unhealthy))
+        if (story->standing == STANDING_STRANDED || (story->listed && story->listed->unhealthy))
                 lines_add(lines, "Try", "fleetctl why --machine=%.8s", story->machine);
         if (story->standing == STANDING_DESTROYED ||
             (story->failure && !streq_optional(story->failure->machine, story->machine) &&
@@ -536,6 +533,8 @@ void why_describe_unit(const Evidence *evidence, Why *ret_why) {
                         .expectation = expectation_of(evidence),
                         .machine = evidence->only ?: evidence->unit.machine_id };
 
+        story.listed = page_find_machine(&evidence->machines, story.machine);
+        story.activated = state_on(&evidence->activated_states, story.machine);
         story.state = state_on(&evidence->states, story.machine);
         story.standing = standing_of(&story);
         add_present(&story);
