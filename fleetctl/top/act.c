@@ -123,9 +123,8 @@ static int show_application(const Acting *acting, const char *set) {
 /* Saves the user a pointless question; the server enforces the role. If whoami fails, carry on. */
 static int check_role(const Acting *acting, const char *doing) {
         _cleanup_(whoami_done) Whoami whoami = { 0 };
-        Diag diag = { 0 };
 
-        if (client_whoami(acting->cli->client, &whoami, &diag) < 0 || whoami.role >= ROLE_OPERATE)
+        if (client_whoami(acting->cli->client, &whoami, NULL) < 0 || whoami.role >= ROLE_OPERATE)
                 return 0;
         return diag_set(acting->notice, -EPERM,
                         "%s needs the role operate, but %s has the role %s.", doing,

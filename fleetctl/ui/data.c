@@ -303,11 +303,8 @@ void timeline_narrow(const Picture *picture, const char *match, StrList *units, 
 
         part = find_in_units(picture, match);
         find_machines(picture, match, machines);
-        if (machines->n_items > 0) {
-                if (part || machines->n_items > HISTORY_QUERY_VALUES_MAX)
-                        strlist_done(machines);
-                return;
-        }
-        if (part && *part)
+        if (machines->n_items > HISTORY_QUERY_VALUES_MAX || (part && machines->n_items > 0))
+                strlist_done(machines);
+        else if (part && *part)
                 xstrlist_addf(units, "*%.*s*", (int)strlen(match), part);
 }

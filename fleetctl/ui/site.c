@@ -20,7 +20,6 @@
 #include "lib/base/address.h"
 #include "lib/http/server.h"
 #include "lib/pki/key.h"
-#include "lib/unit/unit-name.h"
 
 enum {
         BODY_MAX_BYTES = 64 * 1024 * 1024,
@@ -113,9 +112,8 @@ static int get_why(Site *site, const HttpExchange *exchange, Buf *body, Diag *di
         int r = check_current(site, diag);
 
         if (r == 0)
-                r = unit_name_check(name ?: "", diag);
-        if (r == 0)
-                r = why_unit(site->cli, name, machine && *machine ? machine : NULL, &why, diag);
+                r = why_unit(site->cli, name ?: "", machine && *machine ? machine : NULL, &why,
+                             diag);
         return r < 0 ? r : data_append_why(body, &why);
 }
 

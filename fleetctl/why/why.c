@@ -111,7 +111,7 @@ static void read_activator(Client *client, Evidence *evidence) {
                 return;
         for (size_t i = 0; i < ELEMENTSOF(suffixes); i++)
                 xstrlist_addf(&names, "%.*s.%s", (int)(dot - service), service, suffixes[i]);
-        (void)client_get_units(client, &names, units, &(Diag){ 0 });
+        (void)client_get_units(client, &names, units, NULL);
         for (size_t i = 0; i < ELEMENTSOF(units); i++) {
                 if (!evidence->activator && streq_optional(units[i].desired_state, "launched"))
                         evidence->activator = (char *)TAKE(units[i].name);
@@ -126,11 +126,10 @@ static void read_file(Client *client, const char *machine, Evidence *evidence) {
         must(requirements_new(&requirements, unit->options, evidence->name));
         evidence->is_global = requirements->global;
         evidence->is_exclusive = requirements->exclusive;
-        (void)client_get_versions(client, evidence->name, &evidence->versions, &(Diag){ 0 });
+        (void)client_get_versions(client, evidence->name, &evidence->versions, NULL);
         if (evidence->versions.set)
-                (void)releases_get(client, evidence->versions.set, 0, &evidence->releases,
-                                   &(Diag){ 0 });
-        (void)updates_list(client, &evidence->updates, &(Diag){ 0 });
+                (void)releases_get(client, evidence->versions.set, 0, &evidence->releases, NULL);
+        (void)updates_list(client, &evidence->updates, NULL);
         if (unit_name_is_template(evidence->name))
                 return;
         if (machine && evidence->is_global)
