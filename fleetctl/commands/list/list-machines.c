@@ -118,12 +118,12 @@ static const Column columns[] = {
 
 /* Reports the missing machines that keep their units. They go to stderr, because users and old scripts
  * assume that every machine in the table is present. */
-static void print_retained(Cli *cli) {
+static void print_retained(Client *client, bool full) {
         _cleanup_(pause_record_done) PauseRecord retained = { 0 };
         _cleanup_(buf_done) Buf text = xbuf_make();
         Diag diag = { 0 };
 
-        if (client_retained(cli->client, &retained, &diag) < 0 || retained.n_machines == 0)
+        if (client_retained(client, &retained, &diag) < 0 || retained.n_machines == 0)
                 return;
 
         (void)fprintf(stderr,
@@ -131,7 +131,7 @@ static void print_retained(Cli *cli) {
                       " vanished at once (eviction_limit):\n",
                       retained.n_machines + (size_t)retained.n_more, retained.limit);
         FOREACH_IN_ARRAY (const Machine, machine, retained.machines, retained.n_machines) {
-                label_append(&text, machine->id, machine->primary_ip, cli->options.full);
+                label_append(&text, machine->id, machine->primary_ip, full);
                 if (machine_hostname(machine))
                         xbuf_printf(
                                 &text, "\t%s",
@@ -186,6 +186,7 @@ static void remark(Client *client, const Page *page, bool full) {
                 (void)fprintf(stderr, "%s%s\n", gap, line.data);
                 gap = "";
         }
+        print_retained(client, full);
 }
 
 static int run(Cli *cli) {
@@ -198,13 +199,7 @@ static int run(Cli *cli) {
                 .remark = remark,
         };
 
-        const char *fields = cli->options.fields;
-        int code = listing_run(cli, &listing);
-
-        if (code == EXIT_OK && !cli->options.is_json && !cli->options.no_legend &&
-            !(fields && strstr(fields, "state")))
-                print_retained(cli);
-        return code;
+        return listing_run(cli, &listing);
 }
 
 static const Flag rows[] = {
