@@ -38,16 +38,9 @@ static void append_ports(Cell *cell, const void *row) {
         }
 }
 
-static void append_domains(Cell *cell, const void *row) {
-        const StrList *domains = &((const EndpointEntry *)row)->domains;
-
-        for (size_t i = 0; i < domains->n_items; i++)
-                cell_printf(cell, "%s%s", i > 0 ? "," : "", domains->items[i]);
-}
-
 static const Column columns[] = {
         { "address", COLUMN_TEXT(EndpointEntry, record.address) },
-        { "domains", append_domains },
+        { "domains", COLUMN_OF(cell_of_list, StrList, EndpointEntry, domains) },
         { "hostname", COLUMN_TEXT(EndpointEntry, record.hostname) },
         { "machine", append_machine },
         { "name", append_name },
