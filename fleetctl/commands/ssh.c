@@ -110,14 +110,13 @@ static int compare_targets(const void *a, const void *b) {
 static int choose_targets(All *all, Diag *diag) {
         const Page *machines = &all->places.machines;
 
-        all->targets = xcalloc(machines->n_machines + 1, sizeof(Target));
-        for (size_t i = 0; i < machines->n_machines; i++) {
+        FOREACH_IN_ARRAY (const Machine, machine, machines->machines, machines->n_machines) {
                 Target *target;
 
-                if (!filter_keeps_machine(&all->filter, &machines->machines[i]))
+                if (!filter_keeps_machine(&all->filter, machine))
                         continue;
-                target = &all->targets[all->fan.n_jobs++];
-                target->place = places_get(&all->places, machines->machines[i].id);
+                target = XARRAY_APPEND(all->targets, all->fan.n_jobs);
+                target->place = places_get(&all->places, machine->id);
                 target->label = place_heading(&target->place);
         }
         ARRAY_SORT(all->targets, all->fan.n_jobs, compare_targets);
