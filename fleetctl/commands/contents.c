@@ -126,7 +126,7 @@ static void append_values(Cell *cell, const void *row) {
         _cleanup_(freep) char *values = must_have(
                 strlist_join(&((const Release *)row)->variables.values, " "));
 
-        cell_append(cell, *values ? values : NULL);
+        cell_append(cell, values);
 }
 
 /* The last column is left out for a set without variables. */

@@ -289,8 +289,7 @@ static int conclude(Attempt *attempt, const Cli *cli) {
 static int run_login(Cli *cli) {
         _cleanup_(attempt_done) Attempt attempt = { 0 };
         const char *cluster = cli->options.cluster;
-        uint16_t port;
-        int r = pki_address_parse(cli->args.items[0], &attempt.host, &port, &attempt.diag);
+        int r = pki_address_parse(cli->args.items[0], &attempt.host, NULL, &attempt.diag);
 
         if (r == 0 && cluster && *cluster)
                 r = login_name_check(cluster, &attempt.diag);

@@ -93,10 +93,10 @@ static void append_key(Cell *cell, const void *row) {
 static void append_role(Cell *cell, const void *row) {
         const KeyRecord *key = &((const KeyEntry *)row)->key;
 
-        if (key->revoked_s == 0)
-                cell_append(cell, role_to_string(key->role));
-        for (size_t i = 0; key->revoked_s == 0 && key->role == ROLE_DEPLOY && i < key->sets.n_items;
-             i++)
+        if (key->revoked_s > 0)
+                return;
+        cell_append(cell, role_to_string(key->role));
+        for (size_t i = 0; key->role == ROLE_DEPLOY && i < key->sets.n_items; i++)
                 cell_printf(cell, "%c%s", i == 0 ? ':' : ',', key->sets.items[i]);
 }
 
