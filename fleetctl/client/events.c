@@ -14,7 +14,6 @@ enum {
 };
 
 typedef struct EventsReply {
-        HttpStream stream;
         HttpRequest request;
         ClientListener *listener; /* borrowed */
         Buf line;
@@ -35,16 +34,16 @@ static int on_line(Buf *line) {
         return event.kind == EVENT_UNKNOWN ? 0 : reply->listener->on_event(reply->listener, &event);
 }
 
-static int on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
-        EventsReply *reply = container_of(stream, EventsReply, stream);
+static int on_bytes(void *userdata, const char *bytes, size_t n_bytes) {
+        EventsReply *reply = userdata;
         int r = lines_split(&reply->line, bytes, n_bytes, on_line);
 
         reply->heard_us = env_system_us();
         return r;
 }
 
-static int on_tick(HttpStream *stream) {
-        EventsReply *reply = container_of(stream, EventsReply, stream);
+static int on_tick(void *userdata) {
+        EventsReply *reply = userdata;
 
         if (reply->heard_us > 0 &&
             env_system_us() - reply->heard_us > (uint64_t)SILENCE_S * US_PER_S)
@@ -68,8 +67,8 @@ static int reply_check(const HttpRequest *request, Diag *diag) {
 int api_read_events(Client *client, const EventsQuery *query, ClientListener *listener,
                     Diag *diag) {
         char path[128], start[32] = "";
-        EventsReply reply = { .stream = { on_bytes, on_tick },
-                              .request = { .method = "GET", .path = path },
+        EventsReply reply = { .request = { "GET", path, .on_bytes = on_bytes, .on_tick = on_tick,
+                                           .userdata = &reply },
                               .listener = listener,
                               .line = buf_make(LINE_MAX_BYTES),
                               .diag = diag };
@@ -82,7 +81,7 @@ int api_read_events(Client *client, const EventsQuery *query, ClientListener *li
         (void)snprintf(path, sizeof(path), "/fleet/v1/events?follow=%s&list=%s%s",
                        query->follows ? "true" : "false", query->lists ? "true" : "false", start);
 
-        r = http_stream(client->http, &reply.request, &reply.stream, diag);
+        r = http_run(client->http, &reply.request, 1, diag);
         if (r == 0)
                 r = reply_check(&reply.request, diag);
         buf_done(&reply.request.reply);

@@ -23,7 +23,6 @@ enum {
 };
 
 typedef struct Fetch {
-        HttpStream stream;
         Http *http;          /* owned */
         const char *machine; /* borrowed */
         bool is_local;       /* the machine must answer without asking the store */
@@ -120,8 +119,8 @@ static int on_line(Buf *line) {
         return r == 0 && piece.is_end ? FETCH_ENDED : r;
 }
 
-static int on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
-        Fetch *fetch = container_of(stream, Fetch, stream);
+static int on_bytes(void *userdata, const char *bytes, size_t n_bytes) {
+        Fetch *fetch = userdata;
 
         return lines_split(&fetch->line, bytes, n_bytes, on_line);
 }
@@ -129,7 +128,7 @@ static int on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
 /* Returns FETCH_ENDED, or a negative errno with a message. */
 static int ask(Fetch *fetch) {
         _cleanup_(buf_done) Buf path = xbuf_make();
-        HttpRequest request = { .method = "GET" };
+        HttpRequest request = { .method = "GET", .on_bytes = on_bytes, .userdata = fetch };
         int r;
 
         make_path(fetch, &path);
@@ -140,7 +139,7 @@ static int ask(Fetch *fetch) {
         request.path = path.data;
         buf_clear(&fetch->line);
         buf_clear(&fetch->entry);
-        r = http_stream(fetch->http, &request, &fetch->stream, fetch->diag);
+        r = http_run(fetch->http, &request, 1, fetch->diag);
         if (r == 0)
                 r = api_reply_check(&request, fetch->diag);
         if (r == 0)
@@ -200,8 +199,7 @@ static int follow(Fetch *fetch, uint64_t resume_ms) {
 }
 
 int logs_fetch(const Options *options, const char *machine, const LogsRequest *logs, Diag *diag) {
-        _cleanup_(fetch_done) Fetch fetch = { .stream = { on_bytes },
-                                              .machine = machine,
+        _cleanup_(fetch_done) Fetch fetch = { .machine = machine,
                                               .is_local = options->local,
                                               .logs = *logs,
                                               .line = buf_make(LINE_MAX_BYTES),

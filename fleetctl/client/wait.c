@@ -22,7 +22,6 @@ enum {
 
 /* A wait, across all its requests. */
 typedef struct ApiWait {
-        HttpStream stream;
         Client *client;             /* borrowed */
         const WaitRequest *request; /* borrowed */
         ClientWaiter *waiter;       /* borrowed */
@@ -79,13 +78,12 @@ static int wait_on_line(Buf *line) {
         return wait->waiter->on_result(wait->waiter, &result);
 }
 
-static int wait_on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
-        return lines_split(&container_of(stream, ApiWait, stream)->line, bytes, n_bytes,
-                           wait_on_line);
+static int wait_on_bytes(void *userdata, const char *bytes, size_t n_bytes) {
+        return lines_split(&((ApiWait *)userdata)->line, bytes, n_bytes, wait_on_line);
 }
 
-static int wait_on_tick(HttpStream *stream) {
-        ApiWait *wait = container_of(stream, ApiWait, stream);
+static int wait_on_tick(void *userdata) {
+        ApiWait *wait = userdata;
 
         return client_waits(wait->client, wait->diag) ?: wait->waiter->on_tick(wait->waiter);
 }
@@ -101,7 +99,8 @@ static uint64_t wait_left_ms(const ApiWait *wait) {
 
 static int wait_ask(ApiWait *wait) {
         _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
-        HttpRequest http_request = { .method = "POST", .path = "/fleet/v1/wait" };
+        HttpRequest http_request = { "POST", "/fleet/v1/wait", .on_bytes = wait_on_bytes,
+                                     .on_tick = wait_on_tick, .userdata = wait };
         WaitRequest request = *wait->request;
         int r;
 
@@ -117,7 +116,7 @@ static int wait_ask(ApiWait *wait) {
 
         http_request.body = body.data;
         http_request.n_body_bytes = body.n_bytes;
-        r = http_stream(wait->client->http, &http_request, &wait->stream, wait->diag);
+        r = http_run(wait->client->http, &http_request, 1, wait->diag);
         if (r == 0)
                 r = api_reply_check(&http_request, wait->diag);
         if (r == 0)
@@ -152,7 +151,6 @@ static bool wait_may_resume(ApiWait *wait, int error, uint64_t resume_ms) {
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter,
                       Diag *diag) {
         ApiWait wait = {
-                .stream = { wait_on_bytes, wait_on_tick },
                 .client = client,
                 .request = request,
                 .waiter = waiter,
@@ -173,7 +171,7 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
                 if (r >= 0 || !wait_may_resume(&wait, r, client->resume_ms))
                         break;
                 sleep_ms(RESUME_PAUSE_MS);
-                r = wait_on_tick(&wait.stream);
+                r = wait_on_tick(&wait);
                 if (r != 0)
                         break;
         }

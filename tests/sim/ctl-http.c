@@ -28,7 +28,7 @@ typedef enum CallState {
 typedef struct Call {
         Ctl *ctl;
         HttpRequest *request;
-        HttpStream *stream; /* or NULL */
+        bool is_stream;
         ExchangeClient client;
         LoopTimer arrival; /* of the request */
         CallState state;
@@ -79,7 +79,7 @@ static void on_bytes(ExchangeClient *client, int status, const char *bytes, size
         call->request->status = status;
         if (buf_append(&call->unread, bytes, n_bytes) < 0)
                 abort();
-        if (n_bytes > 0 && (call->stream || status >= 300))
+        if (n_bytes > 0 && (call->is_stream || status >= 300))
                 ctl_trace(call->ctl, "  < %d %.*s", status,
                           (int)n_bytes - (bytes[n_bytes - 1] == '\n'), bytes);
         call_hear(call);
@@ -119,9 +119,9 @@ static bool is_repeatable(const HttpRequest *request) {
 static uint64_t call_silent_at_us(const Call *call, const Http *http) {
         const HttpRequest *request = call->request;
 
-        if (call->stream && request->status == HTTP_STATUS_OK)
+        if (call->is_stream && request->status == HTTP_STATUS_OK)
                 return call->heard_us + (uint64_t)HTTP_SILENCE_S * US_PER_S;
-        if (!call->stream && (!is_repeatable(request) || request->is_slow))
+        if (!call->is_stream && (!is_repeatable(request) || request->is_slow))
                 return call->heard_us + (uint64_t)HTTP_CHANGE_S * US_PER_S;
         return call->heard_us + http->timeout_us;
 }
@@ -134,8 +134,8 @@ static int call_read(Call *call) {
         call->readable_us = 0;
         if (bytes.n_bytes == 0)
                 return 0;
-        if (call->stream && call->request->status == HTTP_STATUS_OK)
-                return call->stream->on_bytes(call->stream, bytes.data, bytes.n_bytes);
+        if (call->is_stream && call->request->status == HTTP_STATUS_OK)
+                return call->request->on_bytes(call->request->userdata, bytes.data, bytes.n_bytes);
         return buf_append(&call->request->reply, bytes.data, bytes.n_bytes);
 }
 
@@ -156,11 +156,11 @@ static int call_await(Call *call, const Http *http) {
                 if (call->readable_us == 0 && call->state > CALL_OPEN)
                         return 0;
 
-                if (call->stream)
+                if (call->is_stream)
                         until_us = now_us(ctl) + (uint64_t)HTTP_TICK_MS * US_PER_MS;
                 ctl_pause_until(call->readable_us ?: until_us);
-                if (call->stream && call->readable_us == 0 && !ctl->is_killed)
-                        r = call->stream->on_tick(call->stream);
+                if (call->is_stream && call->readable_us == 0 && !ctl->is_killed)
+                        r = call->request->on_tick(call->request->userdata);
         }
         return r != 0 ? r : -EREMOTEIO;
 }
@@ -188,7 +188,7 @@ static int call_try(Call *call, const Http *http) {
 static bool call_may_retry(const Call *call) {
         const HttpRequest *request = call->request;
 
-        if (call->stream)
+        if (call->is_stream)
                 return false;
         if (call->state == CALL_COMPLETE)
                 return request->status == HTTP_STATUS_UNAVAILABLE &&
@@ -197,10 +197,10 @@ static bool call_may_retry(const Call *call) {
                (call->state == CALL_BROKEN && is_repeatable(request));
 }
 
-int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag) {
+static int run_one(Http *http, HttpRequest *request, Diag *diag) {
         Call call = { .ctl = ctl_current(),
                       .request = request,
-                      .stream = stream,
+                      .is_stream = request->on_bytes != NULL,
                       .client = { on_bytes, on_end },
                       .arrival.fn = on_arrival };
         const uint64_t last_us = now_us(call.ctl) + http->timeout_us;
@@ -214,7 +214,8 @@ int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag
         if (r != 0 || call.state == CALL_COMPLETE)
                 return r;
 
-        is_in_doubt = call.state != CALL_REFUSED && !stream && !streq(request->method, "GET");
+        is_in_doubt = call.state != CALL_REFUSED && !call.is_stream &&
+                      !streq(request->method, "GET");
         return diag_set(diag, -EHOSTUNREACH, "no answer from fleet on machine %zu%s%s",
                         call.ctl->machine, is_in_doubt ? "; " : "",
                         is_in_doubt ? http_in_doubt : "");
@@ -224,6 +225,6 @@ int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < n_requests; i++)
-                r = http_stream(http, &requests[i], NULL, diag);
+                r = run_one(http, &requests[i], diag);
         return r;
 }

@@ -49,7 +49,6 @@ typedef struct Slot {
         CURL *easy; /* owned; NULL until first used */
         TlsCheck tls;
         HttpRequest *request; /* borrowed; NULL while the slot is free */
-        HttpStream *stream;   /* borrowed; NULL unless the reply is a stream */
         Batch *batch;         /* borrowed */
         curl_off_t n_moved;   /* bytes of bodies transferred, both ways */
         unsigned n_tries;
@@ -156,6 +155,10 @@ static long slot_status(const Slot *slot) {
         return status;
 }
 
+static bool slot_is_stream(const Slot *slot) {
+        return slot->request->on_bytes != NULL;
+}
+
 /* Body bytes count as a sign of life, unless they belong to a 503, or are sent again after one. */
 static int slot_on_progress(void *userdata, curl_off_t down_total, curl_off_t down,
                             curl_off_t up_total, curl_off_t up) {
@@ -177,8 +180,9 @@ static size_t slot_on_bytes(char *bytes, size_t size, size_t n, void *userdata) 
         Slot *slot = userdata;
         size_t n_bytes = size * n;
 
-        if (slot->stream && slot_status(slot) == HTTP_STATUS_OK) {
-                slot->stream_result = slot->stream->on_bytes(slot->stream, bytes, n_bytes);
+        if (slot_is_stream(slot) && slot_status(slot) == HTTP_STATUS_OK) {
+                slot->stream_result = slot->request->on_bytes(slot->request->userdata, bytes,
+                                                              n_bytes);
                 return slot->stream_result == 0 ? n_bytes : 0;
         }
 
@@ -230,7 +234,7 @@ static void slot_set_options(Slot *slot, const char *url) {
         }
         /* If a reused connection breaks, the request is sent again on another one, which could make a
          * change twice. A fresh connection rules that out. */
-        if (request->body && !slot->stream && !request_is_repeatable(request))
+        if (request->body && !slot_is_stream(slot) && !request_is_repeatable(request))
                 (void)curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
 }
 
@@ -262,13 +266,12 @@ static void slot_end_transfer(Slot *slot) {
         (void)curl_multi_remove_handle(slot->http->multi, slot->easy);
 }
 
-static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batch *batch) {
+static int slot_start(Slot *slot, HttpRequest *request, Batch *batch) {
         assert(!slot->request);
 
         request->reply = buf_make(HTTP_REPLY_MAX_BYTES);
         slot->refusal = buf_make(HTTP_REPLY_MAX_BYTES);
         slot->request = request;
-        slot->stream = stream;
         slot->batch = batch;
         slot->n_tries = 0;
         slot->n_first_rotations = slot->http->n_rotations;
@@ -308,8 +311,8 @@ static HttpFailure slot_failure(const Slot *slot, CURLcode code) {
                 .waited_ms = slot->http->timeout_us / US_PER_MS,
                 .is_connected = connect_us > 0 || n_sent > 0 || port > 0,
                 .is_sent = n_sent > 0,
-                .is_change = !slot->stream && !streq(slot->request->method, "GET"),
-                .is_streaming = slot->stream && slot_status(slot) == HTTP_STATUS_OK,
+                .is_change = !slot_is_stream(slot) && !streq(slot->request->method, "GET"),
+                .is_streaming = slot_is_stream(slot) && slot_status(slot) == HTTP_STATUS_OK,
         };
 }
 
@@ -357,7 +360,8 @@ static void slot_keep_refusal(Slot *slot) {
 static bool slot_may_retry(const Slot *slot, const HttpFailure *failure, uint64_t delay_us) {
         bool is_repeatable = request_is_repeatable(slot->request);
 
-        if (slot->stream || batch_silence_us(slot->batch) + delay_us > slot->http->timeout_us)
+        if (slot_is_stream(slot) ||
+            batch_silence_us(slot->batch) + delay_us > slot->http->timeout_us)
                 return false;
         /* A reply that keeps breaking off resets the silence timer, so limit those retries here, to
          * half of the timeout. The other half is left for the last attempt. */
@@ -515,8 +519,9 @@ static void slot_give_up(Slot *slot, uint64_t limit_us) {
 /* The longest silence allowed for this request. */
 static uint64_t slot_limit_us(const Slot *slot) {
         uint64_t timeout_us = slot->http->timeout_us;
-        uint64_t long_us = (slot->stream ? HTTP_SILENCE_S : HTTP_CHANGE_S) * (uint64_t)US_PER_S;
-        bool is_long = slot->stream
+        uint64_t long_us = (slot_is_stream(slot) ? HTTP_SILENCE_S : HTTP_CHANGE_S) *
+                           (uint64_t)US_PER_S;
+        bool is_long = slot_is_stream(slot)
                                ? slot_status(slot) == HTTP_STATUS_OK || slot->request->is_slow
                                : !request_is_repeatable(slot->request) || slot->request->is_slow;
 
@@ -532,7 +537,7 @@ static int slot_check_timers(Slot *slot) {
         limit_us = slot_limit_us(slot);
         if (silence_us > limit_us) {
                 slot_give_up(slot, limit_us);
-        } else if (silence_us > slot->http->timeout_us && !slot->stream &&
+        } else if (silence_us > slot->http->timeout_us && !slot_is_stream(slot) &&
                    !slot->batch->has_reported) {
                 slot->batch->has_reported = true;
                 (void)fprintf(
@@ -587,25 +592,25 @@ static int http_turn(Http *http, Diag *diag) {
         return r;
 }
 
-/* If `stream` is not NULL, there must be exactly one request. */
-static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, HttpStream *stream,
-                          Diag *diag) {
+int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag) {
         Batch batch = { .life_us = env_system_us(), .diag = diag };
         size_t n_started = 0;
         Slot *slot;
         int r = 0;
 
+        assert(n_requests <= 1 || (!requests->meanwhile && !requests->on_bytes));
+
+        if (!http_free_slot(http))
+                return -EBUSY;
         while (r == 0 && batch.result == 0 && (n_started < n_requests || batch.n_open > 0)) {
                 while (r == 0 && n_started < n_requests && (slot = http_free_slot(http)))
-                        r = slot_start(slot, &requests[n_started++], stream, &batch);
+                        r = slot_start(slot, &requests[n_started++], &batch);
                 if (r == 0)
                         r = http_turn(http, diag);
                 if (r == 0 && requests->meanwhile) {
                         r = TAKE(requests->meanwhile)(requests);
                         batch.life_us = env_system_us();
                 }
-                if (r == 0 && stream && stream->on_tick && batch.n_open > 0)
-                        r = stream->on_tick(stream);
                 if (r == 0 && requests->on_tick && batch.n_open > 0)
                         r = requests->on_tick(requests->userdata);
                 if (r == 0 && batch.result == 0 && batch.n_open > 0)
@@ -613,14 +618,4 @@ static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, 
         }
         http_abandon(http, &batch);
         return r ?: batch.result;
-}
-
-int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag) {
-        assert(n_requests <= 1 || !requests->meanwhile);
-
-        return http_run_batch(http, requests, n_requests, NULL, diag);
-}
-
-int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag) {
-        return http_free_slot(http) ? http_run_batch(http, request, 1, stream, diag) : -EBUSY;
 }

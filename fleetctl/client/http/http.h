@@ -40,7 +40,6 @@ extern const char http_in_doubt[];
 
 typedef struct Http Http;
 typedef struct HttpRequest HttpRequest;
-typedef struct HttpStream HttpStream;
 typedef struct HttpTunnel HttpTunnel;
 
 /* Carries connections where libcurl cannot: through a tunnel. Embed it. */
@@ -66,21 +65,16 @@ struct HttpRequest {
         int (*meanwhile)(HttpRequest *request);
         /* Called when `reply` has grown; it may remove the bytes that it has handled. Or NULL. */
         void (*on_reply)(Buf *reply);
-        /* As HttpStream.on_tick, only for a request that runs alone; or NULL. */
+        /* If set, the request is a stream: the body of a reply with status 200 goes here as it arrives,
+         * and not into `reply`. Only for a request that runs alone. */
+        int (*on_bytes)(void *userdata, const char *bytes, size_t n_bytes);
+        /* Called at least every HTTP_TICK_MS, only for a request that runs alone; or NULL. */
         int (*on_tick)(void *userdata);
         void *userdata;
 
         long status;          /* HTTP status of the reply; 0 until there is one */
         bool was_turned_away; /* a 503 with Retry-After: the server did nothing */
         Buf reply;            /* body of the reply, owned; the caller calls buf_done() */
-};
-
-/* Callbacks for a stream; embed it. If one returns non-zero, the stream ends and http_stream()
- * returns that value. */
-struct HttpStream {
-        int (*on_bytes)(HttpStream *stream, const char *bytes,
-                        size_t n_bytes);    /* part of the body of a reply with status 200 */
-        int (*on_tick)(HttpStream *stream); /* at least every HTTP_TICK_MS; or NULL */
 };
 
 /* Prepare to talk to the endpoint in `options`; this does not connect yet. Connections go through
@@ -103,10 +97,6 @@ bool http_next_endpoint(Http *http);
  * server certainly did not act on it. Returns 0, or, as soon as one request fails for good, a
  * negative errno with a message that names the endpoint, the cause and a remedy; the other requests
  * are then abandoned. -EHOSTUNREACH means that the failure may be temporary: nothing is listening,
- * or the reply broke off. So does -ETIME, for a server that took the request and did not answer. */
+ * or the reply broke off. So does -ETIME, for a server that took the request and did not answer.
+ * If on_bytes() or on_tick() returns non-zero, the request ends and this returns that value. */
 int http_run(Http *http, HttpRequest *requests, size_t n_requests, Diag *diag);
-
-/* Run one request and pass its reply to `stream` as it arrives. A reply with a status other than
- * 200 goes into request->reply instead. Returns 0 at the end of the reply, the value with which a
- * callback of `stream` ended it, or a negative errno with a message as for http_run(). */
-int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag);
