@@ -51,7 +51,7 @@ struct ClientWaiter {
         int (*on_result)(ClientWaiter *waiter,
                          const WaitResult *result); /* an outcome, final or not */
         int (*on_tick)(ClientWaiter *waiter);       /* called several times a second */
-        /* The reply broke off because of `cause`; the client retries for `resume_ms`. May be NULL. */
+        /* The reply broke off because of `cause`; the client retries for `resume_ms`. */
         void (*on_break)(ClientWaiter *waiter, const Diag *cause, uint64_t resume_ms);
 };
 

@@ -142,8 +142,7 @@ static bool wait_may_resume(ApiWait *wait, int error, uint64_t resume_ms) {
         if (wait->broken_us == 0 ||
             now_us - wait->asked_us > (wait->has_heard ? resume_us / 10 : resume_us)) {
                 wait->broken_us = now_us;
-                if (wait->waiter->on_break)
-                        wait->waiter->on_break(wait->waiter, wait->diag, resume_ms);
+                wait->waiter->on_break(wait->waiter, wait->diag, resume_ms);
         }
         return now_us - wait->broken_us < resume_us;
 }
@@ -166,10 +165,7 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
         wait.open = xcalloc(request->n_units, sizeof(*wait.open));
         memcpy(wait.open, request->units, request->n_units * sizeof(*wait.open));
 
-        for (;;) {
-                r = wait_ask(&wait);
-                if (r >= 0 || !wait_may_resume(&wait, r, client->resume_ms))
-                        break;
+        while ((r = wait_ask(&wait)) < 0 && wait_may_resume(&wait, r, client->resume_ms)) {
                 sleep_ms(RESUME_PAUSE_MS);
                 r = wait_on_tick(&wait);
                 if (r != 0)

@@ -270,7 +270,6 @@ static int slot_start(Slot *slot, HttpRequest *request, Batch *batch) {
         assert(!slot->request);
 
         request->reply = buf_make(HTTP_REPLY_MAX_BYTES);
-        slot->refusal = buf_make(HTTP_REPLY_MAX_BYTES);
         slot->request = request;
         slot->batch = batch;
         slot->n_tries = 0;
