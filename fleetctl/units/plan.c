@@ -305,14 +305,10 @@ static bool may_run_unseen(const PlanEntry *entry) {
                !quadlet_is_resource(quadlet_kind(entry->name));
 }
 
-static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *options, Diag *diag) {
+static int decide_replace(Plan *plan, PlanEntry *entry, const UnitFile *source,
+                          const PlanOptions *options, Diag *diag) {
         const char *desired = entry->current.desired_state ?: "inactive";
         JobState state = job_state_from_string(desired);
-        const UnitFile *source;
-        int r = find_source(plan, entry, true, &source, diag);
-
-        if (r < 0)
-                return r;
 
         if (options->only_inactive && may_run_unseen(entry))
                 return diag_set(
@@ -343,13 +339,14 @@ static int decide(Plan *plan, PlanEntry *entry, const PlanOptions *options, Diag
         const UnitFile *source;
         int r;
 
-        if (entry->current.name)
-                return options->replace ? decide_replace(plan, entry, options, diag)
-                                        : decide_keep(plan, entry, diag);
+        if (entry->current.name && !options->replace)
+                return decide_keep(plan, entry, diag);
 
         r = find_source(plan, entry, options->replace, &source, diag);
         if (r < 0)
                 return r;
+        if (entry->current.name)
+                return decide_replace(plan, entry, source, options, diag);
         entry->action = PLAN_CREATE;
         must(unit_file_copy(source, &entry->content));
         return 0;
