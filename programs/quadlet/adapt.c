@@ -30,7 +30,7 @@ static int append_dependency(const Task *task, const Source *source, const char 
         _cleanup_(freep) char *name = NULL;
         const char *service;
         QuadletName room;
-        int r = specifier_expand(word, quadlet_service(source->name, &room), &name);
+        int r = specifier_expand(word, source->generated.text, &name);
 
         if (r < 0)
                 return r;
@@ -74,37 +74,36 @@ static int expand_named(const Task *task, const Source *source, UnitOption *opti
 
 /* Names an instance of any kind but a container, since podman's versions disagree on that, and some
  * refuse their own choice. The pattern is that of containers: systemd-data_1 for data@1.volume. */
-static int name_instance(const Source *source, QuadletKind kind, UnitFile *file) {
-        const char *section = quadlet_section(kind);
+static int name_instance(const Source *source, UnitFile *file) {
         char key[32], value[sizeof(QuadletName)];
-        QuadletName room;
-        const char *service = quadlet_service(source->name, &room);
+        const char *service = source->generated.text;
         int r;
 
         (void)snprintf(value, sizeof(value), "%.*s", (int)(strrchr(service, '.') - service),
                        service);
-        r = unit_file_add(file, section, "ServiceName", value);
+        r = unit_file_add(file, source->section, "ServiceName", value);
 
-        (void)snprintf(key, sizeof(key), "%sName", section);
-        if (r < 0 || kind == QUADLET_IMAGE || unit_file_get_last(file, section, key))
+        (void)snprintf(key, sizeof(key), "%sName", source->section);
+        if (r < 0 || source->kind == QUADLET_IMAGE ||
+            unit_file_get_last(file, source->section, key))
                 return r;
         (void)snprintf(value, sizeof(value), "systemd-%.*s",
                        (int)(strrchr(source->name, '.') - source->name), source->name);
         value[strcspn(value, "@")] = '_';
-        return unit_file_add(file, section, key, value);
+        return unit_file_add(file, source->section, key, value);
 }
 
-static int add_defaults(const Source *source, QuadletKind kind, UnitFile *file) {
+static int add_defaults(const Source *source, UnitFile *file) {
         char label[sizeof(task_label) + sizeof(QuadletName)];
 
         /* Otherwise the pod would end whenever its only container is replaced. */
-        if (kind == QUADLET_POD && !unit_file_get(file, "Pod", "ExitPolicy"))
+        if (source->kind == QUADLET_POD && !unit_file_get(file, "Pod", "ExitPolicy"))
                 return unit_file_add(file, "Pod", "PodmanArgs", "--exit-policy=continue");
         /* The default name in later versions. podman 4 uses "systemd-%N", and then refuses the "@". */
-        if (kind == QUADLET_CONTAINER && unit_name_is_instance(source->name) &&
+        if (source->kind == QUADLET_CONTAINER && unit_name_is_instance(source->name) &&
             quadlet_says(file, "Container", "ContainerName", ""))
                 return unit_file_add(file, "Container", "ContainerName", "systemd-%p_%i");
-        if (kind != QUADLET_NETWORK)
+        if (source->kind != QUADLET_NETWORK)
                 return 0;
         (void)snprintf(label, sizeof(label), "%s=%s", task_label, source->name);
         return unit_file_add(file, "Network", "Label", label);
@@ -112,60 +111,56 @@ static int add_defaults(const Source *source, QuadletKind kind, UnitFile *file) 
 
 /* Removes ServiceName=, so that the service is named after its file; adapt_service() adds an alias
  * instead. podman derives a container's name from the service's, so ContainerName= is set here. */
-static int drop_service_name(const Source *source, QuadletKind kind, UnitFile *file) {
+static int drop_service_name(const Source *source, UnitFile *file) {
         _cleanup_(freep) char *pattern = NULL, *name = NULL;
         QuadletName room;
         const char *alias = quadlet_alias(file, source->name, &room);
-        const char *section = quadlet_section(kind);
         int r;
 
-        unit_file_remove(file, section, "ServiceName");
-        if (!alias || kind != QUADLET_CONTAINER)
-                return unit_file_has_section(file, section)
+        unit_file_remove(file, source->section, "ServiceName");
+        if (!alias || source->kind != QUADLET_CONTAINER)
+                return unit_file_has_section(file, source->section)
                                ? 0
-                               : unit_file_add(file, section, "PodmanArgs", "");
+                               : unit_file_add(file, source->section, "PodmanArgs", "");
 
-        r = quadlet_get(file, section, "ContainerName", &pattern);
+        r = quadlet_get(file, source->section, "ContainerName", &pattern);
         if (r == 0) {
                 const char *usual = strchr(alias, '@') ? "systemd-%p_%i" : "systemd-%N";
 
                 r = specifier_expand(pattern ?: usual, alias, &name);
         }
-        return r < 0 ? r : unit_file_add(file, section, "ContainerName", name);
+        return r < 0 ? r : unit_file_add(file, source->section, "ContainerName", name);
 }
 
 /* Expands the specifiers in the name of a container, pod or network. The generator would refuse them,
  * or copy them into the service of the referring unit, where they mean that unit. A volume's name is
  * left as podman makes it: with another name, the container would lose its data. */
-static int spell_out_name(const Source *source, QuadletKind kind, UnitFile *file) {
+static int spell_out_name(const Source *source, UnitFile *file) {
         _cleanup_(freep) char *pattern = NULL, *name = NULL;
-        const char *section = quadlet_section(kind);
-        QuadletName room;
         char key[32];
         int r;
 
-        (void)snprintf(key, sizeof(key), "%sName", section);
-        r = quadlet_get(file, section, key, &pattern);
-        if (r < 0 || !pattern || kind == QUADLET_VOLUME)
+        (void)snprintf(key, sizeof(key), "%sName", source->section);
+        r = quadlet_get(file, source->section, key, &pattern);
+        if (r < 0 || !pattern || source->kind == QUADLET_VOLUME)
                 return r;
-        r = specifier_expand(pattern, quadlet_service(source->name, &room), &name);
-        return r < 0 ? r : unit_file_add(file, section, key, name);
+        r = specifier_expand(pattern, source->generated.text, &name);
+        return r < 0 ? r : unit_file_add(file, source->section, key, name);
 }
 
 int adapt_source(const Task *task, const Source *source, UnitFile *file) {
-        QuadletKind kind = quadlet_kind(source->name);
         size_t last = source->file->n_options - 1;
         int r;
 
-        FOREACH_OPTION (option, file, quadlet_section(kind), "ServiceName")
+        FOREACH_OPTION (option, file, source->section, "ServiceName")
                 last--;
-        r = drop_service_name(source, kind, file);
+        r = drop_service_name(source, file);
         if (r == 0)
-                r = add_defaults(source, kind, file);
-        if (r == 0 && kind != QUADLET_CONTAINER && unit_name_is_instance(source->name))
-                r = name_instance(source, kind, file);
+                r = add_defaults(source, file);
+        if (r == 0 && source->kind != QUADLET_CONTAINER && unit_name_is_instance(source->name))
+                r = name_instance(source, file);
         if (r == 0 && task->n_sources > 1 && source != task->sources)
-                r = spell_out_name(source, kind, file);
+                r = spell_out_name(source, file);
         if (r == 0)
                 r = adapt_source_names(task, source, file);
         quadlet_end_line(file, last);
@@ -207,7 +202,7 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
                 r = is_dependency(&file->options[i])
                             ? rename_dependencies(task, source, &file->options[i])
                             : task_replace(&file->options[i].value, input, files);
-        if (r == 0 && !quadlet_is_resource(quadlet_kind(source->name)))
+        if (r == 0 && !quadlet_is_resource(source->kind))
                 r = kill_if_exclusive(source, file);
         if (r == 0)
                 r = adapt_service_names(task, source, file);

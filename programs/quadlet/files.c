@@ -108,7 +108,6 @@ static int adapt_option(Mounts *mounts, size_t i) {
 }
 
 int adapt_files(const Task *task, const Source *source, UnitFile *file) {
-        const char *section = quadlet_section(quadlet_kind(source->name));
         Mounts mounts = { .source = source, .file = file };
         int r = 0;
 
@@ -116,7 +115,7 @@ int adapt_files(const Task *task, const Source *source, UnitFile *file) {
                 return 0;
         (void)task_join(task->files_directory, source->service.text, "", mounts.folder);
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                if (streq(file->options[i].section, section))
+                if (streq(file->options[i].section, source->section))
                         r = adapt_option(&mounts, i);
         return r;
 }

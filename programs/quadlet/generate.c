@@ -54,12 +54,9 @@ static const char *find_error_line(char *output) {
 /* Some versions exit with 0 although they have left a file out. */
 static bool has_services(const Task *task, const char *output) {
         char path[PATH_MAX];
-        QuadletName room;
 
         for (size_t i = 0; i < task->n_sources; i++)
-                if (access(task_join(output, ".", quadlet_service(task->sources[i].name, &room),
-                                     path),
-                           F_OK) < 0)
+                if (access(task_join(output, ".", task->sources[i].generated.text, path), F_OK) < 0)
                         return false;
         return true;
 }
@@ -87,12 +84,11 @@ static int read_service(const Task *task, const Source *source, const char *outp
                         UnitFile **ret_file) {
         _cleanup_(freep) char *text = NULL;
         char path[PATH_MAX];
-        QuadletName room;
         size_t n_bytes;
         int r;
 
-        r = file_read(task_join(output, ".", quadlet_service(source->name, &room), path),
-                      UNIT_FILE_MAX_BYTES, &text, &n_bytes);
+        r = file_read(task_join(output, ".", source->generated.text, path), UNIT_FILE_MAX_BYTES,
+                      &text, &n_bytes);
         if (r == 0)
                 r = unit_file_parse(text, n_bytes, ret_file, NULL);
         return r < 0 ? r : adapt_service(task, source, *ret_file);
@@ -126,13 +122,13 @@ static int write_service(const Task *task, const Source *source, const char *out
         int r = read_service(task, source, output, &file);
 
         for (size_t i = 1; r == 0 && !source->is_installed_here && i < task->n_sources; i++)
-                if (quadlet_kind(task->sources[i].name) == QUADLET_NETWORK ||
-                    quadlet_kind(task->sources[i].name) == QUADLET_VOLUME)
+                if (task->sources[i].kind == QUADLET_NETWORK ||
+                    task->sources[i].kind == QUADLET_VOLUME)
                         r = print_create_command(task, &task->sources[i], output, &service);
         if (r == 0)
                 r = unit_file_print(file, &service);
         for (size_t i = 0; r == 0 && !source->is_installed_here && i < task->n_sources; i++)
-                if (quadlet_is_resource(quadlet_kind(task->sources[i].name)))
+                if (quadlet_is_resource(task->sources[i].kind))
                         r = buf_printf(&service, "%s%s\n%s%s\n", task_uses, task->sources[i].name,
                                        task_uses, task->sources[i].service.text);
         if (r == 0)

@@ -25,8 +25,7 @@ static const char *find_obstacle(const Task *task) {
         for (size_t i = 1; i < task->n_sources; i++) {
                 const UnitFile *file = task->sources[i].file;
 
-                if (is_in_pod && quadlet_kind(task->sources[i].name) == QUADLET_POD &&
-                    !names_are_given(file))
+                if (is_in_pod && task->sources[i].kind == QUADLET_POD && !names_are_given(file))
                         return "it uses the name servers of its pod; add Names=true to the pod";
                 if (quadlet_says(file, "Network", "Driver", "macvlan") ||
                     quadlet_says(file, "Network", "Driver", "ipvlan"))
@@ -36,9 +35,7 @@ static const char *find_obstacle(const Task *task) {
 }
 
 static bool gets_names(const Task *task, const Source *source) {
-        const QuadletKind kind = quadlet_kind(source->name);
-
-        return source == task->sources && (kind == QUADLET_CONTAINER || kind == QUADLET_POD) &&
+        return source == task->sources && !quadlet_is_resource(source->kind) &&
                names_are_given(source->file) && !streq_optional(task->manager, "--user") &&
                !find_obstacle(task);
 }
@@ -53,8 +50,7 @@ int task_check_names(const Task *task, Diag *diag) {
 int adapt_source_names(const Task *task, const Source *source, UnitFile *file) {
         if (!gets_names(task, source))
                 return 0;
-        return unit_file_add(file, quadlet_section(quadlet_kind(source->name)), "PodmanArgs",
-                             "--dns=" NAMES_CONTAINER_ADDRESS);
+        return unit_file_add(file, source->section, "PodmanArgs", "--dns=" NAMES_CONTAINER_ADDRESS);
 }
 
 /* Finds the first value of `flag` in a generated command, up to a colon, and returns its length. The
@@ -101,7 +97,6 @@ static int add_address_commands(const Task *task, UnitFile *file, bool is_pod) {
 }
 
 int adapt_service_names(const Task *task, const Source *source, UnitFile *file) {
-        const bool is_pod = quadlet_kind(source->name) == QUADLET_POD;
         int r = 0;
 
         if (gets_names(task, source)) {
@@ -110,7 +105,7 @@ int adapt_service_names(const Task *task, const Source *source, UnitFile *file) 
                         r = unit_file_add(file, "Unit", "After", "fleet-dns.service");
         }
         if (r == 0 && source == task->sources && names_need_address(source->file))
-                r = add_address_commands(task, file, is_pod);
+                r = add_address_commands(task, file, source->kind == QUADLET_POD);
         return r;
 }
 

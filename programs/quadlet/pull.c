@@ -191,8 +191,7 @@ static bool has_own_user(const UnitFile *file) {
 }
 
 int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words) {
-        Command command = { task, source, quadlet_section(quadlet_kind(source->name)), ret_words,
-                            0 };
+        Command command = { task, source, source->section, ret_words, 0 };
         _cleanup_(strlist_done) StrList images = read_list(&command, command.section, "Image");
         const char *image = images.n_items > 0 ? images.items[images.n_items - 1] : NULL;
 
@@ -214,8 +213,7 @@ int pull_command(const Task *task, const Source *source, bool exists, StrList *r
 
 /* A hint for the reason of a failed pull, if the service itself might have succeeded; else "". */
 static const char *pull_advice(const Source *source) {
-        if (!unit_file_get_last(source->file, "Service", "EnvironmentFile") &&
-            !unit_file_get_last(source->file, "Service", "ExecStartPre"))
+        if (!unit_file_has_any(source->file, "Service", "EnvironmentFile", "ExecStartPre", NULL))
                 return "";
         return " (fleet pulls before the service's EnvironmentFile= and ExecStartPre= take effect; if the pull needs them, see Images in fleet.unit(5))";
 }

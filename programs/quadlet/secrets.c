@@ -79,8 +79,7 @@ int adapt_secrets(const Task *task, const Source *source, UnitFile *file) {
         bool has_variables = false;
         int r;
 
-        if (source != task->sources || quadlet_kind(source->name) != QUADLET_CONTAINER ||
-            !secret_is_used(file))
+        if (source != task->sources || source->kind != QUADLET_CONTAINER || !secret_is_used(file))
                 return 0;
         r = secret_uses_read(file, &uses, NULL);
         for (size_t i = 0; r == 0 && i < uses.n_items; i++) {

@@ -11,8 +11,7 @@
  * the service never changes and needs no reload. It is also distinct from a unit with the same file, so
  * no container stops when such a unit leaves the machine. */
 static void name_service(Source *source) {
-        QuadletName room;
-        const char *service = quadlet_service(source->name, &room);
+        const char *service = quadlet_service(source->name, &source->generated);
         char hash[UNIT_HASH_BYTES];
 
         unit_text_hash(source->text, strlen(source->text), hash);
@@ -20,7 +19,7 @@ static void name_service(Source *source) {
                 (void)snprintf(source->service.text, sizeof(source->service.text), "%s%.*s-%s",
                                task_service_prefix, UNIT_HASH_SHORT, hash, service);
         else
-                source->service = room;
+                source->service = source->generated;
 }
 
 static const char *take_string(const char **bytes, const char *end) {
@@ -46,8 +45,9 @@ int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag) {
                 if (r < 0)
                         return r;
 
-                source.is_installed_here = task->n_sources > 0 &&
-                                           quadlet_is_resource(quadlet_kind(source.name));
+                source.kind = quadlet_kind(source.name);
+                source.section = quadlet_section(source.kind);
+                source.is_installed_here = task->n_sources > 0 && quadlet_is_resource(source.kind);
                 name_service(&source);
                 task->sources[task->n_sources++] = source;
         } while (bytes < end);

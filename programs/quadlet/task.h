@@ -22,6 +22,9 @@ typedef struct Source {
         const char *name; /* borrowed, like the text */
         const char *text;
         UnitFile *file;         /* owned */
+        QuadletKind kind;       /* never QUADLET_NONE */
+        const char *section;    /* its section for podman, such as "Container" */
+        QuadletName generated;  /* what podman's generator calls its service */
         QuadletName service;    /* what its service is called on the machine */
         bool is_installed_here; /* fleet-quadlet installs that service itself, and not fleetd */
 } Source;

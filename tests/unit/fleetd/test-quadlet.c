@@ -107,11 +107,15 @@ START_TEST(test_an_instance_gets_a_name_that_every_podman_takes) {
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
-                _cleanup_(unit_file_freep) UnitFile *file = NULL;
+                _cleanup_(buf_done) Buf sources = buf_make(1024);
+                _cleanup_(task_done) Task task = { 0 };
+                UnitFile *file;
 
-                ck_assert_int_eq(unit_file_parse(rows[i][1], strlen(rows[i][1]), &file, NULL), 0);
                 ck_assert_int_eq(
-                        adapt_source(&(Task){ 0 }, &(Source){ rows[i][0], NULL, file }, file), 0);
+                        buf_printf(&sources, "%s%c%s%c", rows[i][0], '\0', rows[i][1], '\0'), 0);
+                ck_assert_int_eq(task_parse(&task, sources.data, sources.n_bytes, NULL), 0);
+                file = task.sources->file;
+                ck_assert_int_eq(adapt_source(&task, task.sources, file), 0);
                 ck_assert_pstr_eq(unit_file_get_last(file, "Container", "ContainerName"),
                                   rows[i][2]);
         }
