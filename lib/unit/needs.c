@@ -118,7 +118,7 @@ int unit_needs_before(const UnitFile *file, const char *name, StrList *ret_names
         return unit_read_words(file, "Unit", "Before", name, ret_names);
 }
 
-static int add_template(const char *name, StrList *ret_names) {
+static int add_template(const char *name, void *list) {
         char template[UNIT_NAME_MAX_BYTES + 2];
         UnitNameParts parts;
 
@@ -126,21 +126,18 @@ static int add_template(const char *name, StrList *ret_names) {
                 return 0;
         (void)snprintf(template, sizeof(template), "%.*s@.service", (int)parts.prefix_bytes,
                        parts.prefix);
-        return unit_name_check(template, NULL) < 0 ? 0 : strlist_add_once(ret_names, template);
+        return unit_name_check(template, NULL) < 0 ? 0 : strlist_add_once(list, template);
 }
 
 int unit_needs_templates(const UnitFile *file, const char *name, StrList *ret_names) {
-        _cleanup_(strlist_done) StrList named = { 0 };
         _cleanup_(freep) char *activated = NULL;
         int r = unit_activates(file, name, &activated);
 
         if (activated && unit_name_is_template(activated) && streq(strrchr(name, '.'), ".socket"))
-                r = strlist_add(&named, activated);
+                r = add_template(activated, ret_names);
         if (r == 0)
-                r = unit_read_words(file, "Unit", "OnFailure", name, &named);
+                r = unit_visit_words(file, "Unit", "OnFailure", name, add_template, ret_names);
         if (r == 0)
-                r = unit_read_words(file, "Unit", "OnSuccess", name, &named);
-        for (size_t i = 0; r == 0 && i < named.n_items; i++)
-                r = add_template(named.items[i], ret_names);
+                r = unit_visit_words(file, "Unit", "OnSuccess", name, add_template, ret_names);
         return r;
 }
