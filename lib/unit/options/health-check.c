@@ -120,7 +120,7 @@ static int check_unit(const UnitFile *file, const char *name, Diag *diag) {
 
 /* The command becomes an ExecStart= line. So refuse a prefix such as "+", which lifts the unit's
  * restrictions, and a lone ";", which begins another command that could have such a prefix. */
-static int check_command(const char *command, Diag *diag) {
+static int read_command(const char *command, HealthCheck *check, Diag *diag) {
         char quote = '\0';
 
         if (!isalnum((unsigned char)*command) && *command != '/' && *command != '%')
@@ -142,14 +142,6 @@ static int check_command(const char *command, Diag *diag) {
                 return diag_set(
                         diag, -EINVAL,
                         "HealthCheck=exec: the command ends in a backslash or an open quotation");
-        return 0;
-}
-
-static int read_command(const char *command, HealthCheck *check, Diag *diag) {
-        int r = check_command(command, diag);
-
-        if (r < 0)
-                return r;
         check->kind = HEALTH_CHECK_EXEC;
         return text_copy(command, &check->argument);
 }
