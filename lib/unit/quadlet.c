@@ -372,8 +372,7 @@ static int check_options(const UnitFile *file, const char *name, Diag *diag) {
         const char *section = kinds[kind].section, *alias = quadlet_alias(file, name, &room);
 
         if ((kind == QUADLET_CONTAINER || kind == QUADLET_IMAGE) &&
-            !unit_file_get_last(file, section, "Image") &&
-            !unit_file_get_last(file, section, "Rootfs"))
+            !unit_file_has_any(file, section, "Image", "Rootfs", NULL))
                 return diag_set(diag, -EINVAL, "it needs Image= in [%s]", section);
         if (!unit_file_has_section(file, section))
                 return diag_set(diag, -EINVAL,

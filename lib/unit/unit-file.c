@@ -83,16 +83,14 @@ int unit_file_add(UnitFile *file, const char *section, const char *name, const c
 }
 
 int unit_file_add_option(UnitFile *file, const UnitOption *option) {
-        char *source = option->source ? strdup(option->source) : NULL;
+        _cleanup_(freep) char *source = option->source ? strdup(option->source) : NULL;
         int r;
 
         if (option->source && !source)
                 return -ENOMEM;
         r = unit_file_add(file, option->section, option->name, option->value);
-        if (r < 0)
-                free(source);
-        else
-                file->options[file->n_options - 1].source = source;
+        if (r == 0)
+                file->options[file->n_options - 1].source = TAKE(source);
         return r;
 }
 
@@ -190,13 +188,8 @@ static int print_entry(const UnitFile *file, const CanonicalEntry *entry, Buf *o
         const char *const parts[] = { option->name, "=", option->value, "\n" };
         int r = 0;
 
-        if (entry->option == entry->first) {
-                const char *const header[] = { entry->option == 0 ? "[" : "\n[", option->section,
-                                               "]\n" };
-
-                for (size_t i = 0; r == 0 && i < ELEMENTSOF(header); i++)
-                        r = buf_append_string(out, header[i]);
-        }
+        if (entry->option == entry->first)
+                r = buf_printf(out, "%s[%s]\n", entry->option == 0 ? "" : "\n", option->section);
 
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(parts); i++)
                 r = buf_append_string(out, parts[i]);

@@ -56,10 +56,8 @@ static bool volume_holds_data(const char *value) {
 
 /* type=TYPE,source=SOURCE,... */
 static bool mount_holds_data(const char *value) {
-        const char *source = find_flag(value, "source", "=");
+        const char *source = find_flag(value, "source", "=") ?: find_flag(value, "src", "=");
 
-        if (!source)
-                source = find_flag(value, "src", "=");
         return source && *source && !find_flag(value, "type=image", ",") &&
                source_holds_data(source + 1, value);
 }

@@ -114,8 +114,7 @@ typedef struct Check {
 static bool can_reload(const UnitFile *file) {
         return unit_file_get_last(file, "Service", "ExecReload") ||
                streq_optional(unit_file_get_last(file, "Service", "Type"), "notify-reload") ||
-               unit_file_get_last(file, "Container", "ReloadCmd") ||
-               unit_file_get_last(file, "Container", "ReloadSignal");
+               unit_file_has_any(file, "Container", "ReloadCmd", "ReloadSignal", NULL);
 }
 
 static bool has_word(const char *list, const char *word) {
