@@ -167,7 +167,7 @@ static void read_lost_machines(Live *live, Client *client) {
                                      .limit = LIVE_NEWS_MAX };
         _cleanup_(history_page_done) HistoryPage page = { 0 };
 
-        live->has_read_lost = client_history(client, &query, &page, NULL) != -ETIMEDOUT;
+        live->has_read_lost = client_history(client, &query, &page, &(Diag){ 0 }) != -ETIMEDOUT;
         for (size_t i = page.n_events; i-- > 0;)
                 picture_add_former(&live->picture, &page.events[i]);
 }

@@ -326,6 +326,9 @@ static int answer_about_shop(Client *client, HttpRequest *http, Diag *diag) {
                 { "domains",
                   "{'domains':[{'domain':'shop.test','target':'t','unit':'web@1.service'}]}" },
                 { "updates", updates ?: "{}" },
+                { "history",
+                  "{'events':[{'event':'gone','revision':1,'atMs':4102444800000,'machineID':'7','hostname':'oak'},"
+                  "{'event':'gone','revision':1,'atMs':4102444800000,'machineID':'8','hostname':'fir','change':'left'}]}" },
         };
 
         (void)client;
@@ -350,7 +353,9 @@ START_TEST(test_top_groups_units_by_set_and_puts_a_stopped_update_first) {
         live.feed.heard_ms = UINT64_MAX / 2;
         ck_assert_int_eq(live_tick(&live, &(Client){ &shop_vtable }), 0);
         assert_shown(
-                ">set shop release 7: shop:1.4 release 7: interrupted shop.test\n data.volume - in use");
+                ">set shop update stopped release 7: shop:1.4 release 7: interrupted shop.te~\n data.volume - in use");
+        assert_shown("oak - lost");
+        assert_hidden("fir");
         assert_shown(" spare.volume - on demand - - 0\n no set\n a.service");
 
         press("r");
@@ -392,7 +397,7 @@ START_TEST(test_top_shows_a_paused_update_of_units_without_a_set) {
                   "'description':'0123456789012345678901234567890123456789','command':'c'}]}";
         applications_refresh(&live.applications, &(Client){ &shop_vtable });
         updates = NULL;
-        assert_shown("no set update 4 (c, by anna) is paused");
+        assert_shown("no set update stopped update 4 (c, by anna) is paused");
         ck_assert_int_eq(applications_find(&live.applications, "a.service")->health, GROUP_FAILING);
         tear_down();
 }
