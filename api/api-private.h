@@ -276,7 +276,7 @@ int api_call_error(ApiCall *call, int status, const char *format, ...)
 /* Answer 200 with this JSON, or with a value of this schema, and end the call. */
 int api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes);
 int api_call_reply_value(ApiCall *call, const Schema *schema, const void *value);
-/* Begin a 200 answer of JSON lines, to be sent with http_reply_piece(). The call goes on. */
+/* Begin a 200 answer of JSON lines, to be sent with http_reply_piece(). The call stays open. */
 void api_call_begin_lines(ApiCall *call);
 /* Answer a failure, without asking ApiHandler.fail, and end the call. */
 int api_call_give_up(ApiCall *call, int status);

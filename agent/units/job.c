@@ -77,7 +77,7 @@ static void job_free(AgentUnit *unit) {
         agent_mark_state(unit);
 }
 
-/* Frees the run, and has the agent plan the unit's next step anew. */
+/* Frees the run, and has the agent plan the unit's next step again. */
 static void job_drop(AgentJob *job) {
         agent_mark_work(job->unit);
         job_free(job->unit);

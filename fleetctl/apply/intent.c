@@ -169,7 +169,7 @@ static int check_flags(const Options *options, bool is_saved) {
         return EXIT_OK;
 }
 
-/* The 2.0.0 preview does not support sets. With such a cluster, warns and goes on without a set. */
+/* The 2.0.0 preview does not support sets. With such a cluster, warns and continues without a set. */
 static int check_sets(Client *client, Intent *intent, Diag *diag) {
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
         const Page *units = &intent->cluster.units;

@@ -5,7 +5,7 @@
  * A wait may last for hours, longer than a connection or a daemon. Waiting changes nothing, so if the
  * reply breaks off, another request asks for the units without a final outcome. This is repeated for
  * `resume_ms`, because a daemon that restarts or has lost its store is usually back within seconds.
- * That time starts anew once a final outcome arrives or a reply has lasted longer than `resume_ms`. If
+ * That time is reset once a final outcome arrives or a reply has lasted longer than `resume_ms`. If
  * the reply had outcomes that are not final, which every reply repeats, a tenth of `resume_ms` is
  * enough. */
 

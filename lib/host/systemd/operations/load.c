@@ -57,7 +57,7 @@ static void on_load_error(SystemdOp *op, sd_bus_message *reply) {
                 (void)sd_bus_message_read(reply, "v", "(ss)", &name, &message);
         /* The file is linked, so "not-found" means that systemd lacked descriptors to look for it. It
          * looks again only after the link's folder has changed. So remove the link, and the next load
-         * will create it anew. */
+         * will create it again. */
         is_unfound = streq(load, "not-found");
         if (is_unfound)
                 unit_directory_remove_link(&host->directory, host->link_directory,
