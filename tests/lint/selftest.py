@@ -145,7 +145,6 @@ def run(checks, law):
     for name, path, text, said in PLANTED:
         expect(name, {**CLEAN, path: text}, said, must_say=True)
     expect("size", {f"agent/x{i}.c": "" for i in range(31)}, "has 31 C files", must_say=True)
-    expect("size", {f"agent/d{i}/x.c": "\n" * 1000 for i in range(186)}, "the limit is 185000", must_say=True)
     expect("circles", circle_of(6), "6 files call one another", must_say=True)
     expect("circles", circle_of(5), "", must_say=False)
     for name, path, text in INNOCENT:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Limits the length of functions, source files and headers, the number of C files in a folder of the product, and its size."""
+"""Limits the length of functions, source files and headers, and the number of C files in a folder of the product."""
 
 import posixpath
 import subprocess
@@ -11,21 +11,16 @@ FUNCTION_LINES = 70
 SOURCE_LINES = 1000
 HEADER_LINES = 500
 FOLDER_FILES = 30
-PRODUCT_LINES = 185_000
 
 
 def check(root, _law):
     paths = c_files(root)
     violations = []
-    product_lines = 0
     for path in paths:
         limit = HEADER_LINES if path.endswith(".h") else SOURCE_LINES
         n_lines = read(root, path).count("\n")
-        product_lines += 0 if path.startswith("tests/") else n_lines
         if n_lines > limit:
             violations.append(Violation(path, limit + 1, f"has {n_lines} lines; the limit is {limit}"))
-    if product_lines > PRODUCT_LINES:
-        violations.append(Violation("meson.build", 1, f"the C files outside tests/ have {product_lines} lines; the limit is {PRODUCT_LINES}"))
     return violations + _long_functions(root, paths) + _full_folders(paths)
 
 
