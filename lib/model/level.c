@@ -51,6 +51,7 @@ const char *feature_release(Feature feature) {
                 [LEVEL_2_1] = "2.1.0",
                 [LEVEL_2_2] = "2.2.0",
                 [LEVEL_2_3] = "2.3.0",
+                [LEVEL_2_4] = "2.4.0",
         };
 
         assert(feature != FEATURE_NONE);

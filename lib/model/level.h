@@ -47,7 +47,8 @@ enum {
         LEVEL_2_1,
         LEVEL_2_2,
         LEVEL_2_3,
-        LEVEL_CURRENT = LEVEL_2_3,
+        LEVEL_2_4,
+        LEVEL_CURRENT = LEVEL_2_4,
 };
 
 /* The features that older daemons lack. The table in level.c has the level of each. */

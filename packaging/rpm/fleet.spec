@@ -8,7 +8,7 @@
 %global enabled_units fleet-secure.service fleet-authority.socket fleet.socket fleet.service fleet-host-names.service fleet-etcd.service
 
 Name:           fleet
-Version:        2.2.0
+Version:        2.4.0
 Release:        1%{?snapshot:.%{snapshot}}%{?dist}
 Summary:        Runs systemd units on a cluster of machines
 License:        Apache-2.0
@@ -157,5 +157,5 @@ fi
 %{_datadir}/selinux/packages/fleet.cil
 
 %changelog
-* Tue Dec 29 2026 The fleet maintainers <maintainers@fleet.example> - 2.2.0-1
+* Thu Dec 31 2026 The fleet maintainers <maintainers@fleet.example> - 2.4.0-1
 - NEWS.md says what changed.

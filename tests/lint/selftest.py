@@ -6,7 +6,12 @@ from pathlib import Path
 
 from source import Violation
 
+SPEC = "Version: 1.2.0\n%changelog\n* A date - 1.2.0-1\n"
+
 CLEAN = {
+    "meson.build": "  version: '1.2.0',\n",
+    "NEWS.md": "## 1.2.0\n## 1.1.0\n",
+    "packaging/rpm/fleet.spec": SPEC,
     "tests/functional/test_a.py": "class A:\n    def test_a(self):\n        pass\n",
     "lib/base/a.h": "#pragma once\n\n/* Says what it promises. */\nint a(void);\nint a2(void);\n",
     "lib/loop/b.c": '#include "lib/base/a.h"\n\n#include <event2/event.h>\n\nint a(void) {\n        return 0; /* time() */\n}\n',
@@ -69,6 +74,9 @@ PLANTED = [
     ("mutations", "tests/mutations/loop.py", MUTATIONS + MUTATIONS, "another mutation has this name"),
     ("mutations", "tests/mutations/loop.py", MUTATIONS.replace('"a promise"', ""), "a row has 6 cells"),
     ("mutations", "tests/mutations/base.py", MUTATIONS, "belongs to tests/mutations/loop.py"),
+    ("version", "NEWS.md", "## Unreleased\n## 1.2.0\n", "NEWS.md:1: has Unreleased"),
+    ("version", "packaging/rpm/fleet.spec", SPEC.replace(": 1.2", ": 1.1"), "spec:1: has 1.1.0"),
+    ("version", "packaging/rpm/fleet.spec", SPEC.replace("- 1.2", "- 1.1"), "spec:3: has 1.1.0"),
     ("format", "lib/unit/x.c", "int  x;\n", "clang-format"),
     ("flake8", "tests/functional/x.py", "import os\n", "F401"),
     ("flake8", "scripts/x", "#!/usr/bin/env python3\nimport os\n", "F401"),
